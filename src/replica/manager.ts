@@ -553,7 +553,7 @@ export class ReplicaManager implements LedPartitions {
     } catch (error) {
       if (isStorageError(error)) {
         this.#logger.error(
-          { topic, partitionIndex, err: error },
+          { topic, partitionIndex, error },
           "Failed to open the log; the partition is offline",
         );
         this.#topics.set(assignment, offlineFrom(this.#hosted(assignment), assignment));

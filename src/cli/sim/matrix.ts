@@ -77,7 +77,7 @@ export async function runMatrix(
   const { violations, notSeen, seconds } = summary;
   print(
     `\n${reports.length} cells, ${seeds.length} seeds in ${seconds.toFixed(1)} s: ${violations} violations, ` +
-      `${notSeen} cells whose loss was not seen, ${findings.length} other findings`,
+      `${notSeen} allowed losses not seen, ${findings.length} other findings`,
   );
   const failedCount =
     violations + findings.length + (seeds.length < MIN_SEEDS_TO_REQUIRE_LOSS ? 0 : notSeen);
@@ -97,8 +97,8 @@ async function runAll(
 }
 
 function nameOf({ column, course, seed }: ColumnRun): string {
-  const elr = column.isElrEnabled ? "" : ", no ELR";
-  return `${column.kind} (${course}), ISR ${column.startIsr}${elr}, seed ${seed}`;
+  const elr = column.isElrEnabled ? "" : ", ELR disabled";
+  return `${column.kind} (${course}), ISR size ${column.startIsr}${elr}, seed ${seed}`;
 }
 
 /** Returns the `--json` representation of a cell's report. */

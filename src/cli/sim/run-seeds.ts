@@ -122,7 +122,7 @@ function withHashCheck(outcome: SeedOutcome, earlier: readonly SeedOutcome[]): S
   if (duplicate === undefined) return outcome;
   return {
     ...outcome,
-    problems: [...outcome.problems, `the hash is the same as that of seed ${duplicate.seed}`],
+    problems: [...outcome.problems, `the trace hash equals that of seed ${duplicate.seed}`],
   };
 }
 
@@ -133,7 +133,7 @@ function report(workloadName: string, outcome: SeedOutcome, isVerbose: boolean):
   const shown = isVerbose ? story : problems.length > 0 ? story.slice(-LAST_EVENTS) : [];
   for (const event of shown) console.log(`    ${event}`);
   if (problems.length === 0) return;
-  console.log(`  repeat it with: npm run sim -- --workload ${workloadName} --replay ${seed}`);
+  console.log(`  Replay with: npm run sim -- --workload ${workloadName} --replay ${seed}`);
 }
 
 /** Returns the summary lines. `seconds` is the wall-clock time that one run of all seeds took. */
@@ -148,8 +148,8 @@ function summaryOf(outcomes: readonly SeedOutcome[], seconds: number): readonly 
   const times = (realSeconds: number): string => (virtualSeconds / realSeconds).toFixed(0);
   return [
     `faults: ${faultsText(outcomes)}`,
-    `the least of a seed: ${Math.floor(min(({ faultyMs }) => faultyMs) / 1000)} s of faults, ${counts.join(", ")}`,
-    `${times(seconds)} times as fast as real time, ${times(sum(({ cpuSeconds }) => cpuSeconds))} by processor time`,
+    `minimum per seed: ${Math.floor(min(({ faultyMs }) => faultyMs) / 1000)} s of faults, ${counts.join(", ")}`,
+    `speed: ${times(seconds)}x real time (${times(sum(({ cpuSeconds }) => cpuSeconds))}x per CPU)`,
   ];
 }
 
@@ -181,8 +181,8 @@ async function differencesOf(
   const { lines: one } = await run();
   const { lines: two } = await run();
   const at = one.findIndex((line, index) => line !== two[index]);
-  const message = `not deterministic: ${first.hash} and ${second.hash}`;
+  const message = `the run is not deterministic: trace hashes ${first.hash} and ${second.hash} differ`;
   if (at < 0) return [message];
   const before = one.slice(Math.max(0, at - 5), at).join("\n    ");
-  return [`${message}\n    ${before}\n  - ${one[at] ?? ""}\n  + ${two[at] ?? "the end"}`];
+  return [`${message}\n    ${before}\n  - ${one[at] ?? ""}\n  + ${two[at] ?? "(end of trace)"}`];
 }

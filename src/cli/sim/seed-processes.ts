@@ -18,7 +18,7 @@ export class SeedProcesses<Outcome> {
   readonly #waiting: ((process: ChildProcess) => void)[] = [];
 
   constructor(count: number, args: readonly string[]) {
-    const script = must(process.argv[1], "a program has a name");
+    const script = must(process.argv[1], "process.argv must include the script path");
     const execArgv = [...process.execArgv, `--stack-trace-limit=${Error.stackTraceLimit}`];
     this.#all = Array.from({ length: count }, () =>
       fork(script, [WORKER, ...args], { serialization: "advanced", execArgv }),
@@ -53,13 +53,13 @@ function runOnWorker<Outcome>(worker: ChildProcess, seed: number): Promise<Outco
   return new Promise((resolve, reject) => {
     const timer = new SystemClock().after(MAX_SEED_MS, () => {
       reject(
-        new Error(`seed ${seed} has not ended in ${MAX_SEED_MS} ms: look for an endless loop`),
+        new Error(`Seed ${seed} did not finish within ${MAX_SEED_MS} ms; look for an endless loop`),
       );
       worker.kill();
     });
     const onExit = (code: number | null): void => {
       timer.cancel();
-      reject(new Error(`the process that ran seed ${seed} has ended with ${code}`));
+      reject(new Error(`The worker process for seed ${seed} exited with code ${code}`));
     };
     worker.once("exit", onExit);
     worker.once("message", (outcome: Outcome) => {

@@ -40,13 +40,13 @@ const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
       `${nodes.length} nodes, ${voterCount} voters, ` +
       `${result.eventCount} events, ${Math.round(result.virtualMs / 1000)} s, ` +
       `${faultCountOf(result)} faults, ${result.epochCount} leaders, ${result.commandCount} commands, ` +
-      `${result.ackedCount} changes answered, ${result.unknownCount} not, ` +
+      `${result.ackedCount} changes completed, ${result.unknownCount} with unknown outcome, ` +
       `${result.electionCount} elections, ${result.uncleanStartCount} unclean restarts`
     );
   },
   countsOf: ({ commandCount, ackedCount }) => ({
     commands: commandCount,
-    "answered changes": ackedCount,
+    "completed changes": ackedCount,
   }),
 };
 

@@ -105,12 +105,14 @@ class CycleSearch {
     index: number,
     { suffix, order }: (typeof LEVELS)[number],
   ): CycleCase[] {
-    const family = must(FAMILIES[index], "a family");
-    const known = family.impliedBy.map((other) => must(this.#found[other], "a family's finds"));
+    const family = must(FAMILIES[index], "the family exists");
+    const known = family.impliedBy.map((other) => must(this.#found[other], "the family exists"));
     if (component.some((node) => known.some((nodes) => nodes.has(node)))) return [];
     const cycle = this.#cycle(new Set(component), family, order);
     if (cycle === null) return [];
-    must(this.#found[index], "a family's finds").add(must(cycle[0], "a link").node);
+    must(this.#found[index], "the family exists").add(
+      must(cycle[0], "the cycle is not empty").node,
+    );
     return [this.#toCase(cycle, `${family.name}${suffix}`)];
   }
 
@@ -126,7 +128,7 @@ class CycleSearch {
         if (!isInside(hop.node)) continue;
         const ends = { from: hop.node, to: from };
         const back = shortestPath(this.#graph, ends, mask | order, isInside);
-        return links(from, [hop, ...must(back, "a way back in a component")]);
+        return links(from, [hop, ...must(back, "a strongly connected component has a path back")]);
       }
     }
     return null;
@@ -143,10 +145,13 @@ class CycleSearch {
       kinds.push(kind);
     }
     const steps = entries.map((before, index): CycleStep => {
-      const kind = must(kinds[index], "an edge");
+      const kind = must(kinds[index], "each operation of the cycle has an edge");
       if (kind === PROCESS) return { kind: "process" };
       if (kind === REALTIME) return { kind: "realtime" };
-      const after = must(entries[(index + 1) % entries.length], "an operation");
+      const after = must(
+        entries[(index + 1) % entries.length],
+        "each operation of the cycle has a successor",
+      );
       return this.#dependencies.explain(kind, before, after);
     });
     const operations = entries.map(({ operation }) => operation);

@@ -98,7 +98,7 @@ export class Dependencies {
       const name = kind === WW ? "ww" : kind === RW ? "rw" : "wr";
       found ??= { kind: name, key: next.log.key, value: version.value, nextValue: next.value };
     });
-    return must<DataStep>(found, "an edge that was added");
+    return must<DataStep>(found, "the edge is in the graph");
   }
 
   /**

@@ -11,7 +11,7 @@ export class Edges {
   #count = 0;
 
   add(from: number, to: number, kind: number): void {
-    assert(from !== to, "no operation comes before itself", () => ({ from, kind }));
+    assert(from !== to, "the graph has no self-loops", () => ({ from, kind }));
     if (this.#count === this.#from.length) this.#grow();
     this.#from[this.#count] = from;
     this.#to[this.#count] = to;
@@ -159,7 +159,7 @@ function walkBack(
 ): Hop[] {
   const hops: Hop[] = [];
   for (let node = to; node !== from;) {
-    const step = must(cameFrom.get(node), "a node that was reached");
+    const step = must(cameFrom.get(node), "the search visited every node of the path");
     hops.push(step.hop);
     node = step.from;
   }
@@ -168,7 +168,7 @@ function walkBack(
 
 /** Reads an array element. The index comes from the graph itself, so it is always in bounds. */
 function at(array: Int32Array | Uint8Array, index: number): number {
-  return must(array[index], "a node or an edge");
+  return must(array[index], "the index is in bounds");
 }
 
 /** Increments an array element and returns its previous value. */

@@ -129,7 +129,11 @@ export class KeyLog {
 
   #add(version: Version, offset: number, entry: DataEntry): Observation {
     const isOffset = Number.isSafeInteger(offset) && offset >= 0;
-    assert(isOffset, "an offset", () => ({ key: this.key, offset, ...entry.operation }));
+    assert(isOffset, "the offset is a non-negative integer", () => ({
+      key: this.key,
+      offset,
+      ...entry.operation,
+    }));
     const first = this.#byOffset.get(offset);
     const isAlone = first === undefined;
     const sighting = { offset, version, entry, isAlone, rival: null, slot: 0, rank: 0 };

@@ -114,7 +114,7 @@ class Consumer {
     let high = known.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (must(known[middle], "an element").offset <= offset) low = middle + 1;
+      if (must(known[middle], "the index is in bounds").offset <= offset) low = middle + 1;
       else high = middle;
     }
     return { offset, sinceMs: known[low]?.atMs ?? Infinity };

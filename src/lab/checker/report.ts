@@ -9,7 +9,7 @@ export const ERROR_TYPES = [
   "duplicate",
   "lost-write",
   "unseen",
-  "C21",
+  "no-phantom-records",
   "records-unaltered",
   "unique-producer-ids",
   "G1a",
@@ -57,7 +57,7 @@ export interface ValueCase extends Common {
     | "duplicate"
     | "lost-write"
     | "unseen"
-    | "C21"
+    | "no-phantom-records"
     | "records-unaltered"
     | "G1a"
     | "precommitted-read";

@@ -52,7 +52,7 @@ function* duplicate(version: Version): Generator<ValueCase> {
 function* readError(version: Version): Generator<ValueCase> {
   const { firstAttempt, reader } = version;
   if (reader === null) return;
-  if (firstAttempt === null) yield valueCase("C21", version, [reader]);
+  if (firstAttempt === null) yield valueCase("no-phantom-records", version, [reader]);
   else if (version.isRejected) {
     const proof = version.committedReader ?? reader;
     const isTolerated = !isCommittedRead(proof) && firstAttempt.operation.kind === "txn";

@@ -47,12 +47,12 @@ function outcomeText({ allowed, bound, rules }: Expectation, isStopped: boolean)
 }
 
 function conditionText(courses: readonly Course[]): string {
-  if (courses.length === 2) return "L stays away";
+  if (courses.length === 2) return "the leader stays down";
   switch (courses[0]) {
     case "just F1 returns":
     case "just F2 returns":
       return courses[0];
     default:
-      return "only L had it";
+      return "only the leader had the batch";
   }
 }

@@ -34,16 +34,16 @@ export type StartIsr = 1 | 2 | 3;
 
 /** The faults of the matrix by name, each with a short description for reports. */
 export const FAULTS = {
-  "kill-leader": "kill -9 L",
-  "kill-all": "kill -9 all",
-  "power-leader": "power loss L",
-  "power-all": "power loss all",
-  "partition-leader": "partition L",
-  "pause-leader": "SIGSTOP L",
-  "disk-full": "disk full L",
-  "fsync-error": "EIO on fsync L",
-  "bit-flip": "bit flip L",
-  "slow-disk": "slow disk L",
+  "kill-leader": "the leader's process crashes",
+  "kill-all": "every process crashes",
+  "power-leader": "the leader loses power",
+  "power-all": "all nodes lose power",
+  "partition-leader": "the leader is isolated from the other nodes",
+  "pause-leader": "the leader's process is frozen, then resumed",
+  "disk-full": "the leader's disk fills up",
+  "fsync-error": "an fsync on the leader fails with EIO",
+  "bit-flip": "a batch on the leader's disk is corrupted",
+  "slow-disk": "the leader's disk stalls",
 } as const;
 export type FaultKind = keyof typeof FAULTS;
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[];

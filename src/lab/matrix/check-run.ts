@@ -74,13 +74,15 @@ export function checkRun(observation: PartitionObservation): CheckResult {
   const expectation = expect(settings, startIsr, fault);
   const offsets = new Map([...found].map(([offset, value]) => [value, offset]));
   const violations: string[] = [];
-  if (offsets.size < found.size) violations.push("a record is there twice");
+  if (offsets.size < found.size) violations.push("the log contains a duplicate record");
   const lost: LostRecord[] = [];
   for (const record of acked) {
     const at = offsets.get(record.value);
     if (at === record.offset) continue;
     if (at !== undefined) {
-      violations.push(`${nameOf(record)} was acked at ${record.offset}, and is at ${at}`);
+      violations.push(
+        `${nameOf(record)} was acknowledged at offset ${record.offset}, but is at offset ${at}`,
+      );
       continue;
     }
     const loss = classifyLoss(observation, record);
@@ -89,13 +91,15 @@ export function checkRun(observation: PartitionObservation): CheckResult {
     if (problem !== null) {
       const ageMs = Math.round(observation.faultMs - record.ackedMs);
       violations.push(
-        `${nameOf(record)}, acked at ${record.offset} ${ageMs} ms before the fault, is lost (${loss}): ${problem}`,
+        `${nameOf(record)}, acknowledged at offset ${record.offset} ${ageMs} ms before the fault, is lost (${loss}): ${problem}`,
       );
     }
   }
   if (wentOn !== null && wentOn !== (expectation.availability === "goes on")) {
     violations.push(
-      wentOn ? "writes went on, and should stop" : "writes should go on, and stopped",
+      wentOn
+        ? "writes continued during the fault, but should have stopped"
+        : "writes stopped during the fault, but should have continued",
     );
   }
   return { expectation, lost, violations };
@@ -130,14 +134,15 @@ function violationOf(
   loss: Loss,
 ): string | null {
   const { faultMs, flushIntervalMs, leaseMs } = observation;
-  if (!allowed.includes(loss)) return allowed.length === 0 ? "nothing may be" : "not allowed";
+  if (!allowed.includes(loss))
+    return allowed.length === 0 ? "no loss is allowed" : "this loss class is not allowed";
   if (loss === "W" && offset < survivingSyncedEndOffset(observation)) {
-    return "a copy that was left had synced it";
+    return "a surviving replica had fsynced it";
   }
   if (loss === "W" && bound !== null && faultMs - ackedMs > 2 * flushIntervalMs + SLACK_MS) {
     return "it is older than the flush interval";
   }
-  if (loss === "Z" && ackedMs - faultMs > leaseMs + SLACK_MS) return "the lease was over";
+  if (loss === "Z" && ackedMs - faultMs > leaseMs + SLACK_MS) return "the leader lease had expired";
   return null;
 }
 

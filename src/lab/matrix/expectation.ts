@@ -12,11 +12,11 @@ import {
  * docs/guide/durability.md.
  */
 export const LOSSES = {
-  T: "acked by the leader, and not yet on the replica that was elected",
-  W: "acked, and synced on no copy that was left",
-  B: "past the end of a stale replica that was elected: committed or synced, all of it",
-  D: "damaged, and on no other replica: never served",
-  Z: "acked by a leader that was deposed and did not know it yet",
+  T: "acknowledged by the leader, but not yet replicated to the newly elected leader",
+  W: "acknowledged, but not fsynced on any surviving replica",
+  B: "beyond the log end of the out-of-sync replica that was elected, even if fsynced",
+  D: "corrupted, with no copy on another replica; consumers get an error",
+  Z: "acknowledged by a leader that did not yet know that it had been replaced",
 } as const;
 export type Loss = keyof typeof LOSSES;
 

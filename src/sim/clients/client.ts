@@ -73,7 +73,7 @@ export class SimClient {
 
   /** Returns the API version closest to `wanted` that both sides support. */
   version(api: Api, wanted: number): number {
-    const served = must(this.#versions.get(api.key), `the broker serves ${api.name}`);
+    const served = must(this.#versions.get(api.key), `the broker must support ${api.name}`);
     const min = Math.max(served.min, api.minVersion);
     return Math.min(Math.max(wanted, min), served.max, api.maxVersion);
   }
@@ -121,10 +121,12 @@ export class SimClient {
 
   #onData(chunk: Buffer): void {
     for (const frame of this.#decoder.push(chunk)) {
-      const next = must(this.#waiting.shift(), "an answer belongs to a request");
+      const next = must(this.#waiting.shift(), "a response must match a pending request");
       // The broker must respond in request order, whichever request finishes first.
       if (frame.readInt32BE(0) !== next.correlationId) {
-        throw new Error(`answer ${frame.readInt32BE(0)} came instead of ${next.correlationId}`);
+        throw new Error(
+          `Received correlation id ${frame.readInt32BE(0)}, expected ${next.correlationId}`,
+        );
       }
       next.settle(frame);
     }

@@ -162,14 +162,14 @@ export class ClusterClient {
 
   /** Returns the connection to a broker, opening it if necessary. Throws ConnectionLostError. */
   broker(brokerId: number): Promise<SimClient> {
-    return this.#connection(must(this.#ports.get(brokerId), "the broker is known"));
+    return this.#connection(must(this.#ports.get(brokerId), "the broker's port must be known"));
   }
 
   /** Returns a connection to a random bootstrap broker. Throws ConnectionLostError. */
   any(): Promise<SimClient> {
     const { random, bootstrapPorts } = this.#world;
     const port = bootstrapPorts[randomBelow(random, bootstrapPorts.length)];
-    return this.#connection(must(port, "there are brokers"));
+    return this.#connection(must(port, "there must be a bootstrap broker"));
   }
 
   /**
@@ -289,7 +289,7 @@ export class ClusterClient {
     const connecting = SimClient.connect(net, port, this.#name, onClose);
     return await new Promise((resolve, reject) => {
       const timer = clock.schedule("io", config.requestTimeoutMs, () => {
-        reject(new ConnectionLostError("no answer in time"));
+        reject(new ConnectionLostError("connection attempt timed out"));
         // Close the connection if it is established after the timeout.
         connecting.then(
           (client) => client.close(),
@@ -303,5 +303,5 @@ export class ClusterClient {
 
 /** Chooses one item at random. The list must not be empty. */
 export function pick<T>(random: Random, items: readonly T[]): T {
-  return must(items[randomBelow(random, items.length)], "the list is not empty");
+  return must(items[randomBelow(random, items.length)], "the list must not be empty");
 }

@@ -172,7 +172,12 @@ export class SimConsumer {
     recordPoll(this.#world, this.#name, startedMs, all);
     for (const { position, error, ...found } of all) {
       const { key, offset } = position;
-      checkInRange(this.#world, error, () => `${this.#name} has read ${key} to ${offset}`);
+      checkInRange(
+        this.#world,
+        error,
+        () =>
+          `${this.#name} got OFFSET_OUT_OF_RANGE for ${key} after reading up to offset ${offset}`,
+      );
       if (error === "CORRUPT_MESSAGE") this.#maybeSkipCorrupt(position);
       else this.#corruptSinceMs.delete(key);
       if (error === "NONE") {
@@ -233,7 +238,8 @@ export async function pollOnce(
 
 /** An offset that a consumer has reached must stay in range (invariant `no-consumer-rewind`). */
 export function checkInRange(world: ClientWorld, error: ErrorName, detail: () => string): void {
-  if (!world.mayLose) world.result.check("R-19", error !== "OFFSET_OUT_OF_RANGE", detail);
+  if (!world.mayLose)
+    world.result.check("no-consumer-rewind", error !== "OFFSET_OUT_OF_RANGE", detail);
 }
 
 function recordPoll(
@@ -340,8 +346,17 @@ function fetchedOf(
   for (let at = 0; at < end; at += batchSizeBytes(bytes, at)) {
     const baseOffset = batchBaseOffset(bytes, at);
     const before = at === 0 ? baseOffset : nextOffset;
-    result.check("S1", baseOffset >= before, () => `${key}: ${baseOffset} after ${before}`);
-    result.check("S2", isBatchCrcValid(bytes, at), () => `${key}: at ${baseOffset}`);
+    result.check(
+      "offsets-increase",
+      baseOffset >= before,
+      () =>
+        `${key}: a batch starts at offset ${baseOffset}, but the previous one ends at ${before}`,
+    );
+    result.check(
+      "batch-checksum-valid",
+      isBatchCrcValid(bytes, at),
+      () => `${key}: the batch at offset ${baseOffset} has an invalid checksum`,
+    );
     nextOffset = batchNextOffset(bytes, at);
     if (isControl(bytes, at)) continue;
     const { type, body } = batchBody(bytes, at);
@@ -352,7 +367,11 @@ function fetchedOf(
     }
   }
   const isCommitted = records.length === 0 || nextOffset <= highWatermark;
-  result.check("S18", isCommitted, () => `${key}: ${nextOffset} is read of ${highWatermark}`);
+  result.check(
+    "read-only-committed",
+    isCommitted,
+    () => `${key}: read up to offset ${nextOffset}, beyond the high watermark ${highWatermark}`,
+  );
   const error = errorName(partition.errorCode);
   return { position, error, highWatermark, leader, records, nextOffset };
 }

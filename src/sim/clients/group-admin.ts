@@ -78,7 +78,7 @@ export class SimGroupAdmin {
       return client;
     }
     client.close();
-    throw new ConnectionLostError("there is no coordinator yet");
+    throw new ConnectionLostError("the coordinator is not available yet");
   }
 
   async #act(client: SimClient): Promise<void> {
@@ -104,7 +104,7 @@ export class SimGroupAdmin {
   #someTopic(): ResolvedTopic {
     const { topics, random } = this.#world;
     const topic = topics[randomBelow(random, topics.length)];
-    if (topic === undefined) throw new Error("a scenario has topics");
+    if (topic === undefined) throw new Error("The scenario has no topics");
     return topic;
   }
 
@@ -165,9 +165,13 @@ export class SimGroupAdmin {
     const error = errorName(listed.errorCode);
     if (COORDINATOR_RETRY_ERRORS.has(error)) return;
     const isThere = listed.groups.some(({ groupId }) => groupId === otherGroupId);
-    if (error !== "NONE") result.report("refusal", `ListGroups answered ${error}`);
+    if (error !== "NONE")
+      result.report("refusal", `ListGroups failed with the unexpected error ${error}`);
     else if (!isThere && groups.keepsAll) {
-      result.report("G3", `ListGroups does not show ${otherGroupId}`);
+      result.report(
+        "acked-commit-survives",
+        `ListGroups omits ${otherGroupId}, which has committed offsets`,
+      );
     }
     await this.#describe(client);
   }
@@ -187,6 +191,6 @@ export class SimGroupAdmin {
     const isRight = groupState !== "Dead" && (groupState === "Empty") === (members.length === 0);
     if (error === "NONE" && isRight) return;
     const text = `${groupState} with ${members.length} members, ${error}`;
-    result.report("G3", `${otherGroupId} is described as ${text}`);
+    result.report("acked-commit-survives", `DescribeGroups reports ${otherGroupId} as ${text}`);
   }
 }

@@ -188,8 +188,11 @@ export class GroupHistory {
     if (id === null && mayExpire && blockers.every((write) => this.#isExpired(write))) return;
     const last = blockers.at(-1)?.id;
     const known = writes.some((write) => write.id === id);
-    const why = known || id === null ? `${last} was acked later` : "nobody committed it";
-    this.#options.report("G3", `${register} shows ${id}: ${why}`);
+    const why = known || id === null ? `${last} was acknowledged later` : "no such commit was made";
+    this.#options.report(
+      "acked-commit-survives",
+      `OffsetFetch for ${register} returned commit ${id}, but ${why}`,
+    );
   }
 
   #isExpired({ sentMs }: Write): boolean {
@@ -217,14 +220,20 @@ export class GroupHistory {
     const group = this.#group(groupId);
     const newest = this.#newestKnown(request);
     if (generationId < newest) {
-      this.#options.report("G1", `${groupId}: generation ${generationId} after ${newest}`);
+      this.#options.report(
+        "generation-increases",
+        `${groupId}: a member joined generation ${generationId} after generation ${newest}`,
+      );
     }
     const leader = ownerOf(leaderId);
     const existing = group.generations.get(generationId);
     const isSame = existing !== undefined && this.#isStillValid(existing);
     if (isSame && existing.leader !== leader) {
       const both = `${existing.leader} and ${leader}`;
-      this.#options.report("G7", `${groupId}: ${both} lead generation ${generationId}`);
+      this.#options.report(
+        "one-assignment-per-generation",
+        `${groupId}: both ${both} are leaders of generation ${generationId}`,
+      );
     }
     if (!isSame) {
       this.counts.generations += 1;
@@ -247,7 +256,10 @@ export class GroupHistory {
     const generation = group.generations.get(generationId);
     if (generation === undefined) {
       if (this.#joinedAcrossRuns.has(`${groupId}/${generationId}`)) return;
-      this.#options.report("G7", `${groupId}: nobody joined generation ${generationId}`);
+      this.#options.report(
+        "one-assignment-per-generation",
+        `${groupId}: SyncGroup succeeded for generation ${generationId}, which no member joined`,
+      );
       return;
     }
     generation.isDurable = true;
@@ -260,12 +272,16 @@ export class GroupHistory {
           ? otherAssignment === assignment
           : otherAssignment.split(" ", 1)[0] === author;
       if (isRight) continue;
-      const rule = other === owner ? "G9" : "G7";
-      const text = `"${assignment}" for ${owner} after "${otherAssignment}" for ${other}`;
+      const rule =
+        other === owner ? "static-member-keeps-assignment" : "one-assignment-per-generation";
+      const text = `assignment "${assignment}" for ${owner} conflicts with "${otherAssignment}" for ${other}`;
       this.#options.report(rule, `${groupId}, generation ${generationId}: ${text}`);
     }
     if (assignment.split(" ")[1] !== owner) {
-      this.#options.report("G7", `${groupId}: ${owner} was given "${assignment}"`);
+      this.#options.report(
+        "one-assignment-per-generation",
+        `${groupId}: ${owner} received another member's assignment "${assignment}"`,
+      );
     }
     generation.shares.set(owner, assignment);
   }
@@ -288,14 +304,19 @@ export class GroupHistory {
     if (what === "heartbeat" && !(sentAt > group.loadedAt)) return;
     if (what !== "heartbeat") this.onServed(request);
     const report = (rule: Rule, why: string): void => {
-      this.#options.report(rule, `${groupId}: ${what} of ${memberId} was taken, ${why}`);
+      this.#options.report(
+        rule,
+        `${groupId}: accepted a ${what} from ${memberId}, although ${why}`,
+      );
     };
     const newest = this.#newestKnown(request);
-    if (generationId < newest) report("G2", `generation ${generationId} after ${newest}`);
-    if ((group.left.get(memberId) ?? Infinity) < sentAt) report("G11", "which had left");
+    if (generationId < newest)
+      report("stale-commit-rejected", `its generation ${generationId} is older than ${newest}`);
+    if ((group.left.get(memberId) ?? Infinity) < sentAt)
+      report("departed-member-rejected", "it had left the group");
     const current = group.current.get(ownerOf(memberId));
     if (current !== undefined && current.memberId !== memberId && current.at < sentAt) {
-      report("G2", `which ${current.memberId} had fenced`);
+      report("stale-commit-rejected", `it was fenced by ${current.memberId}`);
     }
   }
 

@@ -266,7 +266,11 @@ export class SimMember {
       maxWaitMs: randomBelow(random, 20),
     });
     if (this.#options.trustsCommittedOffsets) {
-      checkInRange(this.#world, fetched.error, () => `${process} goes on in ${key} at ${offset}`);
+      checkInRange(
+        this.#world,
+        fetched.error,
+        () => `${process} got OFFSET_OUT_OF_RANGE for ${key} at offset ${offset}`,
+      );
     }
     if (fetched.error === "OFFSET_OUT_OF_RANGE") at.offset = 0;
     if (fetched.error !== "NONE") return;
@@ -389,7 +393,10 @@ export class SimMember {
         break;
       default:
         if (!COORDINATOR_RETRY_ERRORS.has(error) && !error.startsWith("UNKNOWN_TOPIC")) {
-          this.#world.result.report("refusal", `${what} of ${this.#options.name}: ${error}`);
+          this.#world.result.report(
+            "refusal",
+            `${what} from ${this.#options.name} failed with the unexpected error ${error}`,
+          );
         }
         this.#hasCoordinator = false;
         // The coordinator may have moved to another broker.

@@ -354,7 +354,7 @@ export class SimProducer {
 
   async #send(brokerId: number, queues: readonly PartitionQueue[]): Promise<void> {
     const taken = queues.map((queue) => {
-      const batch = must(queue.waiting.shift(), "what is sendable has a batch");
+      const batch = must(queue.waiting.shift(), "a sendable partition must have a waiting batch");
       queue.flying.push(batch);
       batch.bytes ??= this.#encode(queue, batch);
       return { queue, batch, bytes: batch.bytes };
@@ -434,7 +434,10 @@ export class SimProducer {
       .find((topic) => topic.topicId === topicId || topic.name === queue.topic)
       ?.partitionResponses.find(({ index }) => index === queue.partitionIndex);
     if (partition === undefined) {
-      this.#world.result.report("X1", `${queue.key} is missing in the answer to a Produce`);
+      this.#world.result.report(
+        "sequences-contiguous",
+        `${queue.key} is missing from the Produce response`,
+      );
       return;
     }
     const { errorCode, baseOffset } = partition;
@@ -467,10 +470,10 @@ export class SimProducer {
         this.#retry(queue, batch);
         return;
       }
-      if (!mayLose) result.report("X1", describeError(queue, batch, partition));
+      if (!mayLose) result.report("sequences-contiguous", describeError(queue, batch, partition));
       this.#bumpEpoch(queue);
     } else if (!batch.isSettled) {
-      result.report("X1", describeError(queue, batch, partition));
+      result.report("sequences-contiguous", describeError(queue, batch, partition));
       this.#settle(queue, batch, "info");
     }
   }
@@ -583,7 +586,7 @@ function describeError(
   { errorCode, errorMessage }: PartitionResponse,
 ): string {
   const values = recordsOf(batch).map((record) => identify(record).value);
-  const what = `${values.length} records from ${values[0]} on, in epoch ${queue.producerEpoch}`;
+  const what = `${values.length} records starting with ${values[0]}, in producer epoch ${queue.producerEpoch}`;
   return `${queue.key}: ${errorName(errorCode)} for ${what}: ${errorMessage ?? ""}`;
 }
 

@@ -14,7 +14,7 @@ import type { CheckResult } from "../runtime/check-result.ts";
 const MAX_CASES = 10;
 /** Errors that are wrong even in a run that may lose acknowledged records. */
 const NEVER_TOLERATED: ReadonlySet<ErrorType> = new Set<ErrorType>([
-  "C21",
+  "no-phantom-records",
   "G1a",
   "records-unaltered",
   "unique-producer-ids",

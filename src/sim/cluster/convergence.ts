@@ -14,8 +14,8 @@ export async function formCluster(world: ClusterWorld, random: Random): Promise<
   for (const node of nodes) {
     clock.schedule("io", randomBelow(random, 3_000), () => world.start(node));
   }
-  await until(world, isFormed, "forming a cluster");
-  verdict.logEvent("the cluster is formed");
+  await until(world, isFormed, "the cluster to form");
+  verdict.logEvent("the cluster has formed");
 }
 
 /**
@@ -47,7 +47,11 @@ export function compareDurableLogs({ nodes, verdict }: ClusterWorld): void {
     for (const { baseOffset, leaderEpoch, checksum } of node.durableLog.batches()) {
       const position = `${baseOffset}/${leaderEpoch}`;
       const known = checksums.get(position) ?? checksum;
-      verdict.check("K3", known === checksum, () => `${position} is another on node ${node.id}`);
+      verdict.check(
+        "log-matching",
+        known === checksum,
+        () => `Metadata batch ${position} (offset/epoch) has different bytes on node ${node.id}`,
+      );
       checksums.set(position, known);
     }
   }
@@ -79,7 +83,7 @@ export async function until(
 ): Promise<boolean> {
   if (await waitFor(world, condition, timeoutMs)) return true;
   const state = `${describeCluster(world)}\n${describePartitions(world)}`.trimEnd();
-  world.verdict.report("convergence", `it never came: ${what}\n${state}`);
+  world.verdict.report("convergence", `Timed out waiting for ${what}\n${state}`);
   return false;
 }
 
@@ -92,7 +96,10 @@ function describeCluster({ nodes, reference }: ClusterWorld): string {
     const { isStarted } = process ?? {};
     return `node ${id}: ${JSON.stringify({ isStarted, leader, nextOffset, highWatermark })}`;
   });
-  return [...lines, `agreed: ${reference.endOffset}, brokers ${brokers.join(", ")}`].join("\n");
+  return [
+    ...lines,
+    `committed metadata end offset: ${reference.endOffset}, brokers ${brokers.join(", ")}`,
+  ].join("\n");
 }
 
 function isFormed({ leader, nodes }: ClusterWorld): boolean {

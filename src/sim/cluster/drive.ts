@@ -92,7 +92,7 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
     const event = clock.next();
     const isOverLimit = clock.eventCount > maxEvents || clock.nowMs > MAX_VIRTUAL_MS;
     if (event === null || isOverLimit) {
-      verdict.report("convergence", `no end after ${clock.eventCount} events`);
+      verdict.report("convergence", `The run did not finish after ${clock.eventCount} events`);
       return;
     }
     try {

@@ -93,7 +93,10 @@ export class DurableLog {
   }
 
   #batchesOf(name: string): readonly DurableBatch[] {
-    const bytes = must(this.#durable.contentOf(`${this.#directory}/${name}`), "its name is there");
+    const bytes = must(
+      this.#durable.contentOf(`${this.#directory}/${name}`),
+      "a listed segment exists",
+    );
     const known = this.#known.get(name);
     // Usually the file has only grown, so parse just the new bytes.
     const isSame = known !== undefined && bytes.subarray(0, known.end).equals(known.bytes);

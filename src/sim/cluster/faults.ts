@@ -10,22 +10,24 @@ export type Fault = (schedule: FaultSchedule) => Promise<void>;
 /** The faults that apply to any cluster, by the name shown in the event log. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
   "kill -9": (schedule) => schedule.reboot(schedule.anyNode(), (node) => node.kill()),
-  "kill of the leader": (schedule) => schedule.reboot(schedule.leader(), (node) => node.kill()),
-  "power cut of one": (schedule) => schedule.reboot(schedule.anyNode(), (node) => node.powerOff()),
-  "power cut of a majority": (schedule) => schedule.rebootSeveral(schedule.majority()),
-  "power cut of all": (schedule) => schedule.rebootSeveral(schedule.world.nodes),
-  "crash at an await": (schedule) => schedule.crashAtDiskCall(schedule.anyNode()),
+  "kill -9 of the quorum leader": (schedule) =>
+    schedule.reboot(schedule.leader(), (node) => node.kill()),
+  "power loss of one node": (schedule) =>
+    schedule.reboot(schedule.anyNode(), (node) => node.powerOff()),
+  "power loss of a majority": (schedule) => schedule.rebootSeveral(schedule.majority()),
+  "power loss of all nodes": (schedule) => schedule.rebootSeveral(schedule.world.nodes),
+  "crash at a disk call": (schedule) => schedule.crashAtDiskCall(schedule.anyNode()),
   "clean restart": (schedule) => schedule.restart(schedule.anyNode()),
   "fast reboot": (schedule) => schedule.fastReboot(schedule.anyNode()),
-  "one-way cut": (schedule) => schedule.blockOneWay(),
+  "one-way partition": (schedule) => schedule.blockOneWay(),
   "ring partition": (schedule) => schedule.partitionIntoRing(),
   partition: (schedule) => schedule.partition(),
-  "leader cut off": (schedule) => schedule.isolate(schedule.leader()),
+  "quorum leader isolated": (schedule) => schedule.isolate(schedule.leader()),
   flapping: (schedule) => schedule.flap(),
   "broken connections": (schedule) => schedule.breakConnections(),
   "slow links": (schedule) => schedule.slowDown(),
   pause: (schedule) => schedule.pause(schedule.anyNode(), 100 + schedule.below(8_000)),
-  "loop stalls": (schedule) => schedule.stallLoop(schedule.anyNode()),
+  "event loop stalls": (schedule) => schedule.stallLoop(schedule.anyNode()),
   "disk stall": (schedule) =>
     schedule.injectDiskFaults(schedule.anyNode(), schedule.stall(), 500 + schedule.below(8_000)),
   EIO: (schedule) => schedule.breakDisk(schedule.anyNode()),
@@ -34,7 +36,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "bit flip": (schedule) => schedule.flipBit(schedule.anyNode()),
   "clock jump": (schedule) => schedule.jumpClock(schedule.anyNode()),
   "wiped disk": (schedule) => schedule.wipe(),
-  "damaged vote file": (schedule) => schedule.corruptVoteFile(),
+  "corrupt vote file": (schedule) => schedule.corruptVoteFile(),
 };
 
 /** Disk fault rules for a full disk: creating and writing files fail with ENOSPC. */
@@ -90,11 +92,11 @@ export class FaultSchedule {
     const names = Object.keys(faults);
     while (!isEnough()) {
       await this.world.sleep(300 + this.below(4_000));
-      const name = must(names[this.below(names.length)], "a fault");
+      const name = must(names[this.below(names.length)], "the index selects a fault");
       this.world.verdict.logEvent(name);
       this.world.trace.add("fault", name);
       this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
-      const undone = must(faults[name], "a fault")(this);
+      const undone = must(faults[name], "the fault name is known")(this);
       this.#pending.add(undone);
       void undone.then(() => this.#pending.delete(undone));
       // Sometimes wait until all faults are undone, so that the cluster can make progress.
@@ -115,11 +117,11 @@ export class FaultSchedule {
       if (this.world.corruptedNodes.delete(node.id)) node.wipe();
       this.world.start(node);
     }
-    verdict.logEvent("nothing goes wrong any more");
+    verdict.logEvent("all faults are repaired");
   }
 
   anyNode(): ClusterNode {
-    return must(this.world.nodes[this.below(this.world.nodes.length)], "a node");
+    return must(this.world.nodes[this.below(this.world.nodes.length)], "the index selects a node");
   }
 
   leader(): ClusterNode {
@@ -319,7 +321,7 @@ export class FaultSchedule {
   jumpClock(node: ClusterNode): Promise<void> {
     this.#logTarget(node);
     const jumps = [3_600_000, -3_600_000, 86_400_000, 500, -500, 0];
-    node.wallOffsetMs = must(jumps[this.below(jumps.length)], "a jump");
+    node.wallOffsetMs = must(jumps[this.below(jumps.length)], "the index selects a clock jump");
     return Promise.resolve();
   }
 
@@ -342,7 +344,10 @@ export class FaultSchedule {
    */
   async corruptVoteFile(): Promise<void> {
     const { controllers } = this.world;
-    const node = must(controllers[this.below(controllers.length)], "a controller");
+    const node = must(
+      controllers[this.below(controllers.length)],
+      "the index selects a controller",
+    );
     if (!this.#mayLoseVoter()) return;
     this.#logTarget(node);
     node.powerOff();
@@ -382,7 +387,10 @@ export class FaultSchedule {
 
   #twoMachines(): readonly [string, string] {
     const [a, b] = this.#shuffled(this.world.nodes);
-    return [must(a, "two nodes").machine, must(b, "two nodes").machine];
+    return [
+      must(a, "the cluster has at least two nodes").machine,
+      must(b, "the cluster has at least two nodes").machine,
+    ];
   }
 
   #shuffled<T>(items: readonly T[]): T[] {

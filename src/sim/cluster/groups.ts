@@ -136,7 +136,7 @@ export class GroupClients {
     for (const groupId of [MEMBERS, OUTSIDE]) {
       const offsets = await this.#fetchOffsets(groupId, { mayExpire: true });
       verdict.check(
-        "G10",
+        "offsets-expire-when-empty",
         offsets.every((offset) => offset < 0),
         () => `Group ${groupId} still has the offsets ${offsets.join()} after their retention`,
       );
@@ -151,7 +151,7 @@ export class GroupClients {
       return response.errorCode === 0 ? response.groups.map(({ groupId }) => groupId).join() : null;
     });
     verdict.check(
-      "G10",
+      "offsets-expire-when-empty",
       listed === KEPT,
       () => `ListGroups returns [${listed}], expected [${KEPT}]`,
     );

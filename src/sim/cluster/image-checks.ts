@@ -41,28 +41,41 @@ export class ImageChecks {
     if (entry.kind === "registerBroker") {
       const { brokerId, brokerEpoch } = entry.record;
       const isFresh = brokerEpoch === offset && !this.#brokerEpochs.has(brokerEpoch);
-      this.#verdict.check("K16", isFresh, () => `broker ${brokerId}: ${brokerEpoch} at ${offset}`);
+      this.#verdict.check(
+        "fencing-follows-log",
+        isFresh,
+        () =>
+          `Broker ${brokerId} registered with epoch ${brokerEpoch} at offset ${offset}; the epoch must be new and equal the offset`,
+      );
       this.#brokerEpochs.add(brokerEpoch);
       this.#onRegistered(brokerId, before);
     }
     if (entry.kind === "topic") {
       const { topicId, name } = entry.record;
-      this.#verdict.check("E16", !this.#topicIds.has(topicId), () => `${name} again: ${topicId}`);
+      this.#verdict.check(
+        "deleted-topic-stays-deleted",
+        !this.#topicIds.has(topicId),
+        () => `Topic ${name} reuses the topic id ${topicId}`,
+      );
       this.#topicIds.add(topicId);
     }
     if (entry.kind === "producerIds") {
       const { nextProducerId } = entry.record;
-      this.#verdict.check("X4", nextProducerId > before.nextProducerId, () => `${nextProducerId}`);
+      this.#verdict.check(
+        "unique-producer-ids",
+        nextProducerId > before.nextProducerId,
+        () => `${nextProducerId}`,
+      );
     }
     for (const [brokerId, memberships] of this.#staleMemberships) {
       for (const membership of memberships)
         if (!hasMembership(after, brokerId, membership)) memberships.delete(membership);
       if (after.brokers.get(brokerId)?.isFenced !== false) continue;
       this.#verdict.check(
-        "R5",
+        "restart-fencing",
         memberships.size === 0,
         () =>
-          `broker ${brokerId} is unfenced at ${offset}, and still in ${[...memberships].join(", ")}`,
+          `Broker ${brokerId} is unfenced at offset ${offset} after an unclean restart, but is still in the ISR or ELR of ${[...memberships].join(", ")}`,
       );
       this.#staleMemberships.delete(brokerId);
     }
@@ -105,14 +118,14 @@ export class ImageChecks {
   #checkPartition({ name }: TopicImage, partition: PartitionImage, image: MetadataImage): void {
     const { leader, isr, eligibleLeaderReplicas: elr, partitionIndex } = partition;
     const text = (): string => `${name}-${partitionIndex}: ${JSON.stringify(partition)}`;
-    this.#verdict.check("R-6", leader === NO_LEADER || isr.includes(leader), text);
+    this.#verdict.check("leader-in-isr", leader === NO_LEADER || isr.includes(leader), text);
     this.#verdict.check(
-      "R-16",
+      "elr-has-committed",
       elr.every((id) => !isr.includes(id)),
       text,
     );
     this.#verdict.check(
-      "R-6",
+      "leader-in-isr",
       leader === NO_LEADER || !isFencedOrUnregistered(image.brokers.get(leader)),
       text,
     );
@@ -124,23 +137,27 @@ export class ImageChecks {
     { after }: { readonly before: MetadataImage; readonly after: MetadataImage },
   ): void {
     const text = (): string =>
-      `${name}-${partition.partitionIndex}: ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
+      `${name}-${partition.partitionIndex} changed from ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
     const { leader, leaderEpoch, isr, eligibleLeaderReplicas: elr } = partition;
-    this.#verdict.check("R-13", partition.partitionEpoch > old.partitionEpoch, text);
+    this.#verdict.check(
+      "partition-epoch-increases",
+      partition.partitionEpoch > old.partitionEpoch,
+      text,
+    );
     const isNewLeader = leader !== old.leader;
     const isEpochRight = isNewLeader
       ? leaderEpoch > old.leaderEpoch
       : leaderEpoch >= old.leaderEpoch;
-    this.#verdict.check("R-9", isEpochRight, text);
+    this.#verdict.check("one-leader-per-epoch", isEpochRight, text);
     const joined = isr.filter((id) => !old.isr.includes(id));
     this.#verdict.check(
-      "R-12",
+      "isr-join-caught-up",
       joined.every((id) => !isFencedOrUnregistered(after.brokers.get(id))),
       text,
     );
     const eligible = elr.filter((id) => !old.eligibleLeaderReplicas.includes(id));
     this.#verdict.check(
-      "R-16",
+      "elr-has-committed",
       eligible.every((id) => old.isr.includes(id)),
       text,
     );
@@ -152,7 +169,11 @@ export class ImageChecks {
     // So may a new replica when a reassignment completes: the old leader proposed an ISR that drops
     // itself and includes the new leader.
     const isHandedOver = old.removingReplicas.includes(old.leader) && isReassigned(partition);
-    this.#verdict.check("R-18", isKnown || isHandedOver || this.#mayBeUnclean(name, after), text);
+    this.#verdict.check(
+      "unclean-election-opt-in",
+      isKnown || isHandedOver || this.#mayBeUnclean(name, after),
+      text,
+    );
   }
 
   #mayBeUnclean(topic: string, image: MetadataImage): boolean {

@@ -166,7 +166,7 @@ export class ClusterNode {
           },
           onMetadataLost: (error) => {
             if (this.process !== process) return;
-            watcher.onLog(this, "fatal", { error }, "the process ends with its metadata log");
+            watcher.onLog(this, "fatal", { error }, "Exiting because the metadata log is lost");
             this.kill();
           },
         },
@@ -214,7 +214,7 @@ export class ClusterNode {
    * notice only when the node is back or a timeout expires.
    */
   powerOff(): void {
-    this.#dependencies.trace.add("power cut", this.machine);
+    this.#dependencies.trace.add("power loss", this.machine);
     this.#end("power");
     for (const { path, survival } of this.disk.powerOff())
       this.#dependencies.trace.add("fate", path, survival);

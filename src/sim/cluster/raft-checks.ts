@@ -78,11 +78,12 @@ export class RaftChecks {
         const values = [...records];
         const expected = reference.imageAt(endOffset);
         verdict.check(
-          "K11",
+          "snapshot-matches-log",
           imageText(replayed(values)) === imageText(expected),
-          () => `node ${node.id} takes a snapshot to ${endOffset}`,
+          () =>
+            `Node ${node.id} took a snapshot at offset ${endOffset} that differs from the replayed log`,
         );
-        verdict.logEvent(`node ${node.id} takes a snapshot to ${endOffset}`);
+        verdict.logEvent(`node ${node.id} takes a snapshot at offset ${endOffset}`);
         return raft.createSnapshot(endOffset, timestampMs, values);
       },
       close: () => raft.close(),
@@ -99,7 +100,11 @@ export class RaftChecks {
         listener.onCommitted(batches);
       },
       onSnapshot: (part) => {
-        verdict.check("K12", !delivered.leads, () => `node ${node.id} leads, and loads a snapshot`);
+        verdict.check(
+          "leader-loads-no-snapshot",
+          !delivered.leads,
+          () => `Node ${node.id} loaded a snapshot while it was the leader`,
+        );
         if (part.isFirst) parts = [];
         parts.push(...part.records.map((record) => Buffer.from(record)));
         if (part.isLast) {
@@ -116,10 +121,10 @@ export class RaftChecks {
         if (delivered.leads) {
           const needed = reference.endBefore(leaderEpoch);
           verdict.check(
-            "K4",
+            "leader-completeness",
             delivered.offset >= needed,
             () =>
-              `node ${node.id} leads ${leaderEpoch}, was given ${delivered.offset} of ${needed}`,
+              `Node ${node.id} became leader of epoch ${leaderEpoch} having applied up to offset ${delivered.offset}, but ${needed} is committed`,
           );
         }
         listener.onLeaderChange(leader);
@@ -127,7 +132,7 @@ export class RaftChecks {
       onFailure: (error) => {
         delivered.leads = false;
         if (node.process !== null) this.#failed.add(node.process);
-        verdict.logEvent(`node ${node.id}: its log has failed: ${error.message}`);
+        verdict.logEvent(`node ${node.id}: the metadata log failed: ${error.message}`);
         listener.onFailure(error);
       },
     };
@@ -141,26 +146,28 @@ export class RaftChecks {
   ): void {
     const { verdict, reference } = this.#dependencies;
     verdict.check(
-      "K17",
+      "applied-is-prefix",
       batch.baseOffset === delivered.offset,
-      () => `node ${node.id} was given ${batch.baseOffset} after ${delivered.offset}`,
+      () =>
+        `Node ${node.id} received a committed batch at offset ${batch.baseOffset}, expected ${delivered.offset}`,
     );
     delivered.offset = batch.lastOffset + 1;
     if (!reference.isNew(batch)) {
       verdict.check(
-        "K5",
+        "state-machine-safety",
         reference.has(batch),
-        () => `node ${node.id} was given another ${batch.baseOffset}`,
+        () =>
+          `Node ${node.id} received a different committed batch at offset ${batch.baseOffset} than another node`,
       );
       return;
     }
     const { leader, highWatermark } = raft;
     if (leader.leaderId === node.id && highWatermark === delivered.offset) {
       verdict.check(
-        "K8",
+        "commit-own-epoch",
         batch.leaderEpoch === leader.leaderEpoch,
         () =>
-          `leader of ${leader.leaderEpoch} found ${batch.baseOffset}/${batch.leaderEpoch} committed`,
+          `The leader of epoch ${leader.leaderEpoch} advanced the high watermark to the batch at offset ${batch.baseOffset} of epoch ${batch.leaderEpoch}`,
       );
     }
     reference.add(node, batch);
@@ -174,10 +181,19 @@ export class RaftChecks {
   ): void {
     const { verdict, reference } = this.#dependencies;
     const { endOffset } = part;
-    verdict.check("K17", endOffset >= before, () => `node ${node.id} went back to ${endOffset}`);
+    verdict.check(
+      "applied-is-prefix",
+      endOffset >= before,
+      () => `Node ${node.id} loaded a snapshot at offset ${endOffset}, below what it had applied`,
+    );
     const isSame = imageText(replayed(values)) === imageText(reference.imageAt(endOffset));
-    verdict.check("K11", isSame, () => `node ${node.id} loads a snapshot to ${endOffset}`);
-    verdict.logEvent(`node ${node.id} begins with the snapshot to ${endOffset}`);
+    verdict.check(
+      "snapshot-matches-log",
+      isSame,
+      () =>
+        `Node ${node.id} loaded a snapshot at offset ${endOffset} that differs from the replayed log`,
+    );
+    verdict.logEvent(`node ${node.id} loads the snapshot at offset ${endOffset}`);
   }
 
   /** Checks the nodes that took part in the last event. */
@@ -200,9 +216,10 @@ export class RaftChecks {
     const sinceMs = this.#sinceMs(process, before, now);
     this.#observations.set(process, { state: now, sinceMs, atMs: nowMs() });
     verdict.check(
-      "K10",
+      "no-committed-metadata-truncation",
       nextOffset >= highWatermark,
-      () => `node ${node.id} has ${nextOffset}, committed is ${highWatermark}`,
+      () =>
+        `The log end offset ${nextOffset} of node ${node.id} is below its high watermark ${highWatermark}`,
     );
     if (before === undefined) {
       this.#checkVoters(node, raft);
@@ -224,10 +241,10 @@ export class RaftChecks {
   #compare(node: ClusterNode, process: NodeProcess, before: State, now: State): void {
     const { verdict } = this.#dependencies;
     verdict.check(
-      "K9",
+      "majority-fsynced",
       now.highWatermark >= before.highWatermark,
       () =>
-        `the high watermark of ${node.id} falls from ${before.highWatermark} to ${now.highWatermark}`,
+        `The high watermark of node ${node.id} fell from ${before.highWatermark} to ${now.highWatermark}`,
     );
     // An epoch that could not be persisted on a full disk was never sent to a peer, so after
     // recovery the node may fall back to the persisted one.
@@ -235,15 +252,16 @@ export class RaftChecks {
       ? (node.durableLog.state()?.leaderEpoch ?? 0)
       : Infinity;
     verdict.check(
-      "K7",
+      "epoch-monotonic",
       now.epoch >= Math.min(before.epoch, durableEpoch),
-      () => `node ${node.id} goes from epoch ${before.epoch} to ${now.epoch}`,
+      () => `The epoch of node ${node.id} fell from ${before.epoch} to ${now.epoch}`,
     );
     if (!now.isLeader || !before.isLeader || now.epoch !== before.epoch) return;
     verdict.check(
-      "K2",
+      "leader-append-only",
       now.nextOffset >= before.nextOffset,
-      () => `leader ${node.id} cuts its log from ${before.nextOffset} to ${now.nextOffset}`,
+      () =>
+        `Leader ${node.id} truncated its log from offset ${before.nextOffset} to ${now.nextOffset}`,
     );
   }
 
@@ -256,16 +274,20 @@ export class RaftChecks {
     const textOf = (keys: readonly ReplicaKey[]): string =>
       keys.map(replicaKeyString).sort().join();
     const [known, actual] = [textOf(wire.voters), textOf(voters)];
-    verdict.check("K13", known === actual, () => `node ${node.id} goes by ${actual}, not ${known}`);
     verdict.check(
-      "R14",
-      voters.length === this.#dependencies.voterCount,
-      () => `a cluster of ${actual} alone was founded`,
+      "single-voter-change",
+      known === actual,
+      () => `Node ${node.id} has the voters ${actual}, expected ${known}`,
     );
     verdict.check(
-      "R14",
+      "quorum-bootstrap",
+      voters.length === this.#dependencies.voterCount,
+      () => `The quorum was bootstrapped with only the voters ${actual}`,
+    );
+    verdict.check(
+      "quorum-bootstrap",
       known === actual,
-      () => `node ${node.id} is of ${actual}, not of ${known}`,
+      () => `Node ${node.id} belongs to the quorum ${actual}, expected ${known}`,
     );
   }
 
@@ -277,9 +299,10 @@ export class RaftChecks {
     const needed = Math.floor((others.length + 1) / 2);
     const lastMs = Math.max(sinceMs, times[needed - 1] ?? nowMs());
     verdict.check(
-      "K15",
+      "pre-vote-and-check-quorum",
       nowMs() - lastMs < MAX_WITHOUT_MAJORITY_MS,
-      () => `${node.id} leads, and has heard no majority since ${Math.round(lastMs)} ms`,
+      () =>
+        `Node ${node.id} is still the leader with no fetches from a majority since ${Math.round(lastMs)} ms`,
     );
   }
 }

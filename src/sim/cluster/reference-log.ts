@@ -53,7 +53,7 @@ export class ReferenceLog {
   }
 
   imageAt(endOffset: number): MetadataImage {
-    return must(this.#images.get(endOffset), "a snapshot ends where a batch does");
+    return must(this.#images.get(endOffset), "a snapshot ends at a batch boundary");
   }
 
   /** The end offset of everything committed in epochs before `leaderEpoch`. */

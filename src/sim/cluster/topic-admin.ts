@@ -65,7 +65,7 @@ export class TopicAdmin {
       brokerIds: Array.from({ length: replicationFactor }, (__, replicaIndex) =>
         must(
           ids[(start + partitionIndex + replicaIndex) % ids.length],
-          "as many brokers as replicas",
+          "the index selects a broker",
         ),
       ),
     }));
@@ -115,7 +115,7 @@ export class TopicAdmin {
     const { topic, partitionIndex } = pick(random, this.#cluster.partitions);
     const { id, options } = pick(random, this.#cluster.brokers);
     const path = pick(random, [options.logDirectory, ...options.otherDirectories]);
-    this.#cluster.verdict.logEvent(`  ${topic}-${partitionIndex} on ${id} to ${path}`);
+    this.#cluster.verdict.logEvent(`  move ${topic}-${partitionIndex} on broker ${id} to ${path}`);
     const body = { dirs: [{ path, topics: [{ name: topic, partitions: [partitionIndex] }] }] };
     const toBroker = { ...this.#world, bootstrapPorts: [options.clientPort] };
     await this.#tryOnce(async (client, connection) => {
@@ -149,7 +149,7 @@ export class TopicAdmin {
   }
 
   async #move({ topic, partitionIndex }: PartitionRef, replicas: readonly number[]): Promise<void> {
-    this.#cluster.verdict.logEvent(`  ${topic}-${partitionIndex} to ${replicas.join()}`);
+    this.#cluster.verdict.logEvent(`  reassign ${topic}-${partitionIndex} to ${replicas.join()}`);
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
     await this.#tryOnce(async (client, connection) => {
       const body = { topics, timeoutMs: TIMEOUT_MS };

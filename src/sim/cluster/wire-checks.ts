@@ -109,9 +109,10 @@ export class WireChecks {
   onLeader(source: string, leaderId: number, epoch: number): void {
     const known = this.#leaders.get(epoch) ?? leaderId;
     this.#verdict.check(
-      "K1",
+      "election-safety",
       known === leaderId,
-      () => `${source}: ${leaderId} leads ${epoch}, not ${known}`,
+      () =>
+        `According to ${source}, node ${leaderId} leads epoch ${epoch}, but node ${known} already does`,
     );
     if (!this.#leaders.has(epoch)) this.#verdict.logEvent(`node ${leaderId} leads epoch ${epoch}`);
     this.#leaders.set(epoch, known);
@@ -155,18 +156,20 @@ export class WireChecks {
     const state = node.durableLog.state();
     const durable = state?.leaderEpoch ?? 0;
     this.#verdict.check(
-      "K7",
+      "epoch-monotonic",
       durable >= epoch,
-      () => `${key} says ${message.kind} ${epoch}, its disk ${durable}`,
+      () =>
+        `Replica ${key} sent ${message.kind} in epoch ${epoch}, but its durable epoch is ${durable}`,
     );
     // Messages of one process may be reordered, so compare only with the epochs that earlier
     // processes sent.
     const sent = this.#sentEpochs.get(key) ?? { process: 0, before: 0, max: 0 };
     if (sent.process !== process.number) sent.before = sent.max;
     this.#verdict.check(
-      "K7",
+      "epoch-monotonic",
       epoch >= sent.before,
-      () => `${key} says ${message.kind} in ${epoch}, and has said ${sent.before}`,
+      () =>
+        `Replica ${key} sent ${message.kind} in epoch ${epoch}, but used epoch ${sent.before} before it restarted`,
     );
     sent.process = process.number;
     sent.max = Math.max(sent.max, epoch);
@@ -180,9 +183,9 @@ export class WireChecks {
       case "beginQuorumEpoch":
         this.onLeader(`node ${node.id}`, node.id, message.epoch);
         this.#verdict.check(
-          "K14",
+          "observers-never-vote",
           this.isVoter(node),
-          () => `observer ${key} leads ${message.epoch}`,
+          () => `Observer ${key} is the leader of epoch ${message.epoch}`,
         );
         break;
       case "fetch":
@@ -204,9 +207,10 @@ export class WireChecks {
   #onFetchSent(node: ClusterNode, fetchOffset: number): void {
     const synced = node.durableLog.endOffset();
     this.#verdict.check(
-      "K9",
+      "majority-fsynced",
       synced >= fetchOffset,
-      () => `${node.id} promised ${fetchOffset}, synced ${synced}`,
+      () =>
+        `Node ${node.id} fetched at offset ${fetchOffset}, but has fsynced only up to ${synced}`,
     );
   }
 
@@ -217,12 +221,13 @@ export class WireChecks {
       const granted = this.#preVotes.get(process)?.size ?? 0;
       const needed = Math.floor((this.voters?.length ?? 0) / 2);
       this.#verdict.check(
-        "K15",
+        "pre-vote-and-check-quorum",
         granted >= needed,
-        () => `${key} stands for ${epoch} with ${granted} pre-votes of others`,
+        () =>
+          `Replica ${key} became a candidate in epoch ${epoch} with only ${granted} pre-votes from other voters`,
       );
       this.#preVotes.delete(process);
-      this.#verdict.logEvent(`node ${node.id} stands for election in epoch ${epoch}`);
+      this.#verdict.logEvent(`node ${node.id} becomes a candidate in epoch ${epoch}`);
     }
     this.#onVote(node, { key, epoch, candidateId: node.id });
   }
@@ -232,18 +237,30 @@ export class WireChecks {
     vote: { readonly key: string; readonly epoch: number; readonly candidateId: number },
   ): void {
     const { key, epoch, candidateId } = vote;
-    this.#verdict.check("K14", this.isVoter(node), () => `observer ${key} votes in ${epoch}`);
-    this.#verdict.check("K18", !node.hasCorruptVoteFile, () => `${key} votes in ${epoch}`);
+    this.#verdict.check(
+      "observers-never-vote",
+      this.isVoter(node),
+      () => `Observer ${key} voted in epoch ${epoch}`,
+    );
+    this.#verdict.check(
+      "no-vote-without-state",
+      !node.hasCorruptVoteFile,
+      () => `Replica ${key} voted in epoch ${epoch} although its quorum-state file is corrupt`,
+    );
     const name = `${key}/${epoch}`;
     const first = this.#votes.get(name) ?? candidateId;
     this.#verdict.check(
-      "K6",
+      "vote-persisted",
       first === candidateId,
-      () => `${name} is given to ${first} and ${candidateId}`,
+      () => `Vote ${name} (replica/epoch) was granted to both ${first} and ${candidateId}`,
     );
     this.#votes.set(name, first);
     const state = node.durableLog.state();
     const isDurable = (state?.leaderEpoch ?? 0) > epoch || state?.voted?.nodeId === candidateId;
-    this.#verdict.check("K6", isDurable, () => `${name} is not on the disk`);
+    this.#verdict.check(
+      "vote-persisted",
+      isDurable,
+      () => `Vote ${name} (replica/epoch) was sent before it was durable`,
+    );
   }
 }

@@ -162,7 +162,7 @@ export class ClusterWorld implements NodeWatcher {
   node(nodeId: number): ClusterNode {
     return must(
       this.nodes.find(({ id }) => id === nodeId),
-      "the node is there",
+      "the node id is in the plan",
     );
   }
 
@@ -227,13 +227,13 @@ export class ClusterWorld implements NodeWatcher {
 
   onStartFailure(node: ClusterNode, error: unknown): void {
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    this.verdict.logEvent(`node ${node.id} gives up: ${text}`);
+    this.verdict.logEvent(`node ${node.id} fails to start: ${text}`);
     if (this.corruptedNodes.has(node.id)) return;
     const stack = error instanceof Error ? error.stack : "";
     // A node may legitimately fail to start on a failing disk.
     const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
     if (isExplained && this.plan.mayFailToStart) return;
-    this.verdict.report("crash", `node ${node.id} does not start: ${text}\n${stack ?? ""}`);
+    this.verdict.report("crash", `Node ${node.id} failed to start: ${text}\n${stack ?? ""}`);
   }
 
   onLog(node: ClusterNode, level: string, fields: object, message: string): void {
@@ -260,9 +260,10 @@ export class ClusterWorld implements NodeWatcher {
       return durableLog.holds({ baseOffset, leaderEpoch });
     }).length;
     this.verdict.check(
-      "K9",
+      "majority-fsynced",
       durableCount > voters.length / 2,
-      () => `${baseOffset}/${leaderEpoch} is committed, and on ${durableCount} platters`,
+      () =>
+        `The batch at offset ${baseOffset} of epoch ${leaderEpoch} is committed but durable on only ${durableCount} voters`,
     );
   }
 }

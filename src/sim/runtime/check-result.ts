@@ -3,78 +3,85 @@
  * docs/internals/durability-rules.md.
  */
 export const RULES = {
-  K1: "an epoch has one leader, on the wire and in each process",
-  K2: "a leader's log only grows while it leads",
-  K3: "one (offset, epoch) has one content on all platters",
-  K4: "who leads has been given all that was committed in earlier epochs",
-  K5: "each offset is delivered with one content on all nodes",
-  K6: "a vote that is sent is on the sender's platter, and is one in its epoch",
-  K7: "no epoch is spoken in that is not on the platter, and none falls",
-  K8: "the last record that a leader finds committed is of its own epoch",
-  K9: "the high watermark never falls; what is committed is on a majority's platters; a fetch promises no more",
-  K10: "nothing below the high watermark is cut",
-  K11: "a snapshot that is taken or loaded is what replaying the prefix comes to",
-  K12: "no leader loads a snapshot",
-  K13: "all nodes go by the same voters, which nobody has changed",
-  K14: "nobody but a voter votes, stands for election or leads",
-  K15: "a candidate has a majority's pre-votes; a leader hears a majority",
-  K16: "broker epochs are offsets of registrations, and all nodes fence the same brokers",
-  K17: "what a node applies is the log without a gap, from its start",
-  K18: "a node whose vote file is damaged does not vote",
-  "R-6": "a leader is in the ISR and is not fenced when it is elected",
-  "R-9": "leader epochs never fall, and rise with each new leader",
-  "R-12": "who joins an ISR is there and not fenced",
-  "R-13": "each change raises the partition's epoch",
-  "R-16": "ISR and ELR share no member, and none comes into the ELR but from the ISR",
-  "R-18": "no unclean election, where none is enabled",
-  R5: "no broker is unfenced before an unclean restart has cost it its place in ISR and ELR",
-  R14: "all nodes have one founder's cluster",
-  X4: "no producer id is handed out twice",
-  E15: "an answered change is committed when it is answered, and stays, on all nodes",
-  E16: "no topic id comes twice, and what was deleted stays so",
-  forwarding: "any broker takes any admin request: no client is told to look for the controller",
+  K1: "each epoch has at most one leader, in messages and in every process's state",
+  K2: "a leader only appends to its log",
+  K3: "an (offset, epoch) has the same content on every node's durable storage",
+  K4: "a leader has applied everything committed in earlier epochs",
+  K5: "every node applies the same record at each offset",
+  K6: "a vote is durable before it is sent, and a node votes once per epoch",
+  K7: "an epoch is durable before it is used in a message, and never decreases",
+  K8: "a leader advances the high watermark only to a record of its own epoch",
+  K9: "the high watermark never decreases, committed records are durable on a majority, and a fetch reports only durable records",
+  K10: "the metadata log is never truncated below the high watermark",
+  K11: "a snapshot equals the result of replaying the log up to its offset",
+  K12: "a leader never loads a snapshot",
+  K13: "all nodes use the same, unchanged voter set",
+  K14: "only voters vote, become candidates or lead",
+  K15: "a candidate has pre-votes from a majority, and a leader stays in contact with a majority",
+  K16: "a broker epoch is the offset of its registration, and all nodes fence the same brokers",
+  K17: "a node applies the log from its start, without gaps",
+  K18: "a node with a corrupt quorum state file does not vote",
+  "leader-in-isr": "a leader is in the ISR and unfenced when it is elected",
+  "one-leader-per-epoch": "the leader epoch never decreases, and increases with each new leader",
+  "isr-join-caught-up": "a replica that joins the ISR is registered and unfenced",
+  "partition-epoch-increases": "every partition change increases the partition epoch",
+  "elr-has-committed": "the ISR and ELR are disjoint, and replicas enter the ELR only from the ISR",
+  "unclean-election-opt-in": "no unclean election happens unless it is enabled",
+  R5: "after an unclean restart, a broker leaves the ISR and ELR before it is unfenced",
+  R14: "all nodes belong to the same bootstrapped cluster",
+  X4: "no producer id is allocated twice",
+  E15: "an acknowledged metadata change is committed and survives on all nodes",
+  E16: "topic ids are never reused, and a deleted topic stays deleted",
+  forwarding: "every broker accepts admin requests, so clients never have to find the controller",
 } as const;
 
 /**
  * The additional invariants that are checked on replicated partitions and consumer groups, by name.
  */
 export const DATA_RULES = {
-  "R-1": "one (offset, epoch) has the same bytes on all replicas, and the same batches before it",
-  "R-2": "who leads has all that earlier leaders have exposed",
-  "R-3": "what becomes committed is on every member of the ISR",
-  "R-4": "the true ISR has all below the high watermark of whoever thinks that it leads",
-  "R-5": "the true ISR has all below the true leader's high watermark",
-  "R-7": "members of an ISR that the leader has not heard of yet count for its high watermark",
-  "R-8": "a leader's high watermark only rises",
-  "R-10": "a high watermark rises by who has followed in its epoch only",
-  "R-11": "nothing that is committed is cut off",
-  "R-14": "no follower's high watermark is above what leaders have exposed",
-  "R-15": "no high watermark rises while the ISR is below min.insync.replicas",
-  "R-17": "no deposed leader acknowledges: acks=all never, acks=1 within its lease",
-  "R-19": "a consumer that has read to an offset is not sent back",
-  "R-20": "old replicas go when all new ones are in the ISR",
-  R1: "what is acked is written",
-  R16: "a broker whose process dies is fenced at once, where nothing else is wrong",
-  G1: "a group's generation only rises",
-  G2: "nobody commits for a generation that is over, or as a member that is none",
-  G3: "what a group has committed last is what it is told",
+  "replica-log-matching":
+    "replicas with the same (offset, epoch) have identical logs up to that offset",
+  "committed-never-lost": "a leader has every record that earlier leaders exposed",
+  "committed-on-all-isr": "a record is on every ISR member when it is committed",
+  "strong-isr":
+    "the controller's ISR has every record below the high watermark of any replica that acts as leader",
+  "weak-isr": "the controller's ISR has every record below the current leader's high watermark",
+  "high-watermark-covers-pending-isr":
+    "the high watermark waits for new ISR members even before the leader learns that they were added",
+  "high-watermark-monotonic": "a leader's high watermark never decreases",
+  "same-epoch-progress": "only fetches in the current leader epoch advance the high watermark",
+  "no-committed-truncation": "committed records are never truncated",
+  "follower-high-watermark-bounded":
+    "a follower's high watermark never exceeds what leaders have exposed",
+  "high-watermark-needs-min-isr":
+    "the high watermark does not advance while the ISR is below min.insync.replicas",
+  "no-deposed-leader-ack":
+    "a deposed leader never acknowledges acks=all, and acknowledges acks=1 only within its lease",
+  "no-consumer-rewind": "an offset that a consumer has reached stays in range",
+  "reassignment-keeps-replicas":
+    "a reassignment removes old replicas only after all new ones are in the ISR",
+  R1: "a record is written before it is acknowledged",
+  R16: "a crashed broker is fenced immediately if there is no other fault",
+  G1: "a group's generation never decreases",
+  G2: "commits from an old generation or a fenced member are rejected",
+  G3: "OffsetFetch returns the last acknowledged commit",
   G7: "a generation has one leader and one assignment",
-  G9: "a static member that comes back has its assignment",
-  G11: "who has left a group does not live in it",
-  S1: "offsets of batches rise, as a client reads them",
-  S2: "what is read, for a client or a follower, has the checksum that it says",
-  S3: "a log that is opened again is what it was, cut where a batch ends",
-  S4: "no crash takes what a replica has counted as safe",
-  S18: "nobody reads what is not committed",
-  X1: "a producer that keeps its order is never told of a gap",
+  G9: "a static member keeps its assignment when it rejoins",
+  G11: "requests from a member that left the group are rejected",
+  S1: "the batches that a client reads have increasing offsets",
+  S2: "every batch that a client or follower reads has a valid checksum",
+  S3: "recovery yields a prefix of the log that ends at a batch boundary",
+  S4: "a crash never loses records that a replica counted as durable",
+  S18: "consumers read only committed records",
+  X1: "a producer that sends in order never gets a sequence error",
 } as const;
 
 /** The name of a violated invariant, or the category of a finding that has no invariant. */
 export type Rule =
   | keyof typeof RULES
   | keyof typeof DATA_RULES
-  | "G10"
-  | "R12"
+  | "offsets-expire-when-empty"
+  | "metadata-always-fsynced"
   | "refusal"
   | "complaint"
   | "crash"

@@ -93,7 +93,9 @@ export class SimDisk {
       for (const directory of directoriesOf(change)) {
         if (directory.location !== null) continue;
         const location = tree.temporaryLocation();
-        void this.durable.mkdir(must(tree.locationPath(location), "the root has a place"));
+        void this.durable.mkdir(
+          must(tree.locationPath(location), "the root directory must have a location"),
+        );
         directory.location = location;
       }
       const step = tree.stepFor(change);
@@ -231,7 +233,7 @@ export class ProcessDisk implements Disk {
     for (const { file, buffers, position } of this.#writesInFlight) {
       const bytes = Buffer.concat(buffers);
       const doneBytes = [0, randomBelow(random, bytes.length + 1), bytes.length];
-      const writtenBytes = must(doneBytes[randomBelow(random, 3)], "one of three fates");
+      const writtenBytes = must(doneBytes[randomBelow(random, 3)], "the index must be in range");
       if (writtenBytes > 0) void file.writev([bytes.subarray(0, writtenBytes)], position);
     }
     for (const file of this.#openFiles) void file.close();

@@ -261,7 +261,7 @@ class Endpoint implements Connection {
   }
 
   get #far(): Endpoint {
-    return must(this.#peer, "a connection has two ends");
+    return must(this.#peer, "the endpoint must have a peer");
   }
 
   /**

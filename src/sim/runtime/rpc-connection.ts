@@ -161,7 +161,7 @@ export class SimRpcConnection {
     const service = accepter.services.get(name);
     const admission = service?.({ bytes: opening, remote: owner.machine }) ?? {
       kind: "rejected",
-      message: `there is no ${name} here`,
+      message: `unknown service ${name}`,
     };
     if (admission.kind === "silent") return;
     if (admission.kind === "rejected") {
@@ -219,7 +219,7 @@ class StreamEnd implements RpcStream {
   }
 
   get peer(): StreamEnd {
-    return must(this.#peer, "a stream has two ends");
+    return must(this.#peer, "the stream end must have a peer");
   }
 
   get isOver(): boolean {
@@ -409,7 +409,7 @@ class Pipe {
       this.#heldCount += 1;
       return;
     }
-    const packet = must(this.#packets.shift(), "each event of a pipe has its parcel");
+    const packet = must(this.#packets.shift(), "every delivery event must have a packet");
     this.#queuedBytes -= packet.bytes;
     packet.deliver();
     if (packet.bytes > 0 && this.#queuedBytes === 0) this.onDrain();

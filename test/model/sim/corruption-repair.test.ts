@@ -65,7 +65,7 @@ async function run(script: DataScript, seed = 3): Promise<void> {
 }
 
 test(
-  "R10: a bit that rots while its broker leads: another leads, the batch is repaired, all is served",
+  "moves leadership, repairs the batch and serves every record after a bit flips in the leader's log",
   { timeout: 120_000 },
   async () => {
     const seen: unknown[] = [];
@@ -78,7 +78,7 @@ test(
       await until(
         world,
         () => corruptRangesOf(world, leader).length === 0,
-        "the leader's log is whole",
+        "the leader's log is repaired",
       );
       seen.push(await readAll(world, leader), world.partitionLeader(PARTITION) === leader);
     });
@@ -87,7 +87,7 @@ test(
 );
 
 test(
-  "R10: a bit that has rotten in a follower's log while it was down",
+  "repairs a follower's log in which a bit flipped while the follower was down",
   { timeout: 120_000 },
   async () => {
     const seen: unknown[] = [];
@@ -101,9 +101,13 @@ test(
       await until(
         world,
         () => corruptRangesOf(world, follower).length > 0,
-        "the recovery finds it",
+        "recovery finds the corruption",
       );
-      await until(world, () => corruptRangesOf(world, follower).length === 0, "it is repaired");
+      await until(
+        world,
+        () => corruptRangesOf(world, follower).length === 0,
+        "the follower's log is repaired",
+      );
       seen.push(await readAll(world, follower));
     });
     expect(seen).toEqual([null]);
@@ -111,7 +115,7 @@ test(
 );
 
 test(
-  "R10: bits that rot in all replicas, one after the other, while the power of one node goes",
+  "repairs bit flips on each replica in turn while nodes lose power",
   { timeout: 240_000 },
   async () => {
     const seen = { rotten: 0, repaired: 0 };

@@ -14,7 +14,7 @@ import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 const CONFIG = { ...LOG_CONFIG, flushMessages: 1, segmentBytes: 500, retentionMs: Infinity };
 
 test.each(Array.from({ length: 20 }, (_, seed) => seed))(
-  "what DeleteRecords has answered for does not come back when the power goes: seed %i",
+  "an acknowledged DeleteRecords survives power loss: seed %i",
   async (seed) => {
     const world = diskWorld(seed, 50);
     const { run } = world;
@@ -55,12 +55,12 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
 );
 
 test.each([
-  ["the power of all goes", 1],
-  ["the power of all goes", 2],
-  ["the leader dies", 3],
-  ["the leader dies", 4],
+  ["all nodes lose power", 1],
+  ["all nodes lose power", 2],
+  ["the leader crashes", 3],
+  ["the leader crashes", 4],
 ])(
-  "what DeleteRecords has answered for does not come back when %s and another leads: seed %i",
+  "an acknowledged DeleteRecords survives when %s and another broker becomes leader: seed %i",
   async (fault, seed) => {
     const world = await threeNodes(new SeededRandom(`deletions-${seed}`));
     let startOffset = -1;
@@ -68,20 +68,23 @@ test.each([
       await formCluster(world, new SeededRandom(seed));
       await new TopicAdmin(world, "admin").createAll();
       await until(world, isInSync, "all replicas are in sync");
-      const leader = must(world.partitionLeader(PARTITION), "somebody leads");
-      const replicas = must(leader.process?.replicas, "it runs");
-      const partition = must(replicas.partition(PARTITION.topic, 0), "it knows that it leads");
+      const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");
+      const replicas = must(leader.process?.replicas, "the leader is running");
+      const partition = must(
+        replicas.partition(PARTITION.topic, 0),
+        "the leader has opened the partition",
+      );
       await partition.appendAsLeader(batch(10), { requiredAcks: -1, origin: "client" }).acked;
       const outcome = await replicas.deletions.deleteBefore(partition, 7, 10_000);
       expect(outcome).toEqual({ lowWatermark: 7, isTimedOut: false });
       const others = world.brokers.filter((node) => node !== leader);
-      if (fault === "the leader dies") leader.kill();
+      if (fault === "the leader crashes") leader.kill();
       else for (const node of world.brokers) node.powerOff();
       for (const node of others) world.start(node);
       const newLeaderPartitions = () =>
         others.flatMap(({ process }) => process?.replicas?.partition(PARTITION.topic, 0) ?? []);
-      await until(world, () => newLeaderPartitions().length > 0, "another leads");
-      startOffset = must(newLeaderPartitions()[0], "it leads").logStartOffset;
+      await until(world, () => newLeaderPartitions().length > 0, "another broker is the leader");
+      startOffset = must(newLeaderPartitions()[0], "the partition has a new leader").logStartOffset;
     });
     expect(world.verdict.findings).toEqual([]);
     expect(startOffset).toBe(7);

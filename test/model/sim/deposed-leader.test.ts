@@ -36,7 +36,10 @@ const produce =
   };
 
 const endOfNextEpoch: SendRequest = async (client, brokerId) => {
-  const { leaderEpoch } = must(client.leaderOf(topic, partitionIndex), "it is led");
+  const { leaderEpoch } = must(
+    client.leaderOf(topic, partitionIndex),
+    "the partition has a leader",
+  );
   const partitions = [{ partition: partitionIndex, currentLeaderEpoch: -1, leaderEpoch }];
   const { topics } = await client.request(
     await client.broker(brokerId),
@@ -79,7 +82,7 @@ const deleteBoth: SendRequest = async (client, brokerId) => {
 async function depose(world: ClusterWorld, client: ClusterClient): Promise<number> {
   const findLeader = async () => {
     await client.refresh([topic]);
-    return must(client.leaderOf(topic, partitionIndex), "it is led").leaderId;
+    return must(client.leaderOf(topic, partitionIndex), "the partition has a leader").leaderId;
   };
   const firstId = await findLeader();
   expect(await produce(0)(client, firstId)).toBe("NONE");
@@ -95,15 +98,15 @@ async function depose(world: ClusterWorld, client: ClusterClient): Promise<numbe
 }
 
 describe.each([
-  ["X1: the next sequence", produce(2)],
-  ["R-19: the end of the next leader's epoch", endOfNextEpoch],
+  ["a produce with the next sequence number", produce(2)],
+  ["OffsetForLeaderEpoch for the new leader's epoch", endOfNextEpoch],
   ["a fetch beyond its log end", fetchAfterBoth],
-  ["a deletion of what the next leader has", deleteBoth],
-])("a leader that was deposed unawares, asked for %s (R15)", (_what, send) => {
+  ["DeleteRecords up to the new leader's log end", deleteBoth],
+])("a leader that does not know it was deposed, given %s", (_what, send) => {
   // With the last two seeds, the deposed leader's heartbeat reaches a controller before it receives
   // the new metadata.
   test.each([1, 27, 51])(
-    "sends the client on, while it is cut off and while it comes back: seed %i",
+    "responds NOT_LEADER_OR_FOLLOWER during the network partition and while it heals: seed %i",
     async (seed) => {
       const random = new SeededRandom(`deposed leader ${seed}`);
       const world = await threeNodes(random);

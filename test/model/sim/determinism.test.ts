@@ -16,15 +16,18 @@ function run(seed: number, wrapPorts?: (ports: Ports) => Ports): Promise<NodeRun
   return runNodeSeed({ seed, offload, wrapPorts });
 }
 
-describe("a run of the simulator", () => {
-  test.each([1, 2, 3, 4])("seed %i: the same hash twice, and no violation", async (seed) => {
-    const first = await run(seed);
-    expect(first.findings).toEqual([]);
-    expect(first.ackedCount).toBe(first.sentCount);
-    expect((await run(seed)).hash).toBe(first.hash);
-  });
+describe("a simulator run", () => {
+  test.each([1, 2, 3, 4])(
+    "has no findings and the same trace hash when repeated: seed %i",
+    async (seed) => {
+      const first = await run(seed);
+      expect(first.findings).toEqual([]);
+      expect(first.ackedCount).toBe(first.sentCount);
+      expect((await run(seed)).hash).toBe(first.hash);
+    },
+  );
 
-  test("other seeds have other hashes", async () => {
+  test("has a different trace hash for a different seed", async () => {
     const hashes = [(await run(7)).hash, (await run(8)).hash];
     expect(new Set(hashes).size).toBe(2);
   });
@@ -33,7 +36,7 @@ describe("a run of the simulator", () => {
     ["Date.now", "Date.now", () => Date.now()],
     ["a real timer", "setTimeout", () => setTimeout(() => undefined, 0)],
     ["Math.random", "Math.random", () => Math.random()],
-  ])("%s planted in a port makes it fail", async (_name, what, plant) => {
+  ])("fails if a port uses %s", async (_name, what, plant) => {
     let isPlanted = false;
     const result = await run(1, (ports) => ({
       ...ports,
@@ -53,7 +56,7 @@ describe("a run of the simulator", () => {
     ]);
   });
 
-  test("real chance that reaches the broker changes the hash", async () => {
+  test("has a different trace hash if unseeded randomness reaches the broker", async () => {
     let draw = 1;
     const unseeded: Random = {
       uint32: () => draw++,
@@ -86,8 +89,8 @@ function withoutFsync(disk: Disk): Disk {
   };
 }
 
-describe("the simulator can fail", () => {
-  test("a broker whose syncs do nothing is found out by a power cut", async () => {
+describe("the simulator's checks", () => {
+  test("detect a broker whose fsync does nothing after a power loss", async () => {
     // Either acknowledged records are missing, or the broker itself detects that fsynced data is
     // gone (rule `repair-from-replica`).
     const found: string[] = [];

@@ -8,15 +8,18 @@ import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const PREFERRED = 0;
 
-test("whoever waits for records while another takes the lead is sent to that one (KIP-951)", async () => {
+test("a fetch that is waiting during a leader change returns the new leader (KIP-951)", async () => {
   const random = new SeededRandom("leader hints");
   const world = await threeNodes(random);
   const { topic, partitionIndex } = PARTITION;
   await runScript(world, random, async () => {
     const client = new ClusterClient(world.clientWorld("consumer"), "consumer");
     await client.refresh([topic]);
-    const { topicId } = must(client.topic(topic), "it is known");
-    const { leaderId, leaderEpoch } = must(client.leaderOf(topic, partitionIndex), "it is led");
+    const { topicId } = must(client.topic(topic), "the topic exists");
+    const { leaderId, leaderEpoch } = must(
+      client.leaderOf(topic, partitionIndex),
+      "the partition has a leader",
+    );
     const fetched = client.request(await client.broker(leaderId), APIS.fetch, {
       version: 16,
       timeoutMs: 30_000,

@@ -102,12 +102,12 @@ async function expectContent(
   for (const [index, batch] of batches.entries()) expect(found[index]?.equals(batch)).toBe(true);
 }
 
-describe("a log that is killed and loses power, again and again", () => {
+describe("a log under repeated crashes and power losses", () => {
   test.each([
-    ["each batch synced", 1],
-    ["a sync after three", 3],
-    ["no sync", Infinity],
-  ])("with %s it keeps a prefix, and all that it called durable", async (_name, flushMessages) => {
+    ["an fsync after every batch", 1],
+    ["an fsync after every third batch", 3],
+    ["no fsync", Infinity],
+  ])("recovers a prefix that holds every durable batch, with %s", async (_name, flushMessages) => {
     let lostCount = 0;
     for (let seed = 0; seed < 25; seed += 1) {
       try {

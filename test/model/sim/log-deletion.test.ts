@@ -35,7 +35,7 @@ async function deletions(seed: number): Promise<void> {
   await run(manager.close(null));
 }
 
-test("what a deleted topic still had to write reaches no file of its successor (E16)", async () => {
+test("pending writes of a deleted topic never reach the files of a new topic with the same name", async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     try {
       await deletions(seed);

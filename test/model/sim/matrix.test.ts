@@ -29,28 +29,24 @@ function losing(runs: readonly ColumnRun[]): readonly string[] {
   );
 }
 
-test(
-  "A8, A10: all lose power: only a sync before the ack keeps every record",
-  TIMEOUT,
-  async () => {
-    // With this seed all nodes return. If the leader stayed down, acks=1 could lose records despite
-    // the fsync.
-    const runs = await run("A10/power-all", 4);
-    const lost = losing(runs);
-    expect(lost).toContain("A8");
-    // No row that fsyncs before every ack has lost a record.
-    expect(lost.filter((id) => ["A4", "A7", "A10", "A13"].includes(id))).toEqual([]);
-    const [again] = await run("A10/power-all", 4);
-    expect(again?.hash).toBe(runs[0]?.hash);
-    // The event log includes only the selected row's topic.
-    const story = eventsOf(again!, selectCells("A10/power-all")).join("\n");
-    expect(story).toMatch(/ A10: .* power-all, .* A10: /s);
-    expect(story).not.toContain(" A1: ");
-  },
-);
+test("only flush.messages=1 keeps every record when all nodes lose power", TIMEOUT, async () => {
+  // With this seed all nodes return. If the leader stayed down, acks=1 could lose records despite
+  // the fsync.
+  const runs = await run("A10/power-all", 4);
+  const lost = losing(runs);
+  expect(lost).toContain("A8");
+  // No row that fsyncs before every ack has lost a record.
+  expect(lost.filter((id) => ["A4", "A7", "A10", "A13"].includes(id))).toEqual([]);
+  const [again] = await run("A10/power-all", 4);
+  expect(again?.hash).toBe(runs[0]?.hash);
+  // The event log includes only the selected row's topic.
+  const story = eventsOf(again!, selectCells("A10/power-all")).join("\n");
+  expect(story).toMatch(/ A10: .* power-all, .* A10: /s);
+  expect(story).not.toContain(" A1: ");
+});
 
 test(
-  "B6, B7: the last replica standing loses power: the ELR has its records",
+  "eligible leader replicas keep the records when the last in-sync replica loses power",
   TIMEOUT,
   async () => {
     const lost = losing([

@@ -5,7 +5,7 @@ import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
 import { PLANTED_QUORUM_BUGS } from "./planted-quorum-bugs.ts";
 
 test.each([...PLANTED_DATA_BUGS, ...PLANTED_QUORUM_BUGS])(
-  "$name: the source has one place for it",
+  "$name: its snippet occurs exactly once in the source file",
   ({ file, from }) => {
     expect(readFileSync(join("src", file), "utf8").split(from)).toHaveLength(2);
   },

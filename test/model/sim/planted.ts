@@ -62,7 +62,11 @@ async function find(
     symlinkSync(resolve("node_modules"), join(root, "node_modules"));
     const path = join(root, "src", bug.file);
     const source = readFileSync(path, "utf8");
-    assert(source.split(bug.from).length === 2, "a bug has one place", () => bug);
+    assert(
+      source.split(bug.from).length === 2,
+      "the bug's snippet occurs exactly once in its file",
+      () => bug,
+    );
     writeFileSync(
       path,
       source.replace(bug.from, () => bug.to),

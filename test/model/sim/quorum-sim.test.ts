@@ -25,8 +25,8 @@ function resultOf(seed: number): Promise<QuorumRunResult> {
 
 const K_IDS = Array.from({ length: 18 }, (_, index) => `K${index + 1}`);
 
-describe("a run of several nodes", { timeout: 120_000 }, () => {
-  test("every K id has a checker, and a few runs make each of them look", async () => {
+describe("the quorum workload", { timeout: 120_000 }, () => {
+  test("has a check for every Raft invariant, and a few seeds exercise all checks", async () => {
     expect(Object.keys(RULES)).toEqual(expect.arrayContaining(K_IDS));
     const exercised = new Set<string>();
     for (const seed of [1, 2, 9]) {
@@ -37,14 +37,14 @@ describe("a run of several nodes", { timeout: 120_000 }, () => {
     expect(Object.keys(RULES).filter((rule) => !exercised.has(rule))).toEqual([]);
   });
 
-  test("a seed is sixty seconds of faults, two hundred commands and three faults at least", async () => {
+  test("runs at least 60 s of faults, 200 commands and 3 faults per seed", async () => {
     const { faultyMs, commandCount, faults } = await resultOf(1);
     expect(faultyMs).toBeGreaterThanOrEqual(60_000);
     expect(commandCount).toBeGreaterThanOrEqual(200);
     expect(Object.values(faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThan(2);
   });
 
-  test("the same seed gives the same hash, and another one another", async () => {
+  test("has the same trace hash for the same seed, and a different one for another seed", async () => {
     const first = await resultOf(1);
     expect((await run(1)).hash).toBe(first.hash);
     expect((await resultOf(2)).hash).not.toBe(first.hash);

@@ -21,7 +21,7 @@ function failLogAccess({ process, options }: ClusterNode): void {
 }
 
 test(
-  "R13: whoever leads a partition whose log it cannot open gives it up to a member of the ELR",
+  "a leader that cannot open its log resigns in favor of an eligible leader replica",
   { timeout: 120_000 },
   async () => {
     const result = await runDataSeed({
@@ -43,11 +43,11 @@ test(
         await until(
           world,
           () => world.partitionLeader(PARTITION) === last,
-          "the last one leads again",
+          "the former leader is elected again",
         );
         for (const node of others) world.start(node);
         const isLedByOther = (): boolean => others.includes(world.partitionLeader(PARTITION)!);
-        await until(world, isLedByOther, "another one leads");
+        await until(world, isLedByOther, "another broker is the leader");
         last.kill();
         world.start(last);
       },

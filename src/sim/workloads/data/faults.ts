@@ -18,8 +18,8 @@ export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Recor
     // Permanent disk loss is left to the quorum workload: this one checks what each replica had on
     // its disk.
     ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => !/wiped|vote/.test(name))),
-    "power cut of a slow disk": (schedule) => schedule.powerOffWithSlowDisk(schedule.anyNode()),
-    "power cut of a broken disk": (schedule) =>
+    "power loss with a slow disk": (schedule) => schedule.powerOffWithSlowDisk(schedule.anyNode()),
+    "power loss with a failing disk": (schedule) =>
       schedule.breakDisk(schedule.anyNode(), (node) => node.powerOff()),
     ...admin.changes,
     ...leaderFaults(admin),
@@ -30,8 +30,8 @@ export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Recor
 /** Faults aimed at partition leaders. */
 function leaderFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
-    "partition leader cut off": (schedule) => isolatePartitionLeader(schedule),
-    "leadership to and fro": (schedule) => moveLeadershipAndBack(schedule, admin),
+    "partition leader isolated": (schedule) => isolatePartitionLeader(schedule),
+    "leadership moved and moved back": (schedule) => moveLeadershipAndBack(schedule, admin),
   };
 }
 
@@ -43,7 +43,7 @@ async function isolatePartitionLeader(schedule: FaultSchedule): Promise<void> {
   const { world } = schedule;
   const topicPartition = must(
     world.partitions[schedule.below(world.partitions.length)],
-    "a partition",
+    "the index selects a partition",
   );
   await schedule.isolate(
     world.partitionLeader(topicPartition) ?? schedule.anyNode(),
@@ -96,7 +96,7 @@ function secondDiskFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
       const slow = onSecondDisk({ kind: "delay", ms: 200 + schedule.below(6_000) });
       return schedule.injectDiskFaults(schedule.anyNode(), slow, 500 + schedule.below(8_000));
     },
-    "replica to the other disk": () => admin.moveBetweenDisks(),
+    "replica moved between disks": () => admin.moveBetweenDisks(),
   };
 }
 

@@ -82,17 +82,18 @@ export class PartitionTracker {
     }
     if (!this.#mayLose) {
       this.#verdict.check(
-        "S4",
+        "recovery-keeps-fsynced",
         logEndOffset >= mustKeepOffset,
         () =>
-          `${this.name}: node ${nodeId} had ${mustKeepOffset} for safe, and opens ${logEndOffset}`,
+          `${this.name}: node ${nodeId} had to keep its log up to offset ${mustKeepOffset}, but recovered only up to ${logEndOffset}`,
       );
     }
     shadow.truncateTo(logEndOffset);
     this.#verdict.check(
-      "S3",
+      "recovery-yields-prefix",
       shadow.endOffset === logEndOffset,
-      () => `${this.name}: node ${nodeId} had ${endOffset}, and opens ${logEndOffset}`,
+      () =>
+        `${this.name}: the log of node ${nodeId} ended at offset ${endOffset}, but was recovered to ${logEndOffset}, which is not one of its batch boundaries`,
     );
   }
 
@@ -115,9 +116,9 @@ export class PartitionTracker {
     if (baseOffset < shadow.endOffset) this.#rollBack(nodeId, baseOffset);
     const { batch, problem } = this.#batches.intern(bytes, shadow.last);
     this.#verdict.check(
-      "R-1",
+      "replica-log-matching",
       problem === null,
-      () => `${this.name}: on node ${nodeId} ${problem}`,
+      () => `${this.name}: on node ${nodeId}, batch ${problem}`,
     );
     shadow.push(batch);
   }
@@ -129,10 +130,10 @@ export class PartitionTracker {
   #rollBack(nodeId: number, endOffset: number): void {
     const { mustKeepOffset } = this.shadow(nodeId);
     this.#verdict.check(
-      "S4",
+      "recovery-keeps-fsynced",
       this.#mayLose || mustKeepOffset <= endOffset,
       () =>
-        `${this.name}: node ${nodeId} had ${mustKeepOffset} for safe, and goes on at ${endOffset}`,
+        `${this.name}: node ${nodeId} had to keep its log up to offset ${mustKeepOffset}, but appends at ${endOffset}`,
     );
     const others = [...this.#shadows].filter(([id]) => id !== nodeId);
     for (const batch of this.shadow(nodeId).truncateTo(endOffset)) {
@@ -148,9 +149,10 @@ export class PartitionTracker {
     while (batch !== null && batch.nextOffset > shadow.endOffset) batch = batch.previous;
     const isKept = batch === null || !shadow.has(batch) || batch.nextOffset <= endOffset;
     this.#verdict.check(
-      "R-11",
+      "no-committed-truncation",
       isKept,
-      () => `${this.name}: node ${nodeId} cuts to ${endOffset} of ${batch?.nextOffset}`,
+      () =>
+        `${this.name}: node ${nodeId} truncates to offset ${endOffset}, below the committed offset ${batch?.nextOffset}`,
     );
   }
 
@@ -166,9 +168,9 @@ export class PartitionTracker {
   onLeader(nodeId: number, leaderEpoch: number): void {
     const known = this.#leaders.get(leaderEpoch) ?? nodeId;
     this.#verdict.check(
-      "R-9",
+      "one-leader-per-epoch",
       known === nodeId,
-      () => `${this.name}: ${known} and ${nodeId} lead in epoch ${leaderEpoch}`,
+      () => `${this.name}: nodes ${known} and ${nodeId} are both leaders in epoch ${leaderEpoch}`,
     );
     this.#leaders.set(leaderEpoch, nodeId);
     const needed = this.#lastCommitted(leaderEpoch);
@@ -176,8 +178,8 @@ export class PartitionTracker {
     const hasAll = this.shadow(nodeId).has(needed);
     if (!this.#mayLose) {
       const text = (): string =>
-        `${this.name}: ${nodeId} leads in epoch ${leaderEpoch} without ${needed.nextOffset - 1}`;
-      this.#verdict.check("R-2", hasAll, text);
+        `${this.name}: node ${nodeId} is the leader in epoch ${leaderEpoch} but lacks the committed offset ${needed.nextOffset - 1}`;
+      this.#verdict.check("committed-never-lost", hasAll, text);
     } else if (!hasAll) this.#commits.clear();
   }
 
@@ -189,17 +191,21 @@ export class PartitionTracker {
     const followers = this.#followers.get(leaderEpoch);
     for (const id of isr) {
       const hasFollowed = id === nodeId || followers?.has(id) === true;
-      this.#verdict.check("R-10", hasFollowed, () => `${text()}: ${id} has not followed in it`);
+      this.#verdict.check(
+        "same-epoch-progress",
+        hasFollowed,
+        () => `${text()}: node ${id} has not been a follower in that epoch`,
+      );
     }
     if (this.#mayLose) return;
     for (const id of isr) {
-      this.#checkHas("R-3", id, batch, text);
+      this.#checkHas("committed-on-all-isr", id, batch, text);
       if (committed.controllerState?.replicas.includes(id) !== true) continue;
       const shadow = this.shadow(id);
       shadow.mustKeepOffset = Math.max(shadow.mustKeepOffset, highWatermark);
     }
     for (const [epoch, leaderId] of this.#leaders) {
-      if (epoch > leaderEpoch) this.#checkHas("R-2", leaderId, batch, text);
+      if (epoch > leaderEpoch) this.#checkHas("committed-never-lost", leaderId, batch, text);
     }
     if (committed.controllerState !== undefined)
       this.#checkControllerState(committed, committed.controllerState, batch);
@@ -215,14 +221,14 @@ export class PartitionTracker {
     batch: ShadowBatch,
   ): void {
     for (const id of controllerState.isr) {
-      this.#checkHas("R-4", id, batch, text);
-      if (controllerState.leaderEpoch === leaderEpoch) this.#checkHas("R-5", id, batch, text);
+      this.#checkHas("strong-isr", id, batch, text);
+      if (controllerState.leaderEpoch === leaderEpoch) this.#checkHas("weak-isr", id, batch, text);
       // This includes a replica that the leader proposed and whose addition it has not yet seen
       // confirmed.
-      this.#checkHas("R-7", id, batch, text);
+      this.#checkHas("high-watermark-covers-pending-isr", id, batch, text);
     }
     for (const id of controllerState.eligibleLeaderReplicas)
-      this.#checkHas("R-16", id, batch, text);
+      this.#checkHas("elr-has-committed", id, batch, text);
   }
 
   /** Checks that the node has every committed batch, and reports a violation of `rule` if not. */
@@ -235,7 +241,8 @@ export class PartitionTracker {
     this.#verdict.check(
       rule,
       this.shadow(nodeId).has(batch),
-      () => `${text()}: ${nodeId} has not ${batch.nextOffset - 1}/${batch.leaderEpoch}`,
+      () =>
+        `${text()}: node ${nodeId} lacks offset ${batch.nextOffset - 1} of epoch ${batch.leaderEpoch}`,
     );
   }
 
@@ -294,7 +301,9 @@ class ShadowBatches {
       previous === null || found.previous === null || found.previous === previous;
     found.previous ??= previous;
     if (isSame && hasSamePredecessor) return { batch: found, problem: null };
-    const what = isSame ? "comes behind another batch" : "has other bytes";
+    const what = isSame
+      ? "follows a different batch than on another replica"
+      : "has different bytes than on another replica";
     return { batch: found, problem: `${baseOffset}/${leaderEpoch} ${what}` };
   }
 

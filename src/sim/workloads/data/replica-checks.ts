@@ -84,9 +84,9 @@ export class ReplicaChecks {
     const tracker = this.#trackers.get(`${topicId}/${partitionIndex}`);
     if (tracker === undefined) return;
     const text = (): string =>
-      `${tracker.name}: node ${brokerId} has acked ${endOffset - 1} with acks ${acks}`;
+      `${tracker.name}: node ${brokerId} acknowledged offset ${endOffset - 1} with acks=${acks}`;
     if (acks === -1 && !this.#mayLose) {
-      verdict.check("R-17", tracker.committedEndOffset >= endOffset, text);
+      verdict.check("no-deposed-leader-ack", tracker.committedEndOffset >= endOffset, text);
     }
     for (const { id, process } of nodes) {
       if (id === brokerId && process !== null) this.#checkLeader(process, ack, text);
@@ -100,7 +100,7 @@ export class ReplicaChecks {
     // Skip a delayed acknowledgement: since it was sent, the broker may have truncated its log and
     // become the leader again.
     const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
-    this.#world.verdict.check("R1", isWritten, text);
+    this.#world.verdict.check("write-before-ack", isWritten, text);
     // If the leader is the only ISR member, no other broker can have been elected.
     if (hosted.isr.length > 1) this.#checkLease(process, maxAgeMs, text);
   }
@@ -113,9 +113,9 @@ export class ReplicaChecks {
     const { verdict, clock } = this.#world;
     const silentMs = clock.nowMs - this.#leases.confirmedMs(process);
     verdict.check(
-      "R-17",
+      "no-deposed-leader-ack",
       silentMs - maxAgeMs < LEASE_MS + SLACK_MS,
-      () => `${text()}, and no controller has known it for ${Math.round(silentMs)} ms`,
+      () => `${text()}, but its last confirmed heartbeat is ${Math.round(silentMs)} ms old`,
     );
   }
 
@@ -226,9 +226,10 @@ export class ReplicaChecks {
     const { safeEndOffset } = replica.log;
     const { committedEndOffset, name } = tracker;
     this.#world.verdict.check(
-      "R-12",
+      "isr-join-caught-up",
       safeEndOffset >= committedEndOffset,
-      () => `${name}: node ${nodeId} is to join with ${safeEndOffset} of ${committedEndOffset}`,
+      () =>
+        `${name}: node ${nodeId} is proposed for the ISR at offset ${safeEndOffset}, below the committed offset ${committedEndOffset}`,
     );
   }
 
@@ -251,9 +252,9 @@ export class ReplicaChecks {
       const result = append(batch, options);
       if (result.kind !== "appended") return result;
       this.#world.verdict.check(
-        "R-9",
+        "one-leader-per-epoch",
         this.#replica(node.id, topicId, partitionIndex) instanceof Partition,
-        () => `${tracker.name}: node ${node.id} follows, and appends as leader`,
+        () => `${tracker.name}: node ${node.id} appended as leader while it is a follower`,
       );
       tracker.onAppend(node.id, batch);
       return result;
@@ -288,9 +289,10 @@ export class ReplicaChecks {
       const { records } = result;
       for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
         this.#world.verdict.check(
-          "S2",
+          "batch-checksum-valid",
           isBatchCrcValid(records, at),
-          () => `${tracker.name}: node ${node.id} reads a damaged batch at ${options.offset}`,
+          () =>
+            `${tracker.name}: node ${node.id} returned a corrupt batch when reading at offset ${options.offset}`,
         );
       }
       return result;
@@ -314,9 +316,10 @@ export class ReplicaChecks {
     const { committedEndOffset } = tracker;
     if (this.#mayLose) return;
     this.#world.verdict.check(
-      "R-14",
+      "follower-high-watermark-bounded",
       highWatermark <= committedEndOffset,
-      () => `${tracker.name}: node ${node.id} follows to ${highWatermark} of ${committedEndOffset}`,
+      () =>
+        `${tracker.name}: follower ${node.id} has the high watermark ${highWatermark}, above the committed offset ${committedEndOffset}`,
     );
   }
 
@@ -325,11 +328,11 @@ export class ReplicaChecks {
     const { tracker } = seen;
     const { highWatermark, leaderEpoch, isr, isrSizes } = partition;
     const text = (): string =>
-      `${tracker.name}: leader ${node.id} of ${leaderEpoch} with ${isr.join()} goes ` +
-      `from ${seen.highWatermark} to ${highWatermark}`;
-    verdict.check("R-8", highWatermark > seen.highWatermark, text);
+      `${tracker.name}: leader ${node.id} (epoch ${leaderEpoch}, ISR ${isr.join()}) moved its ` +
+      `high watermark from ${seen.highWatermark} to ${highWatermark}`;
+    verdict.check("high-watermark-monotonic", highWatermark > seen.highWatermark, text);
     const needed = Math.min(isrSizes.minInsyncReplicas, partition.replicas.length);
-    verdict.check("R-15", isr.length >= needed, text);
+    verdict.check("high-watermark-needs-min-isr", isr.length >= needed, text);
     seen.highWatermark = highWatermark;
     const controllerState = this.#controllerState(partition);
     tracker.onCommitted(node.id, { highWatermark, leaderEpoch, isr, controllerState, text });
@@ -343,12 +346,13 @@ export class ReplicaChecks {
     const tracker = this.#trackers.get(`${topic.topicId}/${partition.partitionIndex}`);
     if (tracker === undefined) return;
     const text = (): string =>
-      `${tracker.name}: ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
+      `${tracker.name} changed from ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
     tracker.onReplicas(partition.replicas);
     for (const id of partition.isr) {
-      if (!old.isr.includes(id)) tracker.checkHasCommitted("R-12", id, text);
+      if (!old.isr.includes(id)) tracker.checkHasCommitted("isr-join-caught-up", id, text);
     }
-    for (const id of partition.eligibleLeaderReplicas) tracker.checkHasCommitted("R-16", id, text);
+    for (const id of partition.eligibleLeaderReplicas)
+      tracker.checkHasCommitted("elr-has-committed", id, text);
     const removed = old.replicas.filter((id) => !partition.replicas.includes(id));
     const wasNew = (id: number): boolean => old.addingReplicas.includes(id);
     // No replica was removed, or only those being added, because the reassignment was cancelled.
@@ -356,7 +360,7 @@ export class ReplicaChecks {
     const added = partition.replicas.filter((id) => !old.replicas.includes(id) || wasNew(id));
     const awaited = added.length < removed.length ? partition.replicas : added;
     this.#world.verdict.check(
-      "R-20",
+      "reassignment-keeps-replicas",
       awaited.every((id) => partition.isr.includes(id)),
       text,
     );
@@ -457,10 +461,10 @@ async function comparePartition(world: ClusterWorld, topicPartition: PartitionRe
     first ??= { id, bytes };
     const { id: other, bytes: expected } = first;
     verdict.check(
-      "R-1",
+      "replica-log-matching",
       bytes.equals(expected),
       () =>
-        `${topicPartition.topic}-${topicPartition.partitionIndex} of ${id} is not that of ${other}`,
+        `The log of ${topicPartition.topic}-${topicPartition.partitionIndex} on node ${id} differs from that on node ${other}`,
     );
   }
 }

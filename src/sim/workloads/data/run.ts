@@ -135,7 +135,7 @@ class DataScenario {
     const { clock, brokers, verdict } = world;
     await formCluster(world, this.#random);
     await this.#admin.createAll();
-    if (!(await until(world, isInSync, "topics in sync"))) return;
+    if (!(await until(world, isInSync, "the new topics to be in sync"))) return;
     const clients = this.#startClients();
     const beganMs = clock.nowMs;
     if (script === undefined) await this.#injectFaults(beganMs);
@@ -144,7 +144,7 @@ class DataScenario {
     await this.faults.repairAll();
     this.#isOver = true;
     await Promise.all(clients);
-    if (!(await until(world, isInSync, "all replicas in sync"))) return;
+    if (!(await until(world, isInSync, "all replicas to be in sync"))) return;
     await checkKillIsDetected(
       world,
       pick(
@@ -173,7 +173,10 @@ class DataScenario {
     });
     if (isEnough()) return;
     const { ackedOperationCount } = history;
-    verdict.report("workload", `${ackedOperationCount} acks, ${this.faults.count} faults`);
+    verdict.report(
+      "workload",
+      `The run did too little: ${ackedOperationCount} acknowledged operations and ${this.faults.count} faults`,
+    );
   }
 
   #startClients(): Promise<void>[] {
@@ -265,7 +268,7 @@ async function createFresh(admin: TopicAdmin, topic: PlannedTopic, random: Rando
 export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode): Promise<void> {
   const { controllers, reference, clock, verdict } = world;
   const isFenced = (): boolean => reference.image.brokers.get(node.id)?.isFenced === true;
-  verdict.logEvent(`node ${node.id} is killed, and nothing else`);
+  verdict.logEvent(`kill -9 of node ${node.id}, with no other fault active`);
   node.kill();
   let sinceMs = clock.nowMs;
   while (!isFenced() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
@@ -274,7 +277,11 @@ export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode
     if (controllers.some(({ process }) => process?.faults.isDelaying)) sinceMs = clock.nowMs;
     await world.sleep(20);
   }
-  verdict.check("R16", isFenced(), () => `node ${node.id} is not fenced`);
+  verdict.check(
+    "fast-failure-detection",
+    isFenced(),
+    () => `Node ${node.id} was not fenced promptly after it was killed`,
+  );
   world.start(node);
-  await until(world, isInSync, "all replicas in sync after a kill");
+  await until(world, isInSync, "all replicas to be in sync after a kill");
 }

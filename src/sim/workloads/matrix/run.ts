@@ -87,14 +87,14 @@ function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): C
   const courses: readonly Course[] = COURSES[kind];
   const seedIndex = seed - 1;
   const courseIndex = seedIndex % courses.length;
-  const course = must(courses[courseIndex], "a fault has a course");
+  const course = must(courses[courseIndex], "a fault must have a variant");
   const topics = rows.map(({ id, settings }) => {
     const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
     // The later variants mostly need an unclean election to lose records, so start with the last
     // configuration, which enables it.
     const first = courseIndex > 0 ? possible.length - 1 : 0;
     const index = (first + Math.floor(seedIndex / courses.length)) % possible.length;
-    return { name: id, settings: must(possible[index], "a row has settings") };
+    return { name: id, settings: must(possible[index], "a row must have a configuration") };
   });
   return { startIsr, isElrEnabled, fault: { kind, course }, isSlow: seed % 2 === 0, topics };
 }

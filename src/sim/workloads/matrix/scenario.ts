@@ -169,7 +169,7 @@ export class MatrixScenario {
     const world = this.#world;
     const { fault, topics } = this.#plan;
     for (const node of world.nodes) world.start(node);
-    await until(world, isQuorumConverged, "all brokers are there", FORMATION_MS);
+    await until(world, isQuorumConverged, "all brokers are registered", FORMATION_MS);
     await new TopicAdmin(world, "admin").createAll();
     const producers = [...this.#producers.values()];
     const written = Promise.all(producers.map((producer) => producer.run()));
@@ -257,14 +257,14 @@ export class MatrixScenario {
     const ackedTopics = this.#plan.topics.filter(({ settings }) => settings.acks !== 0);
     const hasAcks = (): boolean =>
       ackedTopics.every(({ name }) => this.#ackedOf(name).length >= MIN_ACKS);
-    await until(world, hasAcks, "acks for all", FORMATION_MS);
+    await until(world, hasAcks, "every topic has acknowledged records", FORMATION_MS);
     await world.sleep(randomBelow(this.#random, MAX_START_DELAY_MS));
     const [leader, ...followers] = replicasOf(world);
     for (const follower of followers.reverse().slice(0, 3 - this.#plan.startIsr)) {
       world.rpc.links.partition([[leader.machine], [follower.machine]]);
       const isOut = (): boolean =>
         this.#partitions().every(({ isr }) => !isr.includes(follower.id));
-      await until(world, isOut, `node ${follower.id} is in no ISR`, FORMATION_MS);
+      await until(world, isOut, `node ${follower.id} has left every ISR`, FORMATION_MS);
       await this.#world.sleep(100 + randomBelow(this.#random, 200));
     }
     // Delay replication, so that the leader has an unreplicated tail. In slow runs a follower takes
@@ -319,7 +319,10 @@ export class MatrixScenario {
     const { startIsr, fault, topics } = this.#plan;
     const showsAvailability = SHOWS_AVAILABILITY.has(fault.kind);
     for (const { name, settings } of topics) {
-      const { syncedEndOffsets, leaderEpoch } = must(before.get(name), "it was looked at");
+      const { syncedEndOffsets, leaderEpoch } = must(
+        before.get(name),
+        "the state before the fault must include every topic",
+      );
       const acked = this.#ackedOf(name).map((record) => ({
         ...record,
         ackedBy: replicaOf(record.brokerId),
@@ -346,7 +349,7 @@ export class MatrixScenario {
             : null,
         flushIntervalMs: FLUSH_INTERVAL_MS,
         leaseMs: LEASE_MS,
-        sentCount: must(this.#producers.get(name), "it was written to").sentCount,
+        sentCount: must(this.#producers.get(name), "every topic must have a producer").sentCount,
         writeGapMs: writeGapOf(acked, faultMs, healedMs),
       });
     }
@@ -367,7 +370,7 @@ export class MatrixScenario {
     const world = this.#world;
     const [name, key] = [`${topic}-last`, `${topic}-0`];
     await this.#producer(topic, { name, acks: -1 }, () => this.#ackedOf(name).length > 0).run();
-    const { offset } = must(this.#ackedOf(name)[0], "it was acked");
+    const { offset } = must(this.#ackedOf(name)[0], "the final record must have been acknowledged");
     const consumer = new SimConsumer(
       {
         ...world.clientWorld(key),
@@ -409,7 +412,10 @@ function topicConfig(settings: DurabilityConfig): Readonly<Record<string, string
 }
 
 function replicaOf(brokerId: number): Replica {
-  return must(REPLICAS[BROKER_IDS.findIndex((id) => id === brokerId)], "one of three");
+  return must(
+    REPLICAS[BROKER_IDS.findIndex((id) => id === brokerId)],
+    "the broker must be one of the three replicas",
+  );
 }
 
 function writeGapOf(acked: readonly AckedRecord[], faultMs: number, healedMs: number): number {

@@ -66,7 +66,7 @@ const EXPECTED_ERRORS: ClientConfig["expectedErrors"] = {
   [APIS.createTopics.name]: ["TOPIC_ALREADY_EXISTS"],
 };
 
-type Crash = "kill -9" | "power cut" | "clean restart";
+type Crash = "kill -9" | "power loss" | "clean restart";
 
 export interface NodePlan extends ClusterPlan {
   readonly producerCount: number;
@@ -120,7 +120,7 @@ export async function runNodeSeed(options: SeedOptions): Promise<NodeRunResult> 
  * After a last crash, everything is read back and checked.
  */
 class NodeScenario {
-  readonly crashes: Record<Crash, number> = { "kill -9": 0, "power cut": 0, "clean restart": 0 };
+  readonly crashes: Record<Crash, number> = { "kill -9": 0, "power loss": 0, "clean restart": 0 };
   readonly producers: SimProducer[] = [];
   readonly groups: GroupClients;
   faultyMs = 0;
@@ -148,13 +148,13 @@ class NodeScenario {
     await crashes;
     this.faultyMs = clock.nowMs;
     // The newest records are the most at risk, so crash once more after the last acknowledgement.
-    const lastCrash = this.#plan.mayLosePower ? "power cut" : "kill -9";
+    const lastCrash = this.#plan.mayLosePower ? "power loss" : "kill -9";
     await this.#crash(lastCrash);
     // A producer that starts after the crashes must not be given an id that was used before them.
     await this.#produce("late-producer", -1, 1);
     const idsNow = await this.#topicIds();
     verdict.check(
-      "R12",
+      "metadata-always-fsynced",
       idsNow === topicIds,
       () => `The topic ids changed from ${topicIds} to ${idsNow}`,
     );
@@ -213,7 +213,7 @@ class NodeScenario {
   async #crashRepeatedly(): Promise<void> {
     const random = this.#random.fork("crashes");
     const kinds: readonly Crash[] = this.#plan.mayLosePower
-      ? ["power cut", "kill -9", "power cut", "clean restart"]
+      ? ["power loss", "kill -9", "power loss", "clean restart"]
       : ["kill -9", "kill -9", "kill -9", "clean restart"];
     for (let count = 0; count < this.#plan.crashCount && this.#isBusy; count += 1) {
       // Some crashes come so soon that they interrupt recovery (invariant `recovery-is-idempotent`).
@@ -252,7 +252,7 @@ class NodeScenario {
   /** Reads every partition up to the end offset that ListOffsets reports. */
   async #readAll(name: string): Promise<void> {
     const client = new ClusterClient(this.#world.clientWorld(name), name);
-    await until(this.#world, () => this.#node.process?.isStarted === true, "the node has started");
+    await until(this.#world, () => this.#node.process?.isStarted === true, "the node to start");
     const endOffsets = new Map<string, number>();
     for (const { topic, partitionIndex, key } of this.#world.partitions) {
       const topics = [{ name: topic, partitions: [{ partitionIndex, timestamp: -1n }] }];
@@ -279,7 +279,7 @@ class NodeScenario {
       const before = history.polledBy(FINAL_READER, key);
       const after = history.polledBy("after-restart", key);
       verdict.check(
-        "S3",
+        "recovery-yields-prefix",
         JSON.stringify(before) === JSON.stringify(after),
         () =>
           `${key} changed in a clean restart: ${before.length} records before, ${after.length} after`,
@@ -395,12 +395,22 @@ function checkSegments({ disk }: ClusterNode, verdict: CheckResult): void {
     if (!/\/\d{20}\.log$/.test(path) || /-(stray|delete)\//.test(path)) continue;
     const end = completeBatchesBytes(bytes);
     if (end !== bytes.length)
-      verdict.report("S3", `${path}: ${bytes.length - end} bytes are no batch`);
+      verdict.report(
+        "recovery-yields-prefix",
+        `${path} ends with ${bytes.length - end} bytes that are not a complete batch`,
+      );
     let nextOffset = Number(path.slice(-24, -4));
     for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
-      if (!isBatchCrcValid(bytes, position)) verdict.report("S2", `${path} at ${position}`);
+      if (!isBatchCrcValid(bytes, position))
+        verdict.report(
+          "batch-checksum-valid",
+          `${path}: the batch at position ${position} has an invalid checksum`,
+        );
       if (batchBaseOffset(bytes, position) < nextOffset)
-        verdict.report("S1", `${path} at ${position}`);
+        verdict.report(
+          "offsets-increase",
+          `${path}: the batch at position ${position} starts below the expected offset`,
+        );
       nextOffset = batchNextOffset(bytes, position);
     }
   }

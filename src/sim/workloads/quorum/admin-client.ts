@@ -139,7 +139,7 @@ export class AdminClient {
       expected?.events.push(`${Math.round(nowMs())} ms ${outcome}`);
     } catch (error) {
       if (!(error instanceof ConnectionLostError)) throw error;
-      expected?.events.push(`${Math.round(nowMs())} ms lost`);
+      expected?.events.push(`${Math.round(nowMs())} ms connection lost`);
       this.#client?.close();
       this.#client = null;
     }
@@ -173,7 +173,7 @@ export class AdminClient {
         validateOnly: false,
       }),
     );
-    const result = must(topics[0], "one topic was asked for");
+    const result = must(topics[0], "the response has the requested topic");
     const outcome = this.#outcomeOf(result.errorCode);
     if (outcome !== "unknown") pendingChanges.create = wasOpen;
     if (outcome === "done") {
@@ -202,7 +202,7 @@ export class AdminClient {
         timeoutMs: TIMEOUT_MS,
       }),
     );
-    const result = must(responses[0], "one topic was named");
+    const result = must(responses[0], "the response has the requested topic");
     const name = errorName(result.errorCode);
     // An earlier attempt whose response was lost may have deleted the topic.
     if (name === "UNKNOWN_TOPIC_OR_PARTITION") return "unknown";
@@ -230,7 +230,9 @@ export class AdminClient {
         validateOnly: false,
       }),
     );
-    const outcome = this.#outcomeOf(must(results[0], "one topic was named").errorCode);
+    const outcome = this.#outcomeOf(
+      must(results[0], "the response has the requested topic").errorCode,
+    );
     if (outcome !== "done") return outcome;
     if (!expected.pendingChanges.create) expected.partitionCounts = new Set([count]);
     expected.mayBeGone = expected.pendingChanges.delete;
@@ -257,7 +259,9 @@ export class AdminClient {
         },
       ),
     );
-    const outcome = this.#outcomeOf(must(responses[0], "one resource was named").errorCode);
+    const outcome = this.#outcomeOf(
+      must(responses[0], "the response has the requested resource").errorCode,
+    );
     if (outcome !== "unknown") pendingChanges.retentions.delete(value);
     if (outcome !== "done") return outcome;
     expected.retentions = new Set([value, ...pendingChanges.retentions]);
@@ -301,7 +305,7 @@ export class AdminClient {
     const { net, random, ports } = this.#world;
     if (this.#client?.isOpen === true && randomBelow(random, 10) > 0) return this.#client;
     this.#client?.close();
-    const port = must(ports[randomBelow(random, ports.length)], "there are brokers");
+    const port = must(ports[randomBelow(random, ports.length)], "the cluster has a broker");
     const connecting = SimClient.connect(net, port, this.#name);
     try {
       this.#client = await this.#withTimeout(connecting);
@@ -322,7 +326,7 @@ export class AdminClient {
    */
   async #withTimeout<T>(promise: Promise<T>): Promise<T> {
     const late = this.#world.sleep(2 * TIMEOUT_MS).then(() => {
-      throw new ConnectionLostError("no answer in time");
+      throw new ConnectionLostError("The request timed out");
     });
     late.catch(() => undefined);
     return Promise.race([promise, late]);

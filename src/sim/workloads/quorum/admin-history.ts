@@ -69,18 +69,23 @@ export class AdminHistory {
     this.#verdict.check(
       "forwarding",
       error !== "NOT_CONTROLLER",
-      () => `a client is told ${error}`,
+      () => `A client received ${error}`,
     );
   }
 
   onProducerId(producerId: number): void {
-    this.#verdict.check("X4", !this.#producerIds.has(producerId), () => `${producerId} twice`);
+    this.#verdict.check(
+      "unique-producer-ids",
+      !this.#producerIds.has(producerId),
+      () => `Producer id ${producerId} was assigned twice`,
+    );
     this.#producerIds.add(producerId);
     const { nextProducerId } = this.#reference.image;
     this.#verdict.check(
-      "E15",
+      "acked-metadata-survives",
       producerId < nextProducerId,
-      () => `producer id ${producerId} is answered, and ${nextProducerId} is agreed on`,
+      () =>
+        `Producer id ${producerId} was assigned, but only ids below ${nextProducerId} are committed`,
     );
   }
 
@@ -90,7 +95,7 @@ export class AdminHistory {
    */
   onAcked(expected: ExpectedTopic): void {
     this.ackedCount += 1;
-    this.#check(expected, this.#reference.image, "when it was answered");
+    this.#check(expected, this.#reference.image, "when the change was acknowledged");
   }
 
   /**
@@ -100,7 +105,11 @@ export class AdminHistory {
   checkAll(image: MetadataImage, where: string): void {
     for (const expected of this.topics) this.#check(expected, image, where);
     for (const id of this.deletedIds) {
-      this.#verdict.check("E16", !image.topicsById.has(id), () => `${id} is back, ${where}`);
+      this.#verdict.check(
+        "deleted-topic-stays-deleted",
+        !image.topicsById.has(id),
+        () => `The deleted topic ${id} exists ${where}`,
+      );
     }
   }
 
@@ -109,7 +118,7 @@ export class AdminHistory {
     const topic = image.topicsByName.get(name);
     const check = (isRight: boolean, what: string): void =>
       this.#verdict.check(
-        "E15",
+        "acked-metadata-survives",
         isRight,
         () => `${name} ${what}, ${where}; ${expected.events.join("; ")}`,
       );
@@ -117,8 +126,8 @@ export class AdminHistory {
       check(mayBeGone, "is missing");
       return;
     }
-    check(mayExist, "is there, and was deleted or never made");
-    if (topicId !== null) check(topic.topicId === topicId, "has another id");
+    check(mayExist, "exists although it was deleted or never created");
+    if (topicId !== null) check(topic.topicId === topicId, "has a different topic id");
     const count = topic.partitions.length;
     if (partitionCounts.size > 0) check(partitionCounts.has(count), `has ${count} partitions`);
     const retention = topicOverrides(image, name).get("retention.ms") ?? null;

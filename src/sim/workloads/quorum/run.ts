@@ -157,7 +157,7 @@ class QuorumScenario {
     if (reference.commandCount < MIN_COMMANDS || this.#schedule.count < MIN_FAULTS) {
       verdict.report(
         "workload",
-        `${reference.commandCount} commands and ${this.#schedule.count} faults are too few`,
+        `The run did too little: ${reference.commandCount} committed commands and ${this.#schedule.count} faults`,
       );
     }
   }
@@ -186,12 +186,20 @@ class QuorumScenario {
    */
   async #converge(): Promise<void> {
     const { clock, verdict, reference } = this.#world;
-    if (!(await until(this.#world, isQuorumConverged, "one cluster"))) return;
+    if (!(await until(this.#world, isQuorumConverged, "the quorum to converge"))) return;
     const client = this.#client("last");
     const isCreated = await client.createTopicBefore(clock.nowMs + CONVERGENCE_MS);
-    verdict.check("E15", isCreated, () => "no new topic can be made");
-    await until(this.#world, isQuorumConverged, "one cluster after the last topic");
-    this.history.checkAll(reference.image, "in the end");
+    verdict.check(
+      "acked-metadata-survives",
+      isCreated,
+      () => "No topic could be created after the faults were repaired",
+    );
+    await until(
+      this.#world,
+      isQuorumConverged,
+      "the quorum to converge after the last topic was created",
+    );
+    this.history.checkAll(reference.image, "at the end of the run");
     compareDurableLogs(this.#world);
     for (const node of this.#world.brokers) await this.#compareServed(client, node);
   }
@@ -213,14 +221,14 @@ class QuorumScenario {
     const { text, brokers } = served;
     const known = idsText(unfencedIds(reference.image));
     verdict.check(
-      "K16",
+      "fencing-follows-log",
       brokers === known,
-      () => `node ${node.id} tells of ${brokers}, not ${known}`,
+      () => `Node ${node.id} lists the brokers ${brokers}, expected ${known}`,
     );
     verdict.check(
-      "E15",
+      "acked-metadata-survives",
       text === committed,
-      () => `node ${node.id} serves ${text}, not ${committed}`,
+      () => `Node ${node.id} serves ${text}, expected ${committed}`,
     );
   }
 

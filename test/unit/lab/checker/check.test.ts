@@ -38,7 +38,7 @@ function expectCase(
 }
 
 describe("inconsistent-offsets", () => {
-  test("two polls disagree about an offset", () => {
+  test("reports two polls that disagree about an offset", () => {
     history.send("p", sends("k", "a@0"));
     history.send("q", sends("k", "b"), { outcome: "info" });
     const one = history.poll("c", polls("k", "a@0"));
@@ -48,7 +48,7 @@ describe("inconsistent-offsets", () => {
     expect(history.check().isValid).toBe(false);
   });
 
-  test("an ack and a poll disagree about an offset", () => {
+  test("reports an ack and a poll that disagree about an offset", () => {
     const ack = history.send("p", sends("k", "a@0 b@1"));
     const read = history.poll("c", polls("k", "b@0 a@1"));
     const cases = history.check().cases.get("inconsistent-offsets")!;
@@ -59,34 +59,34 @@ describe("inconsistent-offsets", () => {
     expectCase(cases[0]!, { offset: 0 }, [read, ack]);
   });
 
-  test("many values at an offset are one case of bounded size", () => {
+  test("reports many values at one offset as one case of bounded size", () => {
     for (let index = 0; index < 20; index += 1) history.send("p", sends("k", `v${index}@0`));
     const cases = history.check().cases.get("inconsistent-offsets")!;
     expect(cases).toHaveLength(1);
     expect(cases[0]!.operations).toHaveLength(MAX_SHOWN);
   });
 
-  test("is not: the same offset of two keys", () => {
+  test("accepts the same offset in two keys", () => {
     history.send("p", [...sends("k", "a@0"), ...sends("l", "b@0")]);
     history.poll("c", [...polls("k", "a@0"), ...polls("l", "b@0")]);
     expectClean();
   });
 
-  test("is not: what an unknown send said, and nobody saw", () => {
+  test("ignores the offset of an indeterminate send that was never polled", () => {
     history.send("p", sends("k", "a@0"), { outcome: "info" });
     history.send("q", sends("k", "b@0"));
     history.poll("c", polls("k", "b@0"));
     expectClean();
   });
 
-  test("is not: what an unknown send said, of which another copy was seen", () => {
+  test("ignores the offset of an indeterminate send of which another copy was polled", () => {
     history.send("p", sends("k", "a@1"), { outcome: "info", idempotent: false });
     history.send("q", sends("k", "b@1"));
     history.poll("c", polls("k", "a@0 b@1"));
     expectClean();
   });
 
-  test("is not: where an aborted transaction had its records", () => {
+  test("ignores the offsets of an aborted transaction", () => {
     history.txn("p", sends("k", "a@0"), { outcome: "fail" });
     history.send("q", sends("k", "b@0"));
     history.poll("c", polls("k", "b@0"));
@@ -95,19 +95,19 @@ describe("inconsistent-offsets", () => {
 });
 
 describe("duplicate", () => {
-  test("one value at two offsets", () => {
+  test("reports one value at two offsets", () => {
     history.send("p", sends("k", "a@0"));
     const read = history.poll("c", polls("k", "a@0 a@1"));
     expectCase(expectOnly("duplicate"), { key: "k", value: "a", offsets: [0, 1] }, [read]);
   });
 
-  test("one that the ack names elsewhere than the poll", () => {
+  test("reports a value that is acknowledged at one offset and polled at another", () => {
     const ack = history.send("p", sends("k", "a@0"), { outcome: "info" });
     const read = history.poll("c", polls("k", "a@2"));
     expectCase(expectOnly("duplicate"), { offsets: [2, 0] }, [read, ack]);
   });
 
-  test("many are one case of bounded size, and each is found once", () => {
+  test("reports many copies as one case of bounded size", () => {
     history.send("p", sends("k", "a"));
     const everywhere = Array.from({ length: 20 }, (_, offset) => `a@${offset}`).join(" ");
     history.poll("c", polls("k", everywhere));
@@ -115,14 +115,14 @@ describe("duplicate", () => {
     expect(expectOnly("duplicate")).toHaveProperty("offsets.length", MAX_SHOWN);
   });
 
-  test("is tolerated where the producer is not idempotent", () => {
+  test("is tolerated if the producer is not idempotent", () => {
     history.send("p", sends("k", "a@0"), { idempotent: false });
     history.poll("c", polls("k", "a@0 a@1"));
     expect(history.types()).toEqual(["(duplicate)"]);
     expect(history.check().isValid).toBe(true);
   });
 
-  test("is not: an unknown send that an idempotent producer repeats, and that is there once", () => {
+  test("accepts an idempotent retry of an indeterminate send that is stored once", () => {
     history.send("p", sends("k", "a"), { outcome: "info" });
     history.send("p", sends("k", "b@1"));
     history.send("p", sends("k", "a@0"));
@@ -130,7 +130,7 @@ describe("duplicate", () => {
     expectClean();
   });
 
-  test("is not: one value in two keys", () => {
+  test("accepts the same value in two keys", () => {
     history.send("p", [...sends("k", "a@0"), ...sends("l", "a@7")]);
     history.poll("c", [...polls("k", "a@0"), ...polls("l", "a@7")]);
     expectClean();
@@ -138,7 +138,7 @@ describe("duplicate", () => {
 });
 
 describe("lost-write and unseen", () => {
-  test("an acked record that readers have passed", () => {
+  test("reports an acknowledged record that consumers have skipped", () => {
     const lost = history.send("p", sends("k", "a@0"));
     history.send("p", sends("k", "b@1"));
     const read = history.poll("c", polls("k", "b@1"));
@@ -148,7 +148,7 @@ describe("lost-write and unseen", () => {
     expectCase(cases.get("unseen")![0]!, { key: "k", value: "a" }, [lost]);
   });
 
-  test("an unknown transaction of which another write was seen", () => {
+  test("reports a missing write of an indeterminate transaction whose other write was polled", () => {
     const half = history.txn("p", [...sends("k", "a@0"), ...sends("l", "b@0")], {
       outcome: "info",
     });
@@ -157,49 +157,49 @@ describe("lost-write and unseen", () => {
     expectCase(expectOnly("lost-write"), { key: "k", value: "a" }, [half, read]);
   });
 
-  test("an acked record at an offset that shows another", () => {
+  test("reports an acknowledged record whose offset holds another value", () => {
     history.send("p", sends("k", "a@0"));
     history.send("q", sends("k", "b"), { outcome: "info" });
     history.poll("c", polls("k", "b@0"));
     expect(history.types()).toEqual(["inconsistent-offsets", "lost-write", "unseen"]);
   });
 
-  test("an acked record after all that was read is unseen, and not yet lost", () => {
+  test("reports an acknowledged record above all polled offsets as unseen, not lost", () => {
     history.send("p", sends("k", "a@0"));
     const late = history.send("p", sends("k", "b@1"));
     history.poll("c", polls("k", "a@0"));
     expectCase(expectOnly("unseen"), { key: "k", value: "b", offsets: [1] }, [late]);
   });
 
-  test("one whose offset nobody was told is unseen", () => {
+  test("reports an acknowledged record without a known offset as unseen", () => {
     const silent = history.send("p", sends("k", "a"));
     history.send("p", sends("k", "b@1"));
     history.poll("c", polls("k", "b@1"));
     expectCase(expectOnly("unseen"), { value: "a", offsets: [] }, [silent]);
   });
 
-  test("is not: a record that a later poll covers, of whatever outcome", () => {
+  test("accepts a record returned by a later poll, whatever that poll's outcome", () => {
     history.send("p", sends("k", "a@0 b@1 c@2"));
     history.poll("c", polls("k", "c@2"));
     history.poll("d", polls("k", "a@0 b@1"), { outcome: "info" });
     expectClean();
   });
 
-  test("is not: an unknown send that nobody saw, before one that was seen", () => {
+  test("accepts a missing indeterminate send below a polled record", () => {
     history.send("p", sends("k", "a@0"), { outcome: "info" });
     history.send("q", sends("k", "b@1"));
     history.poll("c", polls("k", "b@1"));
     expectClean();
   });
 
-  test("is not: the rest of an unknown send of which a record was seen, outside a transaction", () => {
+  test("accepts that only part of an indeterminate non-transactional send is stored", () => {
     history.send("p", [...sends("k", "a@0"), ...sends("l", "b@0")], { outcome: "info" });
     history.send("q", sends("k", "c@1"));
     history.poll("c", [...polls("k", "c@1"), ...polls("l", "b@0")]);
     expectClean();
   });
 
-  test("is not: the rest of an unknown transaction whose seen value may be another's", () => {
+  test("does not infer a commit from a polled value that another operation may have written", () => {
     history.txn("p", [...sends("k", "a@0"), ...sends("l", "b@0")], { outcome: "info" });
     history.send("p", sends("l", "b@0"), { outcome: "info" });
     history.send("q", sends("k", "c@1"));
@@ -207,7 +207,7 @@ describe("lost-write and unseen", () => {
     expectClean();
   });
 
-  test("is not: the rest of an open transaction that was read uncommitted", () => {
+  test("does not infer a commit from a read_uncommitted poll", () => {
     history.txn("p", [...sends("k", "a@0"), ...sends("l", "b@0")], { outcome: "info" });
     history.send("q", sends("k", "c@1"));
     history.poll("c", [...polls("k", "c@1"), ...polls("l", "b@0")], {
@@ -216,7 +216,7 @@ describe("lost-write and unseen", () => {
     expectClean();
   });
 
-  test("is not: what retention has deleted", () => {
+  test("accepts records deleted by retention", () => {
     history.send("p", sends("k", "a@0 b@1 c@2"));
     history.send("p", sends("k", "z"));
     history.poll("c", polls("k", "c@2"));
@@ -226,7 +226,7 @@ describe("lost-write and unseen", () => {
     );
   });
 
-  test("is not: what compaction may have removed", () => {
+  test("accepts records that compaction may have removed", () => {
     const keyed = (value: string, offset: number, recordKey: string) =>
       sends("k", `${value}@${offset}`).map((send) => ({ ...send, recordKey }));
     const all = [...keyed("a", 0, "x"), ...keyed("b", 1, "y"), ...keyed("c", 2, "x")];
@@ -237,7 +237,7 @@ describe("lost-write and unseen", () => {
     expect(history.types()).toEqual(["lost-write", "unseen"]);
   });
 
-  test("compaction does not excuse a key's last record, nor one that an aborted one follows", () => {
+  test("reports a compacted record that only an aborted record supersedes", () => {
     const keyed = (text: string) => sends("k", text).map((send) => ({ ...send, recordKey: "x" }));
     const lost = history.send("p", keyed("a@0"));
     history.txn("q", keyed("b@1"), { outcome: "fail" });
@@ -247,7 +247,7 @@ describe("lost-write and unseen", () => {
     expectCase(cases.get("lost-write")![0]!, { value: "a" }, [lost, history.operations[3]!]);
   });
 
-  test("over time, what is unseen goes to zero", () => {
+  test("counts unseen records over time", () => {
     history.send("p", sends("k", "a@0 b@1"));
     history.poll("c", polls("k", "a@0"));
     history.send("p", sends("k", "c"), { outcome: "info" });
@@ -258,14 +258,14 @@ describe("lost-write and unseen", () => {
     expect(unseenOverTime.map(({ atMs }) => atMs)).toEqual([15, 25, 35, 45]);
   });
 
-  test("a poll that is over before the ack leaves nothing unseen", () => {
+  test("does not count a record that is polled before it is acknowledged", () => {
     history.send("p", sends("k", "a@0"), { startedMs: 1, endedMs: 50 });
     history.poll("c", polls("k", "a@0"), { startedMs: 2, endedMs: 3 });
     expectClean();
     expect(history.check().unseenOverTime.map(({ value }) => value)).toEqual([0, 0]);
   });
 
-  test("is tolerated where a run may lose", () => {
+  test("are tolerated if the caller allows data loss", () => {
     history.send("p", sends("k", "a@0 b@1"));
     history.poll("c", polls("k", "b@1"));
     const report = history.check({ alsoTolerated: ["lost-write", "unseen"] });
@@ -274,26 +274,26 @@ describe("lost-write and unseen", () => {
   });
 });
 
-describe("C21 and G1a", () => {
-  test("a record that nobody sent to this key", () => {
+describe("no-phantom-records and G1a", () => {
+  test("reports a polled record that was never sent to that key", () => {
     history.send("p", sends("k", "a@0"));
     const read = history.poll("c", [...polls("k", "a@0"), ...polls("l", "a@0")]);
-    expectCase(expectOnly("C21"), { key: "l", value: "a", offsets: [0] }, [read]);
+    expectCase(expectOnly("no-phantom-records"), { key: "l", value: "a", offsets: [0] }, [read]);
   });
 
-  test("a record of an aborted transaction, polled", () => {
+  test("reports a polled record of an aborted transaction", () => {
     const aborted = history.txn("p", sends("k", "a@0"), { outcome: "fail" });
     const read = history.poll("c", polls("k", "a@0"));
     expectCase(expectOnly("G1a"), { key: "k", value: "a" }, [aborted, read]);
   });
 
-  test("a refused send, polled, even by a transaction that itself came to nothing", () => {
+  test("reports a polled record of a rejected send, even if the polling transaction aborts", () => {
     const rejected = history.send("p", sends("k", "a"), { outcome: "fail" });
     const read = history.txn("c", polls("k", "a@0"), { outcome: "fail" });
     expectCase(expectOnly("G1a"), { value: "a" }, [rejected, read]);
   });
 
-  test("read_uncommitted may see what is aborted, and not what was refused", () => {
+  test("tolerates aborted records under read_uncommitted, but not rejected ones", () => {
     const isolation = "read_uncommitted";
     const aborted = history.txn("p", sends("k", "a"), { outcome: "fail" });
     const read = history.poll("c", polls("k", "a@0"), { isolation });
@@ -306,7 +306,7 @@ describe("C21 and G1a", () => {
     expectCase(cases[0]!, { value: "a" }, [aborted, committed]);
   });
 
-  test("who is not shown an aborted record that another was shown, jumps over nothing", () => {
+  test("reports no skip for a consumer that misses an aborted record which another one polled", () => {
     history.txn("p", sends("k", "b"), { outcome: "fail" });
     history.send("q", sends("k", "a@0 c@2"));
     history.poll("c", polls("k", "a@0 b@1 c@2"));
@@ -314,14 +314,14 @@ describe("C21 and G1a", () => {
     expect(history.types()).toEqual(["G1a"]);
   });
 
-  test("is not: a refused send that succeeds when it is repeated", () => {
+  test("accepts a rejected send that succeeds on retry", () => {
     history.send("p", sends("k", "a"), { outcome: "fail" });
     history.send("p", sends("k", "a@0"));
     history.poll("c", polls("k", "a@0"));
     expectClean();
   });
 
-  test("is not: an unknown transaction, seen", () => {
+  test("accepts a polled record of an indeterminate transaction", () => {
     history.txn("p", sends("k", "a@0"), { outcome: "info" });
     history.poll("c", polls("k", "a@0"));
     expectClean();
@@ -329,7 +329,7 @@ describe("C21 and G1a", () => {
 });
 
 describe("precommitted-read", () => {
-  test("a transaction that polls what it has sent", () => {
+  test("reports a transaction that polls its own send", () => {
     const early = history.txn("p", [...sends("k", "a@0"), ...polls("k", "a@0")]);
     expectCase(expectOnly("precommitted-read"), { key: "k", value: "a" }, [early]);
   });
@@ -341,7 +341,7 @@ describe("precommitted-read", () => {
     expect(history.types()).toEqual(["(precommitted-read)"]);
   });
 
-  test("is not: its process polls it in the next transaction", () => {
+  test("accepts a poll in the next transaction of the same process", () => {
     history.txn("p", [...sends("k", "a@0"), ...polls("k", "")]);
     history.txn("p", [...sends("k", "b@2"), ...polls("k", "a@0")]);
     history.poll("p", polls("k", "b@2"));
@@ -355,32 +355,32 @@ describe("poll order", () => {
     history.poll("all", polls("k", "a@0 b@1 c@2 d@3"));
   });
 
-  test("int-poll-skip: one operation jumps over records", () => {
+  test("reports int-poll-skip when one operation skips records", () => {
     const read = history.txn("c", [...polls("k", "a@0"), ...polls("k", "d@3")]);
     const fields = { key: "k", from: 0, to: 3, skipped: ["b", "c"] };
     expectCase(expectOnly("int-poll-skip"), fields, [read]);
   });
 
-  test("poll-skip: two operations jump over a record", () => {
+  test("reports poll-skip when a record is skipped between two operations", () => {
     const one = history.poll("c", polls("k", "a@0"));
     const two = history.poll("c", polls("k", "c@2 d@3"));
     expectCase(expectOnly("poll-skip"), { key: "k", from: 0, to: 2, skipped: ["b"] }, [one, two]);
   });
 
-  test("int-nonmonotonic-poll: one operation goes back, or repeats", () => {
+  test("reports int-nonmonotonic-poll when one operation rewinds or repeats a record", () => {
     const back = history.poll("c", polls("k", "b@1 a@0"));
     expectCase(expectOnly("int-nonmonotonic-poll"), { from: 1, to: 0, skipped: [] }, [back]);
     history.poll("d", polls("k", "b@1 b@1"));
     expect(history.check().cases.get("int-nonmonotonic-poll")).toHaveLength(2);
   });
 
-  test("nonmonotonic-poll: the next operation goes back, or repeats", () => {
+  test("reports nonmonotonic-poll when the next operation rewinds or repeats a record", () => {
     const one = history.poll("c", polls("k", "a@0 b@1"));
     const two = history.poll("c", polls("k", "b@1 c@2"));
     expectCase(expectOnly("nonmonotonic-poll"), { from: 1, to: 1, skipped: [] }, [one, two]);
   });
 
-  test("with a subscription both are tolerated between operations, never inside", () => {
+  test("tolerates a subscriber's skips and rewinds between operations, but not within one", () => {
     history.subscribe("c", ["k"]);
     history.poll("c", polls("k", "a@0"));
     history.poll("c", polls("k", "c@2"));
@@ -388,14 +388,14 @@ describe("poll order", () => {
     expect(history.types()).toEqual(["int-poll-skip", "(poll-skip)", "(nonmonotonic-poll)"]);
   });
 
-  test("where rebalances are logged, a subscription excuses nothing else", () => {
+  test("does not tolerate a subscriber's skip if rebalances are logged", () => {
     history.subscribe("c", ["k"]);
     history.poll("c", polls("k", "a@0"));
     history.poll("c", polls("k", "c@2"));
     expect(history.types({ rebalancesAreLogged: true })).toEqual(["poll-skip"]);
   });
 
-  test("an assignment ends what a subscription excuses", () => {
+  test("does not tolerate a skip after an assignment replaces the subscription", () => {
     history.subscribe("c", ["k"]);
     history.assign("c", ["k"]);
     history.poll("c", polls("k", "a@0"));
@@ -403,7 +403,7 @@ describe("poll order", () => {
     expect(history.types()).toEqual(["poll-skip"]);
   });
 
-  test("a key that stays assigned goes on; one whose new assignment failed too", () => {
+  test("keeps the position of a key that stays assigned, also across a failed assignment", () => {
     history.poll("c", polls("k", "a@0"));
     history.assign("c", ["k", "l"]);
     history.assign("c", ["l"], { outcome: "fail" });
@@ -411,7 +411,7 @@ describe("poll order", () => {
     expect(history.types()).toEqual(["poll-skip"]);
   });
 
-  test("after a transaction that failed, neither place is that before the last", () => {
+  test("reports a skip from the last successful poll after a failed transaction", () => {
     history.poll("c", polls("k", "a@0"));
     history.txn("c", polls("k", "b@1"), { outcome: "fail" });
     const one = history.operations.at(-2)!;
@@ -419,7 +419,7 @@ describe("poll order", () => {
     expectCase(expectOnly("poll-skip"), { from: 0, to: 3, skipped: ["b", "c"] }, [one, two]);
   });
 
-  test("is not: gaps of control records and aborted transactions", () => {
+  test("accepts gaps left by control records and aborted transactions", () => {
     history.txn("p", sends("k", "x@4 y@5"), { outcome: "fail" });
     history.txn("q", sends("k", "z@6"), { outcome: "info" });
     history.send("p", sends("k", "e@9"));
@@ -428,7 +428,7 @@ describe("poll order", () => {
     expectClean();
   });
 
-  test("is not: what only readers of uncommitted data see", () => {
+  test("accepts skipping records that only read_uncommitted consumers see", () => {
     history.txn("p", sends("k", "x"), { outcome: "fail" });
     history.txn("p", sends("k", "y"), { outcome: "info" });
     history.send("p", sends("k", "e@9"));
@@ -437,7 +437,7 @@ describe("poll order", () => {
     expect(history.types()).toEqual(["(G1a)"]);
   });
 
-  test("an unknown send that others saw may not be jumped over, by whom ever it was seen", () => {
+  test("reports skipping an indeterminate send that any consumer has polled", () => {
     history.send("p", sends("k", "x"), { outcome: "info" });
     history.poll("u", polls("k", "x@4"), { isolation: "read_uncommitted" });
     history.send("p", sends("k", "e@5"));
@@ -445,13 +445,13 @@ describe("poll order", () => {
     expect(history.types()).toEqual(["int-poll-skip"]);
   });
 
-  test("is not: records that compaction or retention may have removed", () => {
+  test("accepts skipping records that retention may have deleted", () => {
     history.poll("c", polls("k", "a@0 d@3"));
     expectClean({ keys: new Map([["k", { logStartOffset: 3 }]]) });
     expect(history.types({ keys: new Map([["k", { logStartOffset: 2 }]]) })).not.toEqual([]);
   });
 
-  test("is not: a jump across a rebalance, inside an operation or between two", () => {
+  test("accepts a jump across a rebalance, within or between operations", () => {
     history.subscribe("c", ["k"]);
     history.poll("c", polls("k", "a@0"));
     history.poll("c", polls("k", "c@2 a@0"), { rebalancedKeys: ["k"] });
@@ -461,7 +461,7 @@ describe("poll order", () => {
     expectClean({ rebalancesAreLogged: true });
   });
 
-  test("is not: a consumer that goes back after a restart, a seek or another assignment", () => {
+  test("accepts a rewind after a crash, a seek or a new assignment", () => {
     history.poll("c", polls("k", "a@0 b@1 c@2"));
     history.crash("c");
     history.poll("c", polls("k", "b@1"));
@@ -475,36 +475,36 @@ describe("poll order", () => {
     expectClean();
   });
 
-  test("is not: a failed transaction after which the client goes back, or goes on", () => {
+  test("accepts both rewinding and continuing after a failed transaction", () => {
     for (const [client, next] of [
-      ["goes on", "c@2"],
-      ["goes back", "b@1"],
+      ["continues", "c@2"],
+      ["rewinds", "b@1"],
     ] as const) {
       history.poll(client, polls("k", "a@0"));
       history.txn(client, polls("k", "b@1"), { outcome: "fail" });
       history.poll(client, polls("k", next));
     }
-    history.txn("begins with it", polls("k", "a@0"), { outcome: "info" });
-    history.poll("begins with it", polls("k", "a@0"));
+    history.txn("fails first", polls("k", "a@0"), { outcome: "info" });
+    history.poll("fails first", polls("k", "a@0"));
     expectClean();
   });
 });
 
 describe("send order", () => {
-  test("int-nonmonotonic-send: one operation's sends change places", () => {
+  test("reports int-nonmonotonic-send when the sends of one operation are reordered", () => {
     const sent = history.txn("p", sends("k", "a@1 b@0"));
     history.poll("c", polls("k", "b@0 a@1"));
     expectCase(expectOnly("int-nonmonotonic-send"), { key: "k", from: 1, to: 0 }, [sent]);
   });
 
-  test("nonmonotonic-send: two operations of a process change places", () => {
+  test("reports nonmonotonic-send when two operations of a process are reordered", () => {
     const one = history.send("p", sends("k", "a"), { outcome: "info", endedMs: 500 });
     const two = history.send("p", sends("k", "b@3"));
     history.poll("c", polls("k", "b@3 a@4"));
     expectCase(expectOnly("nonmonotonic-send"), { key: "k", from: 4, to: 3 }, [one, two]);
   });
 
-  test("are tolerated where the producer is not idempotent", () => {
+  test("tolerates reordering if the producer is not idempotent", () => {
     history.send("p", sends("k", "a@1 b@0"), { idempotent: false });
     history.send("p", sends("l", "c"), { idempotent: false, outcome: "info" });
     history.send("p", sends("l", "d@0"));
@@ -512,7 +512,7 @@ describe("send order", () => {
     expect(history.types()).toEqual(["(int-nonmonotonic-send)", "(nonmonotonic-send)"]);
   });
 
-  test("int-send-skip: another's record is between two of a transaction, and may be", () => {
+  test("tolerates int-send-skip: another producer's record between two of a transaction", () => {
     const sent = history.txn("p", sends("k", "a@0 c@2"), { startedMs: 1, endedMs: 99 });
     history.send("q", sends("k", "b@1"));
     history.poll("c", polls("k", "a@0 b@1 c@2"), { startedMs: 100, endedMs: 101 });
@@ -523,20 +523,20 @@ describe("send order", () => {
     expect(history.types()).toEqual(["(int-send-skip)", "(G0)"]);
   });
 
-  test("is not: a transaction's own record between two of it, whose place is not certain", () => {
+  test("reports no int-send-skip for a transaction's own duplicated record", () => {
     history.txn("p", sends("k", "a@0 b@1 c@2"));
     history.poll("c", polls("k", "a@0 b@1 c@2 b@5"));
     expect(history.types()).toEqual(["duplicate"]);
   });
 
-  test("is not: sends in flight together, which are acked in another order", () => {
+  test("accepts concurrent sends that are acknowledged out of order", () => {
     history.send("p", sends("k", "a@0"), { startedMs: 1, endedMs: 9 });
     history.send("p", sends("k", "b@1"), { startedMs: 2, endedMs: 5 });
     history.poll("c", polls("k", "a@0 b@1"));
     expectClean();
   });
 
-  test("is not: the last send of a client that crashed, behind what the next one sends", () => {
+  test("accepts a crashed client's last send arriving after its successor's send", () => {
     history.send("p", sends("k", "a"), { outcome: "info" });
     history.crash("p");
     history.send("p", sends("k", "b@0"));
@@ -544,7 +544,7 @@ describe("send order", () => {
     expectClean();
   });
 
-  test("is not: a gap of control records, or the order of two keys", () => {
+  test("accepts gaps left by control records, and any order across keys", () => {
     history.txn("p", [...sends("k", "a@5"), ...sends("l", "b@0"), ...sends("k", "c@8")]);
     history.poll("c", [...polls("k", "a@5 c@8"), ...polls("l", "b@0")]);
     expectClean();
@@ -561,7 +561,7 @@ describe("the report", () => {
     expect(history.types()).toEqual(types);
   });
 
-  test("says each case in a line", () => {
+  test("describes each case in one line", () => {
     history.send("p", sends("k", "a@0 b@1 c@2"));
     history.send("q", sends("k", "x@2"));
     history.txn("r", [...sends("l", "y@0"), ...polls("m", "z@0")]);
@@ -578,14 +578,14 @@ describe("the report", () => {
     expect(lines.join("\n")).toMatch(/^G1c: wr m z>z, wr l y>y; |^G1c: wr l y>y, wr m z>z; /m);
   });
 
-  test("says the order of time in a cycle", () => {
+  test("describes the real-time edge of a cycle", () => {
     history.poll("c", polls("k", "a@0"));
     history.send("p", sends("k", "a@0"));
     const lines = [...history.check().cases.values()].flat().map(describeCase);
     expect(lines).toEqual(["G1c-realtime: wr k a>a, realtime; p send ok 20..25, c poll ok 10..15"]);
   });
 
-  test("lists types in the table's order", () => {
+  test("lists types in the order of ERROR_TYPES", () => {
     history.send("p", sends("k", "a@0 b@1"));
     history.poll("c", polls("k", "b@1 b@0"));
     const types = [...history.check().cases.keys()];
@@ -593,9 +593,9 @@ describe("the report", () => {
     expect(types.length).toBeGreaterThan(3);
   });
 
-  test("an offset that is none is the caller's mistake", () => {
+  test("throws on a negative offset", () => {
     history.send("p", sends("k", "a@-1"));
-    expect(() => history.check()).toThrow("an offset");
+    expect(() => history.check()).toThrow("non-negative integer");
   });
 });
 

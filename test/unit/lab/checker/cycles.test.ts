@@ -57,7 +57,7 @@ function pollAll(...texts: [string, string][]): void {
 }
 
 describe("G0", () => {
-  test("two transactions write two keys in different orders, and may", () => {
+  test("tolerates two transactions that write two keys in opposite orders", () => {
     const one = history.txn("p", [...sends("k", "a@0"), ...sends("l", "b@1")], CONCURRENT);
     const two = history.txn("q", [...sends("k", "c@1"), ...sends("l", "d@0")], CONCURRENT);
     pollAll(["k", "a@0 c@1"], ["l", "d@0 b@1"]);
@@ -70,7 +70,7 @@ describe("G0", () => {
     expect(history.types()).toEqual(["(G0)"]);
   });
 
-  test("G0-process: what a process wrote later lies before, by way of another", () => {
+  test("reports G0-process when a process's later write precedes its earlier one through another transaction", () => {
     const one = history.send("p", sends("k", "a@1"), { startedMs: 0, endedMs: 10 });
     const two = history.send("p", sends("l", "b@0"), { startedMs: 20, endedMs: 1_000 });
     const other = history.txn("q", [...sends("k", "c@0"), ...sends("l", "d@1")], CONCURRENT);
@@ -83,7 +83,7 @@ describe("G0", () => {
     });
   });
 
-  test("G0-realtime: what was acked before the other began lies behind it", () => {
+  test("reports G0-realtime when a write is stored after one that began after its ack", () => {
     const one = history.send("p", sends("k", "a@1"), { startedMs: 0, endedMs: 10 });
     const two = history.send("q", sends("k", "b@0"), { startedMs: 20, endedMs: 30 });
     pollAll(["k", "b@0 a@1"]);
@@ -95,7 +95,7 @@ describe("G0", () => {
     });
   });
 
-  test("is not: one ends as the other begins, or may take effect later", () => {
+  test("adds no real-time edge if one operation ends as the other begins, or is indeterminate", () => {
     history.send("p", sends("k", "a@1"), { startedMs: 0, endedMs: 10 });
     history.send("q", sends("k", "b@0"), { startedMs: 10, endedMs: 30 });
     history.send("p", sends("l", "a"), { startedMs: 0, endedMs: 10, outcome: "info" });
@@ -104,7 +104,7 @@ describe("G0", () => {
     expect(history.types()).toEqual([]);
   });
 
-  test("is not: where nobody knows who wrote a value, or where it is", () => {
+  test("adds no edge for a value whose writer is ambiguous", () => {
     history.txn("p", [...sends("k", "a"), ...sends("l", "b@1")], {
       ...CONCURRENT,
       outcome: "info",
@@ -115,7 +115,7 @@ describe("G0", () => {
     expect(cycles()).toEqual([]);
   });
 
-  test("a write of nobody does not hide the order of those around it", () => {
+  test("orders the writes on both sides of a value whose writer is ambiguous", () => {
     const one = history.txn("p", [...sends("k", "a@0"), ...sends("l", "b@1")], CONCURRENT);
     const two = history.txn("q", [...sends("k", "c@2"), ...sends("l", "d@0")], CONCURRENT);
     history.send("r", sends("k", "x"), { ...CONCURRENT, outcome: "info" });
@@ -129,7 +129,7 @@ describe("G0", () => {
 });
 
 describe("G1c", () => {
-  test("two transactions that each polled what the other wrote", () => {
+  test("reports two transactions that each polled the other's write", () => {
     const one = history.txn("p", [...sends("k", "a@0"), ...polls("l", "b@0")], CONCURRENT);
     const two = history.txn("q", [...sends("l", "b@0"), ...polls("k", "a@0")], CONCURRENT);
     expect(theCycle(one)).toEqual({
@@ -141,14 +141,14 @@ describe("G1c", () => {
     expect(history.types()).toEqual(["G1c"]);
   });
 
-  test("by any record of a poll, not the first alone", () => {
+  test("considers every record of a poll, not only the first", () => {
     history.txn("r", sends("k", "x@0"), CONCURRENT);
     const one = history.txn("p", [...sends("k", "a@1"), ...polls("l", "b@0")], CONCURRENT);
     history.txn("q", [...sends("l", "b@0"), ...polls("k", "x@0 a@1")], CONCURRENT);
     expect(theCycle(one)).toMatchObject({ type: "G1c", steps: ["wr k:a>a", "wr l:b>b"] });
   });
 
-  test("is tolerated where a step of it is uncommitted", () => {
+  test("is tolerated if the cycle has a read_uncommitted edge", () => {
     const isolation = "read_uncommitted";
     const one = history.txn("p", [...sends("k", "a@0"), ...polls("l", "b@0")], {
       ...CONCURRENT,
@@ -158,7 +158,7 @@ describe("G1c", () => {
     expect(theCycle(one)).toMatchObject({ type: "G1c", isTolerated: true });
   });
 
-  test("is tolerated where a step of it is an order of writes", () => {
+  test("is tolerated if the cycle has a write-write edge", () => {
     const one = history.txn("p", [...sends("k", "a@0"), ...sends("l", "b@1")], CONCURRENT);
     const two = history.txn("q", [...polls("k", "a@0"), ...sends("l", "c@0")], CONCURRENT);
     pollAll(["k", "a@0"], ["l", "c@0 b@1"]);
@@ -170,7 +170,7 @@ describe("G1c", () => {
     });
   });
 
-  test("G1c-process: a process polls what is written because of what it writes later", () => {
+  test("reports G1c-process when a process polls a record that depends on its own later write", () => {
     const read = history.poll("p", polls("k", "a@0"), { startedMs: 0, endedMs: 10 });
     const wrote = history.send("p", sends("l", "b@0"), { startedMs: 20, endedMs: 1_000 });
     const other = history.txn("q", [...polls("l", "b@0"), ...sends("k", "a@0")], CONCURRENT);
@@ -182,7 +182,7 @@ describe("G1c", () => {
     });
   });
 
-  test("G1c-realtime: a record is polled before it is sent", () => {
+  test("reports G1c-realtime when a record is polled before it is sent", () => {
     const read = history.poll("c", polls("k", "a@0"), { startedMs: 0, endedMs: 10 });
     const wrote = history.send("p", sends("k", "a@0"), { startedMs: 20, endedMs: 30 });
     expect(theCycle(read)).toEqual({
@@ -193,7 +193,7 @@ describe("G1c", () => {
     });
   });
 
-  test("G1c-realtime spans whatever else happened meanwhile, as one step", () => {
+  test("collapses real-time order across unrelated operations into one step", () => {
     const read = history.poll("c", polls("k", "a@0"), { startedMs: 0, endedMs: 10 });
     history.send("r", sends("m", "x@0"), { startedMs: 20, endedMs: 30 });
     history.send("r", sends("m", "y@1"), { startedMs: 40, endedMs: 50 });
@@ -208,7 +208,7 @@ describe("G1c", () => {
     });
   });
 
-  test("G1c-process and G1c-realtime are tolerated where a step is an order of writes", () => {
+  test("tolerates G1c-process and G1c-realtime if the cycle has a write-write edge", () => {
     const one = history.send("p", sends("k", "a@1"), { startedMs: 0, endedMs: 10 });
     const two = history.send("p", sends("l", "b@0"), { startedMs: 20, endedMs: 1_000 });
     history.txn("q", [...polls("l", "b@0"), ...sends("k", "c@0")], CONCURRENT);
@@ -220,14 +220,14 @@ describe("G1c", () => {
     expect(theCycle(one)).toMatchObject({ type: "G1c-realtime", isTolerated: true, steps });
   });
 
-  test("is not: a transaction polls what another wrote, which polled what a third wrote", () => {
+  test("accepts a chain of transactions that each poll earlier writes", () => {
     history.txn("p", sends("k", "a@0"), CONCURRENT);
     history.txn("q", [...polls("k", "a@0"), ...sends("l", "b@0")], CONCURRENT);
     history.txn("r", [...polls("l", "b@0"), ...polls("k", "a@0")], CONCURRENT);
     expect(history.types()).toEqual([]);
   });
 
-  test("is not: a transaction that failed took part", () => {
+  test("leaves failed transactions out of cycles", () => {
     history.txn("p", [...sends("k", "a@0"), ...polls("l", "b@0")], CONCURRENT);
     history.txn("q", [...sends("l", "b"), ...polls("k", "a@0")], {
       ...CONCURRENT,
@@ -237,7 +237,7 @@ describe("G1c", () => {
     expect(history.types()).toEqual(["G1a"]);
   });
 
-  test("a worse cycle in the same knot is told once, and one of its own kind beside it", () => {
+  test("reports each kind of cycle once, under its most severe name", () => {
     const one = history.txn("p", [...sends("k", "a@0"), ...polls("l", "b@0")], CONCURRENT);
     const two = history.txn("q", [...sends("l", "b@0"), ...polls("k", "a@0")], CONCURRENT);
     history.txn("p", [...sends("m", "c@0"), ...sends("n", "d@1")], CONCURRENT);
@@ -251,7 +251,7 @@ describe("G1c", () => {
 describe("G2", () => {
   const options = { antiDependencies: true };
 
-  test("each of two transactions missed what the other wrote: only where it is asked for", () => {
+  test("reports two transactions that each missed the other's write, only with antiDependencies", () => {
     history.send("s", [...sends("k", "x@0"), ...sends("l", "y@0")], CONCURRENT);
     const one = history.txn("p", [...polls("k", "x@0"), ...sends("l", "a@1")], CONCURRENT);
     const two = history.txn("q", [...polls("l", "y@0"), ...sends("k", "b@1")], CONCURRENT);
@@ -265,7 +265,7 @@ describe("G2", () => {
     });
   });
 
-  test("G2-process, G2-realtime: a poll that does not show what was acked", () => {
+  test("reports G2-process and G2-realtime for a poll that misses an acknowledged record", () => {
     const first = history.send("p", sends("k", "a@0"), { startedMs: 0, endedMs: 1 });
     const wrote = history.send("p", sends("k", "b@1"), { startedMs: 10, endedMs: 11 });
     const stale = history.poll("p", polls("k", "a@0"), { startedMs: 20, endedMs: 21 });
@@ -281,7 +281,7 @@ describe("G2", () => {
     expect(first.outcome).toBe("ok");
   });
 
-  test("is not: polls that show the newest there is, or that nobody knows who wrote", () => {
+  test("accepts polls that return the newest record, or one whose writer is ambiguous", () => {
     history.send("p", sends("k", "a@0"));
     history.poll("c", polls("k", "a@0"));
     history.send("p", sends("k", "b@1"));
@@ -293,7 +293,7 @@ describe("G2", () => {
   });
 });
 
-test("a cycle through twenty thousand operations needs no deep stack", () => {
+test("finds a cycle of 20,000 operations without overflowing the stack", () => {
   const count = 20_000;
   for (let index = 0; index < count; index += 1) {
     const next = (index + 1) % count;

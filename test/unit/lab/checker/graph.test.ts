@@ -29,7 +29,7 @@ function reach(list: EdgeList, from: number, mask: number): Set<number> {
   return reached;
 }
 
-test("components are what can reach each other", () => {
+test("components() groups the nodes that can reach each other", () => {
   fc.assert(
     fc.property(edgeLists, fc.constantFrom(1, 2, 3), (list, mask) => {
       const nodes = [...Array(NODES).keys()];
@@ -51,7 +51,7 @@ test("components are what can reach each other", () => {
   );
 });
 
-test("components stay among the nodes that they are looked for in", () => {
+test("components() ignores nodes outside the given set", () => {
   const graph = graphOf([
     [0, 1, 1],
     [1, 2, 1],
@@ -61,7 +61,7 @@ test("components stay among the nodes that they are looked for in", () => {
   expect(graph.components(1, [0, 1], (node) => node < 2)).toEqual([[0, 1]]);
 });
 
-test("a path is one, the shortest, over what it may use, and passes no node twice", () => {
+test("shortestPath() returns a simple path over allowed edges exactly when one exists", () => {
   const query = fc.record({
     list: edgeLists,
     from: fc.nat(NODES - 1),
@@ -88,7 +88,7 @@ test("a path is one, the shortest, over what it may use, and passes no node twic
   );
 });
 
-test("a path keeps to the nodes that it may pass", () => {
+test("shortestPath() avoids nodes outside the given set", () => {
   const graph = graphOf([
     [0, 2, 1],
     [2, 1, 1],
@@ -98,11 +98,11 @@ test("a path keeps to the nodes that it may pass", () => {
   expect(shortestPath(graph, ends, 1, (node) => node !== 2)).toBeNull();
 });
 
-test("nothing comes before itself, and the list of edges grows", () => {
+test("Edges rejects a self-loop and grows beyond its initial capacity", () => {
   const edges = new Edges();
   expect(() => {
     edges.add(3, 3, 1);
-  }).toThrow("before itself");
+  }).toThrow("self-loop");
   const count = 5_000;
   for (let node = 0; node < count; node += 1) edges.add(node, (node + 1) % count, 2);
   const graph = edges.toGraph(count);

@@ -12,7 +12,7 @@ function at(startedMs: number, endedMs = startedMs) {
 }
 
 describe("realtime lag", () => {
-  test("of who has all there is is nothing", () => {
+  test("is zero for a consumer at the log end", () => {
     history.send("p", sends("k", "a@0"), at(1));
     history.assign("c", ["k"], at(2));
     history.poll("c", polls("k", "a@0"), at(50));
@@ -20,7 +20,7 @@ describe("realtime lag", () => {
     expect(history.check().lagOverTime).toEqual([{ atMs: 50, value: 0 }]);
   });
 
-  test("is the time since the first that a consumer misses was there, at least", () => {
+  test("is the time since the first unread record was known to exist", () => {
     history.send("p", sends("k", "a@0"), at(1, 2));
     history.send("p", sends("k", "b@1"), at(3, 10));
     history.send("p", sends("k", "c@2"), at(11, 20));
@@ -34,7 +34,7 @@ describe("realtime lag", () => {
     expect(lagOverTime.map(({ value }) => value)).toEqual([20, 35, 0]);
   });
 
-  test("of an assigned key begins with its first record, of a subscription with the first polled", () => {
+  test("counts an assigned key from its first record, and a subscribed key only once it is polled", () => {
     history.send("p", sends("k", "a@0"), at(1, 10));
     history.assign("c", ["k", "other"], at(11));
     history.subscribe("d", ["k"], at(11));
@@ -43,7 +43,7 @@ describe("realtime lag", () => {
     expect(history.check().lags).toEqual([{ process: "c", key: "k", atMs: 30, lagMs: 20 }]);
   });
 
-  test("the worst of several is told", () => {
+  test("reports the max over all consumers", () => {
     history.send("p", [...sends("k", "a@0"), ...sends("l", "b@0")], at(1, 10));
     history.assign("c", ["k"], at(11));
     history.assign("d", ["l"], at(11));
@@ -58,7 +58,7 @@ describe("realtime lag", () => {
     expect(worstLag).toMatchObject({ process: "d", lagMs: 30 });
   });
 
-  test("goes on over an assignment that keeps the key, and that fails", () => {
+  test("keeps the position across an assignment that keeps the key or fails", () => {
     history.send("p", sends("k", "a@0 b@1"), at(1, 10));
     history.assign("c", ["k"], at(11));
     history.poll("c", polls("k", "a@0 b@1"), at(12));
@@ -68,7 +68,7 @@ describe("realtime lag", () => {
     expect(history.check().lags).toEqual([]);
   });
 
-  test("is not counted of keys that were taken away, nor after a seek, a crash or an unknown assignment", () => {
+  test("is not measured after a revocation, a seek, a crash or an indeterminate assignment", () => {
     history.send("p", sends("k", "a@0 b@1"), at(1, 10));
     for (const [process, change] of [
       ["taken", () => history.poll("taken", [], { ...at(21), rebalancedKeys: ["k"] })],
@@ -83,7 +83,7 @@ describe("realtime lag", () => {
     expect(history.check().lags).toEqual([]);
   });
 
-  test("counts what was acked or polled committed, and polls that succeeded", () => {
+  test("counts only acknowledged or committed records, and only successful polls", () => {
     history.txn("p", sends("k", "x@5"), { ...at(1), outcome: "info" });
     history.poll("u", polls("k", "x@5"), { ...at(2), isolation: "read_uncommitted" });
     history.send("p", sends("k", "a"), at(3));
@@ -96,8 +96,8 @@ describe("realtime lag", () => {
   });
 });
 
-describe("a series", () => {
-  test("has all points where they are few", () => {
+describe("Series", () => {
+  test("keeps all points while there are few", () => {
     const series = new Series();
     expect(series.points()).toEqual([]);
     series.add(1, 5);
@@ -108,7 +108,7 @@ describe("a series", () => {
     ]);
   });
 
-  test("keeps the greatest and the last where they are many, in bounded space", () => {
+  test("keeps the max and the last point in bounded space when there are many", () => {
     const series = new Series();
     for (let index = 0; index < 10_001; index += 1) series.add(index, index === 4_321 ? 99 : 7);
     series.add(10_001, 0);

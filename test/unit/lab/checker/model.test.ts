@@ -28,8 +28,8 @@ function casesOf(
 const intolerable = (cases: readonly Case[]): string[] =>
   cases.filter(({ isTolerated }) => !isTolerated).map(describeCase);
 
-describe("histories of a broker that makes no mistake", () => {
-  test("are clean, to their last record", () => {
+describe("histories of a correct broker", () => {
+  test("have only tolerated anomalies and no unseen records", () => {
     const types = new Set<ErrorType>();
     for (let seed = 1; seed <= 120; seed += 1) {
       const run = runOf(seed);
@@ -44,7 +44,7 @@ describe("histories of a broker that makes no mistake", () => {
     expect([...types]).toEqual(expect.arrayContaining(["G1a", "int-send-skip", "G0", "G1c"]));
   });
 
-  test("are not, if what excuses them is left out", () => {
+  test("fail the check if information that explains their gaps is removed", () => {
     const omissions: Record<string, (run: ModelRun) => string[]> = {
       "retention and compaction": ({ operations }) =>
         intolerable(casesOf({ retention: new Map() }, operations)),
@@ -71,7 +71,7 @@ describe("histories of a broker that makes no mistake", () => {
             ),
           ),
         ),
-      "what was read uncommitted": (run) =>
+      "isolation levels": (run) =>
         intolerable(
           casesOf(
             run,
@@ -88,9 +88,9 @@ describe("histories of a broker that makes no mistake", () => {
   });
 });
 
-describe("of what is planted into such a history, the checker finds", () => {
+describe("an anomaly planted in a correct history", () => {
   for (const type of ERROR_TYPES) {
-    test(`${type}, wherever it is`, () => {
+    test(`is found: ${type}`, () => {
       for (let seed = 1; seed <= 40; seed += 1) {
         const run = runOf(seed);
         const injector = new AnomalyInjector(run, seed);

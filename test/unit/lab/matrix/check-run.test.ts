@@ -38,55 +38,69 @@ const LOST_LAST = new Map([
 const KILLED: Fault = { kind: "kill-leader", course: "usual" };
 const { settings } = observation();
 
-describe("a run is held against the promise", () => {
-  test("nothing lost: nothing to say", () => {
+describe("checkRun", () => {
+  test("reports nothing if all records survive", () => {
     expect(checkRun(observation())).toMatchObject({ lost: [], violations: [] });
   });
 
-  test("what was synced nowhere may go with the power of all", () => {
+  test("allows the loss of unsynced records when all nodes lose power", () => {
     const { lost, violations } = checkRun(observation({ found: LOST_LAST }));
     expect(lost).toEqual([{ offset: 2, loss: "W", rule: "R4" }]);
     expect(violations).toEqual([]);
   });
 
   test.each<[string, Partial<PartitionObservation>, RegExp]>([
-    ["a copy had synced it", { syncedEndOffsets: { L: 0, F1: 3, F2: 0 } }, /had synced it/],
-    ["every ack waits for a sync", { settings: { ...settings, flush: "every" } }, /nothing may be/],
     [
-      "it is older than the flush interval",
+      "a replica had fsynced the record",
+      { syncedEndOffsets: { L: 0, F1: 3, F2: 0 } },
+      /had fsynced it/,
+    ],
+    [
+      "every ack waits for an fsync",
+      { settings: { ...settings, flush: "every" } },
+      /no loss is allowed/,
+    ],
+    [
+      "the record is older than the flush interval",
       { settings: { ...settings, flush: "interval" }, faultMs: FAULT_MS + 2_000 },
       /older than the flush interval/,
     ],
-    ["only L was killed", { fault: KILLED, successor: "F1" }, /nothing may be/],
+    ["only the leader was killed", { fault: KILLED, successor: "F1" }, /no loss is allowed/],
     [
-      "the lease was over",
+      "the leader lease had expired",
       {
         settings: { ...settings, acks: 1 },
         fault: { kind: "partition-leader", course: "usual" },
         ...{ successor: "F1", faultMs: FAULT_MS - 5_000 },
       },
-      /the lease was over/,
+      /lease had expired/,
     ],
-  ])("a loss is a violation where %s", (_name, changes, violation) => {
+  ])("reports a loss as a violation if %s", (_name, changes, violation) => {
     const { lost, violations } = checkRun(observation({ found: LOST_LAST, ...changes }));
     expect(lost).toHaveLength(1);
     expect(violations).toEqual([expect.stringMatching(violation)]);
   });
 
-  test("a record that moved, or is there twice, is a violation whatever the settings are", () => {
+  test("reports a moved or duplicate record under any configuration", () => {
     const moved = new Map([...LOST_LAST, [7, "r2"]]);
     expect(checkRun(observation({ found: moved })).violations).toEqual([
-      "r2 was acked at 2, and is at 7",
+      "r2 was acknowledged at offset 2, but is at offset 7",
     ]);
     const twice = new Map([...observation().found, [7, "r2"]]);
-    expect(checkRun(observation({ found: twice })).violations).toContain("a record is there twice");
+    expect(checkRun(observation({ found: twice })).violations).toContain(
+      "the log contains a duplicate record",
+    );
   });
 
-  test("so are writes that should go on, and stop; or the other way round", () => {
+  test("reports availability that differs from the prediction", () => {
     const stopped = observation({ fault: KILLED, successor: "F1", wentOn: false });
-    expect(checkRun(stopped).violations).toEqual(["writes should go on, and stopped"]);
+    expect(checkRun(stopped).violations).toEqual([
+      "writes stopped during the fault, but should have continued",
+    ]);
     const minIsr3 = { ...settings, minInsyncReplicas: 3 } as const;
     const wentOn = { ...stopped, settings: minIsr3, wentOn: true };
-    expect(checkRun(wentOn).violations).toEqual(["writes went on, and should stop"]);
+    expect(checkRun(wentOn).violations).toEqual([
+      "writes continued during the fault, but should have stopped",
+    ]);
   });
 });

@@ -44,8 +44,8 @@ function request(memberId: string, generationId: number): MemberRequest {
   return { groupId: "group", memberId, generationId, sentAt: history.tick(), run: history.run };
 }
 
-describe("offsets: the checker sees", () => {
-  test("nothing wrong in the last commit, and in one that is under way", () => {
+describe("GroupHistory: committed offsets", () => {
+  test("accepts a read of the last commit or of a commit in flight", () => {
     expect(read(null)).toEqual([]);
     acked("a");
     expect(read("a")).toEqual([]);
@@ -54,28 +54,28 @@ describe("offsets: the checker sees", () => {
     expect(read("b")).toEqual([]);
   });
 
-  test("an acked commit that is lost, and an older one that is back (G3)", () => {
+  test("reports a lost acknowledged commit and the return of an older one", () => {
     acked("a");
-    expect(read(null)).toEqual(["G3"]);
+    expect(read(null)).toEqual(["acked-commit-survives"]);
     acked("b");
-    expect(read("a")).toEqual(["G3"]);
+    expect(read("a")).toEqual(["acked-commit-survives"]);
     expect(read("b")).toEqual([]);
   });
 
-  test("what was refused, and what nobody committed", () => {
+  test("reports a read of a rejected commit or of one that was never made", () => {
     history.onRejection(history.startWrite(R, "a"));
-    expect(read("a")).toEqual(["G3"]);
-    expect(read("never")).toEqual(["G3"]);
+    expect(read("a")).toEqual(["acked-commit-survives"]);
+    expect(read("never")).toEqual(["acked-commit-survives"]);
   });
 
-  test("a deletion that was acked is undone", () => {
+  test("reports an offset that reappears after an acknowledged deletion", () => {
     acked("a");
     acked(null);
     expect(read(null)).toEqual([]);
-    expect(read("a")).toEqual(["G3"]);
+    expect(read("a")).toEqual(["acked-commit-survives"]);
   });
 
-  test("a read that began before the ack may show what was before", () => {
+  test("accepts the old offset from a read that began before the acknowledgement", () => {
     acked("a");
     const startedAt = history.tick();
     acked("b");
@@ -83,44 +83,44 @@ describe("offsets: the checker sees", () => {
     expect(findings).toEqual([]);
   });
 
-  test("a commit whose answer was lost may show, but not after a commit of a later run", () => {
+  test("accepts a commit with a lost response, until a later run acknowledges another", () => {
     acked("a");
     history.startWrite(R, "lost");
     history.onStart();
     expect(read("lost")).toEqual([]);
     expect(read("a")).toEqual([]);
     acked("b");
-    expect(read("lost")).toEqual(["G3"]);
+    expect(read("lost")).toEqual(["acked-commit-survives"]);
   });
 
-  test("an ack that came late, of a run that has ended, still counts", () => {
+  test("counts a late acknowledgement from an earlier run", () => {
     const write = history.startWrite(R, "a");
     history.onStart();
     history.onAck(write);
-    expect(read(null)).toEqual(["G3"]);
+    expect(read(null)).toEqual(["acked-commit-survives"]);
   });
 
-  test("nothing, where a power cut may take what was acked, until it is acked again", () => {
+  test("tolerates loss across a restart if loss is allowed, but not within a run", () => {
     history = newHistory(true);
     acked("a");
     history.onStart();
     expect(read(null)).toEqual([]);
     expect(read("a")).toEqual([]);
     acked("b");
-    expect(read("a")).toEqual(["G3"]);
+    expect(read("a")).toEqual(["acked-commit-survives"]);
   });
 
-  test("what went before its retention was over (G10)", () => {
+  test("reports an offset that expired before the retention time", () => {
     acked("a");
     nowMs = 999;
-    expect(read(null, { mayExpire: true })).toEqual(["G3"]);
+    expect(read(null, { mayExpire: true })).toEqual(["acked-commit-survives"]);
     nowMs = 1000;
     expect(read(null, { mayExpire: true })).toEqual([]);
-    expect(read(null)).toEqual(["G3"]);
+    expect(read(null)).toEqual(["acked-commit-survives"]);
   });
 });
 
-describe("members: the checker sees", () => {
+describe("GroupHistory: membership", () => {
   function joined(memberId: string, generationId: number, leader = memberId, isNew = false): void {
     history.onJoined(request(memberId, generationId), leader, isNew);
   }
@@ -128,7 +128,7 @@ describe("members: the checker sees", () => {
     history.onSynced(request(memberId, generationId), text);
   }
 
-  test("nothing wrong when the next coordinator responds to a JoinGroup sent before the failover", () => {
+  test("accepts the new coordinator's response to a JoinGroup sent before the failover", () => {
     const join = request("a", 1);
     history.onFailover();
     history.onJoined(join, "a", false);
@@ -136,10 +136,10 @@ describe("members: the checker sees", () => {
     expect(findings).toEqual([]);
     // A generation that no JoinGroup response named is still an error.
     synced("a", 2, "x:2 a t-0");
-    expect(findings).toEqual(["G7"]);
+    expect(findings).toEqual(["one-assignment-per-generation"]);
   });
 
-  test("nothing wrong in a group's life", () => {
+  test("accepts normal joins, rebalances and commits", () => {
     joined("a", 1);
     joined("b", 1, "a");
     synced("a", 1, "x:1 a t-0");
@@ -152,70 +152,70 @@ describe("members: the checker sees", () => {
     expect(findings).toEqual([]);
   });
 
-  test("a generation that falls (G1), in this run or one that was in the log", () => {
+  test("reports a generation below one from this run or from the log", () => {
     joined("a", 3);
     joined("a", 2);
-    expect(findings.splice(0)).toEqual(["G1"]);
+    expect(findings.splice(0)).toEqual(["generation-increases"]);
     history.onStart();
     joined("a", 2);
     expect(findings.splice(0)).toEqual([]);
     synced("a", 2, "x:1 a");
     history.onStart();
     joined("a", 1);
-    expect(findings).toEqual(["G1"]);
+    expect(findings).toEqual(["generation-increases"]);
   });
 
-  test("a join that was sent before the newer generation was known may bring the older", () => {
+  test("accepts an older generation for a join sent before the newer one was known", () => {
     const early = request("b", 1);
     joined("a", 2);
     history.onJoined(early, "b", false);
     expect(findings).toEqual([]);
   });
 
-  test("two leaders, or two assignments, of one generation (G7)", () => {
+  test("reports two leaders or two assignments in one generation", () => {
     joined("a", 1);
     joined("b", 1, "b");
-    expect(findings.splice(0)).toEqual(["G7"]);
+    expect(findings.splice(0)).toEqual(["one-assignment-per-generation"]);
     synced("a", 1, "x:1 a t-0");
     synced("b", 1, "x:2 b t-1");
-    expect(findings.splice(0)).toEqual(["G7"]);
+    expect(findings.splice(0)).toEqual(["one-assignment-per-generation"]);
     synced("c", 1, "x:2 a t-0");
-    expect(findings).toContain("G7");
+    expect(findings).toContain("one-assignment-per-generation");
   });
 
-  test("a static member that gets another share of its generation (G9)", () => {
+  test("reports a static member whose assignment changes within a generation", () => {
     joined("static-1-x", 1, "static-1-x", true);
     synced("static-1-x", 1, "x:1 static-1 t-0");
     joined("static-1-y", 1, "static-1-x", true);
     synced("static-1-y", 1, "x:1 static-1 t-0");
     expect(findings.splice(0)).toEqual([]);
     synced("static-1-y", 1, "x:1 static-1 t-1");
-    expect(findings).toEqual(["G9"]);
+    expect(findings).toEqual(["static-member-keeps-assignment"]);
   });
 
-  test("commits and heartbeats of old generations and of fenced instances (G2)", () => {
+  test("reports commits and heartbeats from old generations and fenced instances", () => {
     joined("a", 1);
     joined("a", 2);
     history.onAccepted(request("a", 1), "commit");
     history.onAccepted(request("a", 1), "heartbeat");
-    expect(findings.splice(0)).toEqual(["G2", "G2"]);
+    expect(findings.splice(0)).toEqual(["stale-commit-rejected", "stale-commit-rejected"]);
     joined("static-1-x", 2, "a", true);
     joined("static-1-y", 2, "a", true);
     history.onAccepted(request("static-1-x", 2), "commit");
-    expect(findings).toEqual(["G2"]);
+    expect(findings).toEqual(["stale-commit-rejected"]);
   });
 
-  test("members that have left (G11), but not while the coordinator may still load", () => {
+  test("reports heartbeats from a departed member, except while the coordinator may be loading", () => {
     joined("a", 1);
     history.onLeft(request("a", 1));
     history.onAccepted(request("a", 1), "heartbeat");
-    expect(findings.splice(0)).toEqual(["G11"]);
+    expect(findings.splice(0)).toEqual(["departed-member-rejected"]);
     history.onStart();
     history.onLeft(request("a", 1));
     history.onAccepted(request("a", 1), "heartbeat");
     expect(findings.splice(0)).toEqual([]);
     history.onServed(request("a", 1));
     history.onAccepted(request("a", 1), "heartbeat");
-    expect(findings).toEqual(["G11"]);
+    expect(findings).toEqual(["departed-member-rejected"]);
   });
 });

@@ -8,7 +8,7 @@ function runAll(clock: SimClock, log: string[]): string[] {
 }
 
 describe("SimClock", () => {
-  test("events run in order of time, and time is theirs", () => {
+  test("runs events in time order and advances the clock to each", () => {
     const clock = new SimClock();
     const log: string[] = [];
     for (const ms of [30, 10, 20, 10]) {
@@ -17,7 +17,7 @@ describe("SimClock", () => {
     expect(runAll(clock, log)).toEqual(["10@10", "10@10", "20@20", "30@30"]);
   });
 
-  test("after a stall due timers run before input that came earlier, as in Node's loop", () => {
+  test("runs due timers before earlier I/O after a stall, as Node's event loop does", () => {
     const clock = new SimClock();
     const log: string[] = [];
     clock.schedule("io", 5, () => log.push("input"));
@@ -26,7 +26,7 @@ describe("SimClock", () => {
     expect(runAll(clock, log)).toEqual(["timer", "input"]);
   });
 
-  test("afterPoll runs after input that is there, before time goes on", () => {
+  test("runs afterPoll callbacks after pending I/O and before time advances", () => {
     const clock = new SimClock();
     const log: string[] = [];
     clock.schedule("timer", 0, () => {
@@ -38,7 +38,7 @@ describe("SimClock", () => {
     expect(runAll(clock, log)).toEqual(["timer", "input", "polled@0", "later"]);
   });
 
-  test("what a callback of afterPoll puts off again runs before time goes on, however often", () => {
+  test("runs nested afterPoll callbacks before time advances", () => {
     const clock = new SimClock();
     const log: string[] = [];
     const again = (count: number): void => {
@@ -51,7 +51,7 @@ describe("SimClock", () => {
     expect(log).toEqual(["0@0", "1@0", "2@0", "3@0", "timer@100"]);
   });
 
-  test("a stall between two callbacks of afterPoll loses neither", () => {
+  test("loses no afterPoll callback when a stall interrupts the poll phase", () => {
     const clock = new SimClock();
     const log: string[] = [];
     clock.afterPoll(() => log.push("first"));
@@ -62,7 +62,7 @@ describe("SimClock", () => {
     expect(runAll(clock, log)).toEqual(["first", "second", "third"]);
   });
 
-  test("a decision about a peer sees input that arrived during a stall", () => {
+  test("lets a peer timeout see input that arrived during a stall", () => {
     const clock = new SimClock();
     const process = new ProcessClock(clock);
     let hasHeard = false;
@@ -73,7 +73,7 @@ describe("SimClock", () => {
     expect(runAll(clock, log)).toEqual(["heard"]);
   });
 
-  test("what a killed process has pending never runs", () => {
+  test("discards the pending events of a killed process", () => {
     const clock = new SimClock();
     const process = new ProcessClock(clock);
     const log: string[] = [];
@@ -84,7 +84,7 @@ describe("SimClock", () => {
     expect(runAll(clock, log)).toEqual(["alive"]);
   });
 
-  test("a cancelled timer does not move time", () => {
+  test("does not advance time for a cancelled timer", () => {
     const clock = new SimClock();
     clock.schedule("timer", 100, () => undefined).cancel();
     expect(clock.next()).toBeNull();

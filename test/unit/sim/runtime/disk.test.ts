@@ -23,14 +23,14 @@ async function durableFile(disk: Disk, name: string, text: string): Promise<Disk
 }
 
 describe("SimDisk", () => {
-  test("a file of the platter that is opened empty has zeros where it grows, not what it had", () => {
+  test("fills a truncated file with zeros, not its old bytes, when it grows", () => {
     const { durable } = diskWorld(0).disk;
     durable.openNow("/a", { create: true }).writeNow([Buffer.from("old")], 0);
     durable.openNow("/a", { truncate: true }).truncateNow(3);
     expect(durable.contentOf("/a")).toEqual(Buffer.alloc(3));
   });
 
-  test("the size of a closed file is refused as all else is", async () => {
+  test("rejects size() on a closed file with EBADF", async () => {
     const { disk, run } = diskWorld(0);
     const file = await run(disk.process().open(`${LOG_DIRECTORY}/a`, { create: true }));
     await run(file.close());
@@ -38,7 +38,7 @@ describe("SimDisk", () => {
     expect(outcome).toMatchObject({ code: "EBADF" });
   });
 
-  test("kill -9 keeps what the process wrote; a write in flight happens in part or not at all", async () => {
+  test("keeps completed writes after kill -9, and a prefix of a write in flight", async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 30; seed += 1) {
       const { disk, run } = diskWorld(seed);
@@ -56,7 +56,7 @@ describe("SimDisk", () => {
     expect(seen.size).toBeGreaterThan(2);
   });
 
-  test("a power cut keeps what was synced, and each way to lose the rest happens", async () => {
+  test("keeps fsynced bytes after a power loss, and produces every outcome for the rest", async () => {
     const survivals = new Set<string>();
     const contents = new Set<string>();
     for (let seed = 0; seed < 80; seed += 1) {
@@ -74,7 +74,7 @@ describe("SimDisk", () => {
     expect(contents.size).toBeGreaterThan(20);
   });
 
-  test("a name is durable only after syncDir", async () => {
+  test("makes a directory entry durable only after syncDir", async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 40; seed += 1) {
       const { disk, run } = diskWorld(seed);
@@ -95,7 +95,7 @@ describe("SimDisk", () => {
     expect([...outcomes].sort()).toEqual(["new+old:old", "old:new", "old:old"]);
   });
 
-  test("a cut at any moment of a sync leaves the synced part whole", async () => {
+  test("keeps fsynced bytes when power is lost at any point of a later fsync", async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(10_000), fc.nat(12), async (seed, count) => {
         const { disk, run, steps } = diskWorld(seed);
@@ -114,7 +114,7 @@ describe("SimDisk", () => {
     );
   });
 
-  test("a lock is held by one process and freed by its death", async () => {
+  test("grants a lock to one process and releases it when the process dies", async () => {
     const { disk, run } = diskWorld(1);
     const first = disk.process();
     await run(first.lock(LOG_DIRECTORY));
@@ -125,7 +125,7 @@ describe("SimDisk", () => {
     await run(disk.process().lock(LOG_DIRECTORY));
   });
 
-  test("the kernel writes back what is old without being asked", async () => {
+  test("writes old dirty pages back without an fsync", async () => {
     const { disk, run, clock } = diskWorld(3, 100);
     const process = disk.process();
     const file = await run(process.open(`${LOG_DIRECTORY}/a`, { create: true }));

@@ -30,11 +30,11 @@ test.each<[string, () => unknown]>([
   ["crypto.randomUUID", () => globalThis.crypto.randomUUID()],
   ["crypto.randomBytes", () => randomBytes(4)],
   ["crypto.randomBytes", () => new SystemRandom().uint32()],
-])("the guard sees %s", async (what, use) => {
+])("the guard detects %s", async (what, use) => {
   expect(await violationsOf(use)).toContain(what);
 });
 
-test("the guard lets dates of a given time pass, and the runner's own turns", async () => {
+test("the guard ignores dates with an explicit time and the test runner's own calls", async () => {
   const seen = await violationsOf(async () => {
     expect(new Date(0).toISOString()).toBe("1970-01-01T00:00:00.000Z");
     expect(new Date(0)).toBeInstanceOf(Date);
@@ -44,7 +44,7 @@ test("the guard lets dates of a given time pass, and the runner's own turns", as
   expect(seen).toEqual([]);
 });
 
-test("after the guard everything is as it was", async () => {
+test("the guard restores the patched globals", async () => {
   const before = [Date, setTimeout, Math.random.bind(Math), performance.now.bind(performance)];
   const originals = [Date, setTimeout, setImmediate, Reflect.get(Math, "random")];
   await violationsOf(() => Date.now());

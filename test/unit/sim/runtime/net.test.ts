@@ -43,7 +43,7 @@ async function connected(seed: number) {
 }
 
 describe("SimNet", () => {
-  test("bytes arrive whole and in order, in chunks that differ by seed", async () => {
+  test("delivers all bytes in order, in chunks that depend on the seed", async () => {
     const chunkings = new Set<string>();
     for (let seed = 0; seed < 20; seed += 1) {
       const { client, server, settle } = await connected(seed);
@@ -58,7 +58,7 @@ describe("SimNet", () => {
     expect(chunkings.size).toBeGreaterThan(8);
   });
 
-  test("a writer above the high-water mark is told, and told again when it is empty", async () => {
+  test("returns false from a write above the high-water mark, then signals drain", async () => {
     const { client, server, settle } = await connected(1);
     expect(server.connection.write([Buffer.alloc(1000)])).toBe(true);
     expect(server.connection.write([Buffer.alloc(200_000)])).toBe(false);
@@ -67,7 +67,7 @@ describe("SimNet", () => {
     expect(Buffer.concat(client.seen.chunks).length).toBe(201_000);
   });
 
-  test("a paused end is given nothing until it resumes", async () => {
+  test("delivers nothing to a paused end until it resumes", async () => {
     const { client, server, settle } = await connected(2);
     server.connection.pause();
     client.connection.write([Buffer.from("later")]);
@@ -78,7 +78,7 @@ describe("SimNet", () => {
     expect(server.text()).toBe("later");
   });
 
-  test("an end lets the other half go on; when both have ended, both close", async () => {
+  test("supports half-close, and closes when both sides have ended", async () => {
     const { client, server, settle } = await connected(3);
     client.connection.write([Buffer.from("question")]);
     client.connection.end();
@@ -93,7 +93,7 @@ describe("SimNet", () => {
     expect(server.seen.events).toEqual(["end", "close"]);
   });
 
-  test("destroy closes here and resets there", async () => {
+  test("closes the local end and resets the peer on destroy", async () => {
     const { client, server, settle } = await connected(4);
     server.connection.destroy();
     await settle();
@@ -101,7 +101,7 @@ describe("SimNet", () => {
     expect(client.seen.events).toEqual(["ECONNRESET"]);
   });
 
-  test("a killed host is told nothing; its peers see a part of what it sent, then a reset", async () => {
+  test("sends no events to a killed host; its peers get a prefix of its data, then a reset", async () => {
     const texts = new Set<string>();
     for (let seed = 0; seed < 30; seed += 1) {
       const { client, server, settle, host, net, listener } = await connected(seed);
@@ -119,7 +119,7 @@ describe("SimNet", () => {
     expect(texts.size).toBeGreaterThan(3);
   });
 
-  test("who is handed a connection whose peer has died is told so", async () => {
+  test("reports a reset to a listener that is attached after the peer died", async () => {
     const { net, settle } = world(6);
     const host = net.host();
     const { port } = await host.listen({ host: "127.0.0.1", port: 0 }, () => undefined);
@@ -135,7 +135,7 @@ describe("SimNet", () => {
     expect(client.seen.events).toEqual(["ECONNRESET"]);
   });
 
-  test("a port is bound once, and free again after close", async () => {
+  test("rejects binding a port that is in use, and frees it on close", async () => {
     const { net } = world(5);
     const listener = await net.host().listen({ host: "127.0.0.1", port: 9092 }, () => undefined);
     const address = { host: "127.0.0.1", port: 9092 };

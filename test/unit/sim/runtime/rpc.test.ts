@@ -25,7 +25,7 @@ interface Observed {
   stream: RpcStream | null;
 }
 
-describe("the faults of SimRpcNet", () => {
+describe("SimRpcNet faults", () => {
   let nodes: SimNodes;
   let a: SimRpcHost;
   let b: SimRpcHost;
@@ -73,7 +73,7 @@ describe("the faults of SimRpcNet", () => {
     await b.listen(ADDRESS, new Map([[SERVICE, service]]));
   });
 
-  test("a process that dies is noticed at once, and then nobody listens there", async () => {
+  test("ends streams immediately when a process dies, and refuses new ones", async () => {
     const near = await connect();
     b.kill();
     await nodes.runFor(50);
@@ -84,7 +84,7 @@ describe("the faults of SimRpcNet", () => {
     expect(far.ends).toEqual([]);
   });
 
-  test("a process that is dead opens and sends nothing more", async () => {
+  test("lets a killed process neither open streams nor send", async () => {
     const near = await connect();
     a.kill();
     near.stream!.send(Buffer.from("from beyond"));
@@ -94,7 +94,7 @@ describe("the faults of SimRpcNet", () => {
     expect([far.messages, far.opens, ghost.ends, ghost.opens]).toEqual([[], 0, [], 0]);
   });
 
-  test("an opening that was given up never arrives, however late the way is mended", async () => {
+  test("never delivers a timed-out opening, even after the link heals", async () => {
     nodes.net.links.block("a", "b");
     const near = open();
     await nodes.runFor(3_100);
@@ -104,7 +104,7 @@ describe("the faults of SimRpcNet", () => {
     expect(far.stream).toBeNull();
   });
 
-  test("a dead process is told nothing, and its own streams break for others", async () => {
+  test("sends no events to a killed process, and ends its streams at the peers", async () => {
     const near = await connect();
     a.kill();
     await nodes.runFor(50);
@@ -112,7 +112,7 @@ describe("the faults of SimRpcNet", () => {
     expect(near.ends).toEqual([]);
   });
 
-  test("what a process has sent before its death arrives up to some message, and none out of order", async () => {
+  test("delivers an ordered prefix of the messages that a process sent before it died", async () => {
     const counts = new Set<number>();
     for (let seed = 1; seed <= 20; seed += 1) {
       nodes = new SimNodes(seed);
@@ -129,7 +129,7 @@ describe("the faults of SimRpcNet", () => {
     expect(counts.size).toBeGreaterThan(3);
   });
 
-  test("a power cut is noticed by silence only, within four seconds", async () => {
+  test("detects a power loss only by timeout, within four seconds", async () => {
     const near = await connect();
     b.powerOff();
     await nodes.runFor(1_900);
@@ -141,7 +141,7 @@ describe("the faults of SimRpcNet", () => {
     expect(again.ends).toEqual(["timedOut"]);
   });
 
-  test("a machine that is back resets the streams of before at their next message", async () => {
+  test("resets an old stream at its next message after the machine reboots", async () => {
     const near = await connect();
     b.powerOff();
     await nodes.runFor(100);
@@ -154,7 +154,7 @@ describe("the faults of SimRpcNet", () => {
     expect(again.ends).toEqual(["refused"]);
   });
 
-  test("a short cut only delays, in both directions by itself", async () => {
+  test("only delays messages during a short block, and only in the blocked direction", async () => {
     const near = await connect();
     nodes.net.links.block("a", "b");
     near.stream!.send(Buffer.from("one"));
@@ -170,7 +170,7 @@ describe("the faults of SimRpcNet", () => {
     expect([near.ends, far.ends, near.stream!.queuedBytes]).toEqual([[], [], 0]);
   });
 
-  test("a cut of one way only breaks both ends when it lasts, and openings time out", async () => {
+  test("breaks streams and times out openings during a long one-way block", async () => {
     const near = await connect();
     nodes.net.links.block("b", "a");
     const again = open();
@@ -180,7 +180,7 @@ describe("the faults of SimRpcNet", () => {
     await connect();
   });
 
-  test("two short cuts do not add up to a long one", async () => {
+  test("does not add up short blocks to a timeout", async () => {
     const near = await connect();
     for (let round = 0; round < 10; round += 1) {
       nodes.net.links.block("a", "b");
@@ -191,7 +191,7 @@ describe("the faults of SimRpcNet", () => {
     expect([near.ends, far.ends]).toEqual([[], []]);
   });
 
-  test("machines of different groups of a partition do not reach each other, others reach all", async () => {
+  test("blocks traffic between the groups of a partition, but not from other machines", async () => {
     nodes.net.links.partition([["a"], ["b", "c"]]);
     const blocked = open();
     const fromC = observed();
@@ -202,7 +202,7 @@ describe("the faults of SimRpcNet", () => {
     expect([blocked.ends, fromC.opens, fromD.opens]).toEqual([["timedOut"], 1, 1]);
   });
 
-  test("a delay holds for one direction, and keeps the order", async () => {
+  test("delays one direction and preserves message order", async () => {
     const near = await connect();
     nodes.net.links.delay("a", "b", 500);
     near.stream!.send(Buffer.from("slow"));
@@ -215,7 +215,7 @@ describe("the faults of SimRpcNet", () => {
     expect(far.messages).toEqual(["slow", "behind it"]);
   });
 
-  test("the same seed gives the same world", async () => {
+  test("is deterministic for a given seed", async () => {
     const run = async () => {
       nodes = new SimNodes(7);
       [a, b] = [nodes.net.host("a"), nodes.net.host("b")];

@@ -9,7 +9,7 @@ function traced(rpc: Rpc, trace: Trace): Promise<Rpc> {
   return tracedOpenRpc(() => Promise.resolve(rpc), trace)({ tls: null });
 }
 
-describeRpcContract("SimRpcNet under a trace", async () => {
+describeRpcContract("SimRpcNet with tracing", async () => {
   const nodes = new SimNodes(1, { maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES });
   const { net } = nodes;
   const trace = new Trace();
@@ -22,7 +22,7 @@ describeRpcContract("SimRpcNet under a trace", async () => {
   };
 });
 
-describe("the trace of an Rpc", () => {
+describe("tracedOpenRpc", () => {
   async function lines(message: string, seed: number): Promise<readonly string[]> {
     const nodes = new SimNodes(seed);
     const trace = new Trace({ keepsLines: true });
@@ -52,7 +52,7 @@ describe("the trace of an Rpc", () => {
     return trace.lines;
   }
 
-  test("is the same for the same events, and another for another byte", async () => {
+  test("produces the same trace for the same events, and a different one if a message differs", async () => {
     expect(await lines("one", 1)).toEqual(await lines("one", 1));
     expect(await lines("one", 1)).not.toEqual(await lines("two", 1));
     expect((await lines("one", 1)).length).toBeGreaterThan(8);

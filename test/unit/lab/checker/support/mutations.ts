@@ -72,7 +72,7 @@ export class AnomalyInjector {
     },
     C21: () => {
       const witness = this.#reads("y", "k", `x@${this.#end("k")}`);
-      return { type: "C21", fields: { key: "k", value: "x" }, witness };
+      return { type: "no-phantom-records", fields: { key: "k", value: "x" }, witness };
     },
     "records-unaltered": () => {
       const record = { value: "x", offset: this.#end("k") };
@@ -329,7 +329,8 @@ export class AnomalyInjector {
   }
 
   #pick<T>(from: readonly T[]): T {
-    if (from.length === 0) throw new Error("the history has no place for this");
+    if (from.length === 0)
+      throw new Error("The history has no operation in which to plant this anomaly");
     return from[this.#random(from.length)]!;
   }
 }
