@@ -64,8 +64,8 @@ function mayImport(importer: string, imported: string): boolean {
   return layerOf(to[depth]) !== -1 && layerOf(to[depth]) < layerOf(from[depth]);
 }
 
-/** Which files may import a Node module that reaches outside the process (design.md, sections 1 and 2). */
-const DOORS: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
+/** Modules that do I/O, and the only files that may import them. The rest of src uses the ports. */
+const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[] = [
   {
     module: /^(node:)?fs(\/promises)?$/,
     files: /^src\/(storage\/disk\/node-disk\.ts|server\/(config\/|process\/)|(cli\/)?cluster\/)/,
@@ -99,6 +99,18 @@ describe("architecture", () => {
     expect(wrong).toEqual([]);
   });
 
+  test("no file imports itself, directly or through other files", () => {
+    // Remove files whose imports have all been removed. What remains is in a cycle or imports one.
+    const remaining = new Map(files.map((file) => [file.path, dependenciesOf(file)]));
+    for (let size = Infinity; remaining.size < size;) {
+      size = remaining.size;
+      for (const [path, imported] of remaining) {
+        if (!imported.some((each) => remaining.has(each))) remaining.delete(path);
+      }
+    }
+    expect([...remaining.keys()]).toEqual([]);
+  });
+
   test("only the process entry point and the simulator choose a disk implementation", () => {
     const wrong = files
       .filter((file) => !/^src\/(storage\/disk|server\/process|sim)\//.test(file.path))
@@ -106,10 +118,10 @@ describe("architecture", () => {
     expect(wrong.map((file) => file.path)).toEqual([]);
   });
 
-  test("files, sockets, timers and threads are reached only through their doors", () => {
+  test("only the designated files import modules for files, sockets, timers and threads", () => {
     const wrong = files.flatMap((file) =>
       file.imports.flatMap((specifier) =>
-        DOORS.filter((door) => door.module.test(specifier) && !door.files.test(file.path)).map(
+        IO_MODULES.filter((io) => io.module.test(specifier) && !io.files.test(file.path)).map(
           () => `${file.path} imports ${specifier}`,
         ),
       ),
@@ -117,7 +129,7 @@ describe("architecture", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("raft/core and pure files of replica hold neither async code nor I/O", () => {
+  test("the Raft core and the high watermark rules contain no async code", () => {
     const pure = files.filter((file) =>
       /^src\/(raft\/core\/|replica\/partition\/high-watermark\.ts)/.test(file.path),
     );
@@ -128,9 +140,9 @@ describe("architecture", () => {
 
   test.each([
     ["the time comes from Clock, not from a new Date", /(?<![`"])new Date\(\)/],
-    ["properties are written out, not spread from a literal (conventions.md, Shape)", /\.\.\.\{/],
-  ])("%s", (_rule, breach) => {
-    expect(files.filter((file) => breach.test(file.text)).map((file) => file.path)).toEqual([]);
+    ["properties are written out, not spread from a literal, which is slow", /\.\.\.\{/],
+  ])("%s", (_rule, pattern) => {
+    expect(files.filter((file) => pattern.test(file.text)).map((file) => file.path)).toEqual([]);
   });
 
   test("relative imports name the .ts file", () => {
@@ -156,12 +168,12 @@ describe("architecture", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("there is no leftover marker of unfinished work without an issue", () => {
+  test("every TODO comment names an issue", () => {
     const wrong = files.filter((file) => /\b(TODO|FIXME|XXX|HACK)\b(?!\(#\d+\))/.test(file.text));
     expect(wrong.map((file) => file.path)).toEqual([]);
   });
 
-  test("every folder of the source tree says in at most 40 lines what it is for", () => {
+  test("every top-level source folder has a README of at most 40 lines", () => {
     const folders = readdirSync("src").filter((name) => !name.endsWith(".ts"));
     const lengths = folders.map((folder) => ({
       folder,
