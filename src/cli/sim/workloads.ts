@@ -64,7 +64,7 @@ const NODE_WORKLOAD: Workload<NodeRunResult> = {
       `flush ${plan.flushesEveryBatch ? "1" : "never"}, ${result.eventCount} events, ${crashes.join(", ")}; ` +
       `${result.sentCount} records sent, ${result.ackedCount} acked${loss}; ` +
       `groups: ${groups.generations} generations, ${groups.acked} offsets acked, ` +
-      `${groups.refused} rejected, ${groups.reads} fetched`
+      `${groups.rejected} rejected, ${groups.reads} fetched`
     );
   },
   countsOf: ({ ackedCount }) => ({ "acked records": ackedCount }),

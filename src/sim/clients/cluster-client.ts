@@ -103,7 +103,7 @@ export function checkErrorCode({ config, result }: ClientWorld, api: Api, errorC
   if (errorCode === 0 || config.expectedErrors === null) return;
   const error = errorName(errorCode);
   if (config.expectedErrors[api.name]?.includes(error) === true) return;
-  result.report("refusal", `${api.name} failed with the unexpected error ${error}`);
+  result.report("unexpected-error", `${api.name} failed with the unexpected error ${error}`);
 }
 
 export interface KnownLeader {

@@ -166,7 +166,7 @@ export class SimGroupAdmin {
     if (COORDINATOR_RETRY_ERRORS.has(error)) return;
     const isThere = listed.groups.some(({ groupId }) => groupId === otherGroupId);
     if (error !== "NONE")
-      result.report("refusal", `ListGroups failed with the unexpected error ${error}`);
+      result.report("unexpected-error", `ListGroups failed with the unexpected error ${error}`);
     else if (!isThere && groups.keepsAll) {
       result.report(
         "acked-commit-survives",

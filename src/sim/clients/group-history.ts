@@ -13,7 +13,7 @@ export interface Write {
    * coordinator restarted.
    */
   endedAt: number | null;
-  outcome: "open" | "acked" | "refused";
+  outcome: "open" | "acked" | "rejected";
   readonly run: number;
 }
 
@@ -38,7 +38,7 @@ interface Generation {
    */
   isDurable: boolean;
   /** The assignment of each member, keyed by `ownerOf` its id. */
-  readonly shares: Map<string, string>;
+  readonly assignments: Map<string, string>;
 }
 
 interface Seen {
@@ -90,7 +90,7 @@ export class GroupHistory {
   #tick = 0;
   /** Number of coordinator starts and failovers so far. */
   #run = 0;
-  readonly counts = { acked: 0, refused: 0, reads: 0, generations: 0 };
+  readonly counts = { acked: 0, rejected: 0, reads: 0, generations: 0 };
 
   constructor(options: GroupHistoryOptions) {
     this.#options = options;
@@ -159,8 +159,8 @@ export class GroupHistory {
   }
 
   onRejection(write: Write): void {
-    this.counts.refused += 1;
-    write.outcome = "refused";
+    this.counts.rejected += 1;
+    write.outcome = "rejected";
   }
 
   /**
@@ -176,7 +176,7 @@ export class GroupHistory {
   ): void {
     this.counts.reads += 1;
     const writes = this.#registers.get(register) ?? [];
-    const candidates = writes.filter((write) => write.id === id && write.outcome !== "refused");
+    const candidates = writes.filter((write) => write.id === id && write.outcome !== "rejected");
     const begin = id === null ? [{ endedAt: 0 }] : [];
     const blockers = writes.filter(
       ({ outcome, endedAt }) => outcome === "acked" && (endedAt ?? Infinity) < startedAt,
@@ -237,7 +237,7 @@ export class GroupHistory {
     }
     if (!isSame) {
       this.counts.generations += 1;
-      const fresh = { leader, run, isDurable: false, shares: new Map<string, string>() };
+      const fresh = { leader, run, isDurable: false, assignments: new Map<string, string>() };
       group.generations.set(generationId, fresh);
     }
     const at = this.tick();
@@ -266,7 +266,7 @@ export class GroupHistory {
     group.seen.push({ at: this.tick(), run, generationId, isDurable: true });
     const owner = ownerOf(memberId);
     const [author] = assignment.split(" ");
-    for (const [other, otherAssignment] of generation.shares) {
+    for (const [other, otherAssignment] of generation.assignments) {
       const isRight =
         other === owner
           ? otherAssignment === assignment
@@ -283,7 +283,7 @@ export class GroupHistory {
         `${groupId}: ${owner} received another member's assignment "${assignment}"`,
       );
     }
-    generation.shares.set(owner, assignment);
+    generation.assignments.set(owner, assignment);
   }
 
   /** Records a successful LeaveGroup response. */

@@ -133,7 +133,7 @@ export function recordOutcome(world: GroupWorld, write: Write, error: string, wh
   if (error === "NONE") world.groups.onAck(write);
   else if (DEFINITE_ERRORS.has(error)) world.groups.onRejection(write);
   else if (!INDEFINITE_ERRORS.has(error))
-    world.result.report("refusal", `${what} failed with the unexpected error ${error}`);
+    world.result.report("unexpected-error", `${what} failed with the unexpected error ${error}`);
 }
 
 interface OffsetQuery {
@@ -170,7 +170,7 @@ export async function fetchCommitted(
     const isExpected = COORDINATOR_RETRY_ERRORS.has(error) || error === "UNKNOWN_TOPIC_ID";
     if (!isExpected)
       result.report(
-        "refusal",
+        "unexpected-error",
         `OffsetFetch for ${groupId} failed with the unexpected error ${error}`,
       );
     return error;
@@ -243,7 +243,10 @@ export async function findCoordinator(
   const found = version < 4 ? response : response.coordinators[0];
   const error = errorName(found?.errorCode ?? 0);
   if (error !== "NONE" && !COORDINATOR_RETRY_ERRORS.has(error)) {
-    world.result.report("refusal", `FindCoordinator failed with the unexpected error ${error}`);
+    world.result.report(
+      "unexpected-error",
+      `FindCoordinator failed with the unexpected error ${error}`,
+    );
   }
   return error === "NONE";
 }

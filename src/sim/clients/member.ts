@@ -394,7 +394,7 @@ export class SimMember {
       default:
         if (!COORDINATOR_RETRY_ERRORS.has(error) && !error.startsWith("UNKNOWN_TOPIC")) {
           this.#world.result.report(
-            "refusal",
+            "unexpected-error",
             `${what} from ${this.#options.name} failed with the unexpected error ${error}`,
           );
         }

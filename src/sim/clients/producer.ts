@@ -149,7 +149,7 @@ interface PartitionQueue extends TopicPartition {
   /** Batches to send, in order. */
   waiting: Batch[];
   /** Batches that were sent and await a response. */
-  flying: Batch[];
+  inFlight: Batch[];
   producerEpoch: number;
   nextSequence: number;
   encodedCount: number;
@@ -171,7 +171,7 @@ export class SimProducer {
   readonly #options: Required<ProducerOptions>;
   readonly #client: ClusterClient;
   readonly #queues: readonly PartitionQueue[];
-  readonly #inFlight = new Map<number, number>();
+  readonly #requestsInFlight = new Map<number, number>();
   readonly #names: readonly string[];
   #producer = NO_PRODUCER;
   #createdCount = 0;
@@ -195,7 +195,7 @@ export class SimProducer {
     this.#queues = partitionsOf(world.topics).map((partition) => ({
       ...partition,
       waiting: [],
-      flying: [],
+      inFlight: [],
       producerEpoch: 0,
       nextSequence: 0,
       encodedCount: 0,
@@ -227,7 +227,7 @@ export class SimProducer {
    */
   abandon(): void {
     for (const queue of this.#queues) {
-      for (const batch of [...queue.flying, ...queue.waiting]) this.#drop(queue, batch);
+      for (const batch of [...queue.inFlight, ...queue.waiting]) this.#drop(queue, batch);
     }
   }
 
@@ -241,7 +241,7 @@ export class SimProducer {
 
   get #pendingCount(): number {
     return this.#queues.reduce(
-      (sum, { waiting, flying }) => sum + waiting.length + flying.length,
+      (sum, { waiting, inFlight }) => sum + waiting.length + inFlight.length,
       0,
     );
   }
@@ -320,7 +320,8 @@ export class SimProducer {
     }
     if (isLeaderUnknown) this.#refresh();
     for (const [brokerId, queues] of byLeader) {
-      if ((this.#inFlight.get(brokerId) ?? 0) < MAX_IN_FLIGHT) void this.#send(brokerId, queues);
+      if ((this.#requestsInFlight.get(brokerId) ?? 0) < MAX_IN_FLIGHT)
+        void this.#send(brokerId, queues);
     }
   }
 
@@ -342,24 +343,24 @@ export class SimProducer {
    * keep the order, unless `retries` is "forever". It also stays within MAX_IN_FLIGHT batches of
    * the oldest one in flight, so that a new leader can still deduplicate that one.
    */
-  #isSendable({ waiting: [first], flying, encodedCount, retryAtMs }: PartitionQueue): boolean {
+  #isSendable({ waiting: [first], inFlight, encodedCount, retryAtMs }: PartitionQueue): boolean {
     if (first === undefined || retryAtMs > this.#nowMs) return false;
-    const [oldest] = flying;
+    const [oldest] = inFlight;
     if (!this.#options.isIdempotent || oldest === undefined) return true;
     if (!first.isInDoubt) return encodedCount - oldest.number < MAX_IN_FLIGHT;
     return (
-      this.#options.retries === "forever" && flying.every(({ number }) => number < first.number)
+      this.#options.retries === "forever" && inFlight.every(({ number }) => number < first.number)
     );
   }
 
   async #send(brokerId: number, queues: readonly PartitionQueue[]): Promise<void> {
     const taken = queues.map((queue) => {
       const batch = must(queue.waiting.shift(), "a sendable partition must have a waiting batch");
-      queue.flying.push(batch);
+      queue.inFlight.push(batch);
       batch.bytes ??= this.#encode(queue, batch);
       return { queue, batch, bytes: batch.bytes };
     });
-    this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 0) + 1);
+    this.#requestsInFlight.set(brokerId, (this.#requestsInFlight.get(brokerId) ?? 0) + 1);
     try {
       const client = await this.#client.broker(brokerId);
       // Some batches may have expired while the connection was being opened.
@@ -370,7 +371,7 @@ export class SimProducer {
       for (const { queue, batch } of taken) this.#retry(queue, batch);
       this.#refresh();
     }
-    this.#inFlight.set(brokerId, (this.#inFlight.get(brokerId) ?? 1) - 1);
+    this.#requestsInFlight.set(brokerId, (this.#requestsInFlight.get(brokerId) ?? 1) - 1);
     this.#sendReady();
   }
 
@@ -391,7 +392,7 @@ export class SimProducer {
       return;
     }
     const sentMs = this.#nowMs;
-    const isAlone = sent.length === 1 && this.#inFlight.get(brokerId) === 1;
+    const isAlone = sent.length === 1 && this.#requestsInFlight.get(brokerId) === 1;
     const response = await this.#client.request(client, APIS.produce, { version, body });
     const from = { brokerId, maxAgeMs: isAlone ? 0 : this.#nowMs - sentMs };
     for (const { queue, batch } of sent) this.#onResponse(from, queue, batch, response);
@@ -466,7 +467,9 @@ export class SimProducer {
     } else if (OUT_OF_SEQUENCE.has(error) && !batch.isSettled) {
       // The error is expected behind an earlier batch that is being retried. Otherwise the broker
       // has lost acknowledged batches.
-      if ([...queue.flying, ...queue.waiting].some((other) => other.startedMs < batch.startedMs)) {
+      if (
+        [...queue.inFlight, ...queue.waiting].some((other) => other.startedMs < batch.startedMs)
+      ) {
         this.#retry(queue, batch);
         return;
       }
@@ -489,7 +492,7 @@ export class SimProducer {
   #retry(queue: PartitionQueue, batch: Batch): void {
     if (this.#options.retries === "never") this.#drop(queue, batch);
     if (batch.isSettled) return;
-    queue.flying = queue.flying.filter((other) => other !== batch);
+    queue.inFlight = queue.inFlight.filter((other) => other !== batch);
     const index = queue.waiting.findIndex(({ startedMs }) => startedMs > batch.startedMs);
     queue.waiting.splice(index < 0 ? queue.waiting.length : index, 0, batch);
     queue.retryAtMs = this.#nowMs + this.#backoffMs;
@@ -502,7 +505,7 @@ export class SimProducer {
    */
   #expire(queue: PartitionQueue): void {
     if (this.#options.retries === "forever") return;
-    const oldest = queue.flying[0] ?? queue.waiting[0];
+    const oldest = queue.inFlight[0] ?? queue.waiting[0];
     if (oldest === undefined || this.#nowMs - oldest.startedMs < DELIVERY_TIMEOUT_MS) return;
     // An encoded batch has used sequence numbers, so dropping it leaves a gap even if it was never
     // sent.
@@ -519,7 +522,7 @@ export class SimProducer {
    * (KIP-360). Batches in doubt get an unknown outcome.
    */
   #bumpEpoch(queue: PartitionQueue): void {
-    const inDoubt = [...queue.flying, ...queue.waiting].filter(({ isInDoubt }) => isInDoubt);
+    const inDoubt = [...queue.inFlight, ...queue.waiting].filter(({ isInDoubt }) => isInDoubt);
     for (const batch of inDoubt) this.#settle(queue, batch, "info");
     if (this.#options.retries === "forever") {
       // The same records are sent again in new batches, which the history knows as second attempts.
@@ -541,7 +544,7 @@ export class SimProducer {
   ): void {
     if (batch.isSettled) return;
     batch.isSettled = true;
-    queue.flying = queue.flying.filter((other) => other !== batch);
+    queue.inFlight = queue.inFlight.filter((other) => other !== batch);
     queue.waiting = queue.waiting.filter((other) => other !== batch);
     const { history } = this.#world;
     const { name: producer, acks, isIdempotent } = this.#options;

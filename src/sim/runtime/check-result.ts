@@ -3,35 +3,41 @@
  * docs/internals/durability-rules.md.
  */
 export const RULES = {
-  K1: "each epoch has at most one leader, in messages and in every process's state",
-  K2: "a leader only appends to its log",
-  K3: "an (offset, epoch) has the same content on every node's durable storage",
-  K4: "a leader has applied everything committed in earlier epochs",
-  K5: "every node applies the same record at each offset",
-  K6: "a vote is durable before it is sent, and a node votes once per epoch",
-  K7: "an epoch is durable before it is used in a message, and never decreases",
-  K8: "a leader advances the high watermark only to a record of its own epoch",
-  K9: "the high watermark never decreases, committed records are durable on a majority, and a fetch reports only durable records",
-  K10: "the metadata log is never truncated below the high watermark",
-  K11: "a snapshot equals the result of replaying the log up to its offset",
-  K12: "a leader never loads a snapshot",
-  K13: "all nodes use the same, unchanged voter set",
-  K14: "only voters vote, become candidates or lead",
-  K15: "a candidate has pre-votes from a majority, and a leader stays in contact with a majority",
-  K16: "a broker epoch is the offset of its registration, and all nodes fence the same brokers",
-  K17: "a node applies the log from its start, without gaps",
-  K18: "a node with a corrupt quorum state file does not vote",
+  "election-safety": "each epoch has at most one leader, in messages and in every process's state",
+  "leader-append-only": "a leader only appends to its log",
+  "log-matching": "an (offset, epoch) has the same content on every node's durable storage",
+  "leader-completeness": "a leader has applied everything committed in earlier epochs",
+  "state-machine-safety": "every node applies the same record at each offset",
+  "vote-persisted": "a vote is durable before it is sent, and a node votes once per epoch",
+  "epoch-monotonic": "an epoch is durable before it is used in a message, and never decreases",
+  "commit-own-epoch": "a leader advances the high watermark only to a record of its own epoch",
+  "majority-fsynced":
+    "the high watermark never decreases, committed records are durable on a majority, and a fetch reports only durable records",
+  "no-committed-metadata-truncation":
+    "the metadata log is never truncated below the high watermark",
+  "snapshot-matches-log": "a snapshot equals the result of replaying the log up to its offset",
+  "leader-loads-no-snapshot": "a leader never loads a snapshot",
+  "single-voter-change": "all nodes use the same, unchanged voter set",
+  "observers-never-vote": "only voters vote, become candidates or lead",
+  "pre-vote-and-check-quorum":
+    "a candidate has pre-votes from a majority, and a leader stays in contact with a majority",
+  "fencing-follows-log":
+    "a broker epoch is the offset of its registration, and all nodes fence the same brokers",
+  "applied-is-prefix": "a node applies the log from its start, without gaps",
+  "no-vote-without-state": "a node with a corrupt quorum state file does not vote",
   "leader-in-isr": "a leader is in the ISR and unfenced when it is elected",
   "one-leader-per-epoch": "the leader epoch never decreases, and increases with each new leader",
   "isr-join-caught-up": "a replica that joins the ISR is registered and unfenced",
   "partition-epoch-increases": "every partition change increases the partition epoch",
   "elr-has-committed": "the ISR and ELR are disjoint, and replicas enter the ELR only from the ISR",
   "unclean-election-opt-in": "no unclean election happens unless it is enabled",
-  R5: "after an unclean restart, a broker leaves the ISR and ELR before it is unfenced",
-  R14: "all nodes belong to the same bootstrapped cluster",
-  X4: "no producer id is allocated twice",
-  E15: "an acknowledged metadata change is committed and survives on all nodes",
-  E16: "topic ids are never reused, and a deleted topic stays deleted",
+  "restart-fencing":
+    "after an unclean restart, a broker leaves the ISR and ELR before it is unfenced",
+  "quorum-bootstrap": "all nodes belong to the same bootstrapped cluster",
+  "unique-producer-ids": "no producer id is allocated twice",
+  "acked-metadata-survives":
+    "an acknowledged metadata change is committed and survives on all nodes",
+  "deleted-topic-stays-deleted": "topic ids are never reused, and a deleted topic stays deleted",
   forwarding: "every broker accepts admin requests, so clients never have to find the controller",
 } as const;
 
@@ -60,20 +66,20 @@ export const DATA_RULES = {
   "no-consumer-rewind": "an offset that a consumer has reached stays in range",
   "reassignment-keeps-replicas":
     "a reassignment removes old replicas only after all new ones are in the ISR",
-  R1: "a record is written before it is acknowledged",
-  R16: "a crashed broker is fenced immediately if there is no other fault",
-  G1: "a group's generation never decreases",
-  G2: "commits from an old generation or a fenced member are rejected",
-  G3: "OffsetFetch returns the last acknowledged commit",
-  G7: "a generation has one leader and one assignment",
-  G9: "a static member keeps its assignment when it rejoins",
-  G11: "requests from a member that left the group are rejected",
-  S1: "the batches that a client reads have increasing offsets",
-  S2: "every batch that a client or follower reads has a valid checksum",
-  S3: "recovery yields a prefix of the log that ends at a batch boundary",
-  S4: "a crash never loses records that a replica counted as durable",
-  S18: "consumers read only committed records",
-  X1: "a producer that sends in order never gets a sequence error",
+  "write-before-ack": "a record is written before it is acknowledged",
+  "fast-failure-detection": "a crashed broker is fenced immediately if there is no other fault",
+  "generation-increases": "a group's generation never decreases",
+  "stale-commit-rejected": "commits from an old generation or a fenced member are rejected",
+  "acked-commit-survives": "OffsetFetch returns the last acknowledged commit",
+  "one-assignment-per-generation": "a generation has one leader and one assignment",
+  "static-member-keeps-assignment": "a static member keeps its assignment when it rejoins",
+  "departed-member-rejected": "requests from a member that left the group are rejected",
+  "offsets-increase": "the batches that a client reads have increasing offsets",
+  "batch-checksum-valid": "every batch that a client or follower reads has a valid checksum",
+  "recovery-yields-prefix": "recovery yields a prefix of the log that ends at a batch boundary",
+  "recovery-keeps-fsynced": "a crash never loses records that a replica counted as durable",
+  "read-only-committed": "consumers read only committed records",
+  "sequences-contiguous": "a producer that sends in order never gets a sequence error",
 } as const;
 
 /** The name of a violated invariant, or the category of a finding that has no invariant. */
@@ -82,7 +88,7 @@ export type Rule =
   | keyof typeof DATA_RULES
   | "offsets-expire-when-empty"
   | "metadata-always-fsynced"
-  | "refusal"
+  | "unexpected-error"
   | "complaint"
   | "crash"
   | "guard"

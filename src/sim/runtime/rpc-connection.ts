@@ -202,7 +202,7 @@ class StreamEnd implements RpcStream {
   readonly #options: EndOptions;
   #peer: StreamEnd | null = null;
   #listener: RpcStreamListener | null = null;
-  #state: "open" | "closed" | "dead" | "deadInSilence" = "open";
+  #state: "open" | "closed" | "dead" | "silentlyDead" = "open";
   #isAdmitted = false;
 
   constructor(out: Pipe, options: EndOptions) {
@@ -227,7 +227,7 @@ class StreamEnd implements RpcStream {
   }
 
   get isSilentlyDead(): boolean {
-    return this.#state === "deadInSilence";
+    return this.#state === "silentlyDead";
   }
 
   get isAdmitted(): boolean {
@@ -295,14 +295,14 @@ class StreamEnd implements RpcStream {
    * Closes this end without notifying its listener. If `isSilent`, the peer is not notified either.
    */
   die({ isSilent }: { readonly isSilent: boolean }): void {
-    if (this.#state === "dead" || this.#state === "deadInSilence") return;
+    if (this.#state === "dead" || this.#state === "silentlyDead") return;
     const wasOpen = this.#state === "open";
     if (wasOpen && isSilent) this.#out.clear();
     if (wasOpen && !isSilent) {
       this.#out.dropSome();
       this.pushEnd(LOST);
     }
-    this.#close(isSilent ? "deadInSilence" : "dead");
+    this.#close(isSilent ? "silentlyDead" : "dead");
   }
 
   /** Resets the peer and drops the messages in flight to it. */
@@ -332,7 +332,7 @@ class StreamEnd implements RpcStream {
     this.#listener?.onEnd(LOST);
   }
 
-  #close(state: "closed" | "dead" | "deadInSilence"): void {
+  #close(state: "closed" | "dead" | "silentlyDead"): void {
     this.#state = state;
     this.#options.onOver();
   }

@@ -199,8 +199,8 @@ function tracedOffload(offload: Offload, trace: Trace): Offload {
   return {
     decompress: async (type, bytes, maxBytes) => {
       const decompress = () => offload.decompress(type, bytes, maxBytes);
-      const decompressed = await traceCall(trace, decompress, "inflate", type, bytes, maxBytes);
-      trace.add("inflated", decompressed);
+      const decompressed = await traceCall(trace, decompress, "decompress", type, bytes, maxBytes);
+      trace.add("decompressed", decompressed);
       return decompressed;
     },
     compress: async (type, bytes, level) => {
@@ -208,12 +208,12 @@ function tracedOffload(offload: Offload, trace: Trace): Offload {
       const compressed = await traceCall(
         trace,
         compress,
-        "deflate",
+        "compress",
         type,
         bytes,
         level ?? "default",
       );
-      trace.add("deflated", compressed);
+      trace.add("compressed", compressed);
       return compressed;
     },
   };

@@ -80,15 +80,15 @@ describe("SimNet", () => {
 
   test("supports half-close, and closes when both sides have ended", async () => {
     const { client, server, settle } = await connected(3);
-    client.connection.write([Buffer.from("question")]);
+    client.connection.write([Buffer.from("request")]);
     client.connection.end();
     await settle();
-    expect(server.text()).toBe("question");
+    expect(server.text()).toBe("request");
     expect(server.seen.events).toEqual(["end"]);
-    server.connection.write([Buffer.from("answer")]);
+    server.connection.write([Buffer.from("response")]);
     server.connection.end();
     await settle();
-    expect(client.text()).toBe("answer");
+    expect(client.text()).toBe("response");
     expect(client.seen.events).toEqual(["end", "close"]);
     expect(server.seen.events).toEqual(["end", "close"]);
   });
