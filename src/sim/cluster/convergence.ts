@@ -10,12 +10,12 @@ export const CONVERGENCE_MS = 60_000;
  * started.
  */
 export async function formCluster(world: ClusterWorld, random: Random): Promise<void> {
-  const { nodes, clock, verdict } = world;
+  const { nodes, clock, result } = world;
   for (const node of nodes) {
     clock.schedule("io", randomBelow(random, 3_000), () => world.start(node));
   }
   await until(world, isFormed, "the cluster to form");
-  verdict.logEvent("the cluster has formed");
+  result.logEvent("the cluster has formed");
 }
 
 /**
@@ -41,13 +41,13 @@ export function isQuorumConverged({ leader, nodes, brokers, reference }: Cluster
  * Checks that a metadata batch with a given offset and epoch has the same bytes on every node's
  * disk (invariant `log-matching`).
  */
-export function compareDurableLogs({ nodes, verdict }: ClusterWorld): void {
+export function compareDurableLogs({ nodes, result }: ClusterWorld): void {
   const checksums = new Map<string, number>();
   for (const node of nodes) {
     for (const { baseOffset, leaderEpoch, checksum } of node.durableLog.batches()) {
       const position = `${baseOffset}/${leaderEpoch}`;
       const known = checksums.get(position) ?? checksum;
-      verdict.check(
+      result.check(
         "log-matching",
         known === checksum,
         () => `Metadata batch ${position} (offset/epoch) has different bytes on node ${node.id}`,
@@ -83,7 +83,7 @@ export async function until(
 ): Promise<boolean> {
   if (await waitFor(world, condition, timeoutMs)) return true;
   const state = `${describeCluster(world)}\n${describePartitions(world)}`.trimEnd();
-  world.verdict.report("convergence", `Timed out waiting for ${what}\n${state}`);
+  world.result.report("convergence", `Timed out waiting for ${what}\n${state}`);
   return false;
 }
 

@@ -59,18 +59,18 @@ export async function driveWorld(
     stop();
   }
   for (const { what, stack } of guard.violations) {
-    world.verdict.report("guard", `${what}\n${stack}`);
+    world.result.report("guard", `${what}\n${stack}`);
   }
-  const { trace, clock, images, verdict } = world;
+  const { trace, clock, images, result } = world;
   return {
     hash: trace.digest(),
     lines: trace.lines,
     eventCount: clock.eventCount,
     virtualMs: clock.nowMs,
     electionCount: images.electionCount,
-    checkCounts: verdict.checkCounts,
-    events: verdict.events,
-    findings: verdict.findings,
+    checkCounts: result.checkCounts,
+    events: result.events,
+    findings: result.findings,
   };
 }
 
@@ -79,26 +79,26 @@ export async function driveWorld(
  * Stops when the scenario finishes or there is a finding.
  */
 function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): Generator<void> {
-  const { clock, verdict } = world;
+  const { clock, result } = world;
   const { maxEvents, stallOneIn } = world.plan;
   const state = { isOver: false };
   const end = (): void => void (state.isOver = true);
   scenario.then(end, (error: unknown) => {
     end();
-    verdict.report("crash", textOf(error));
+    result.report("crash", textOf(error));
   });
   yield;
-  while (!state.isOver && verdict.findings.length === 0) {
+  while (!state.isOver && result.findings.length === 0) {
     const event = clock.next();
     const isOverLimit = clock.eventCount > maxEvents || clock.nowMs > MAX_VIRTUAL_MS;
     if (event === null || isOverLimit) {
-      verdict.report("convergence", `The run did not finish after ${clock.eventCount} events`);
+      result.report("convergence", `The run did not finish after ${clock.eventCount} events`);
       return;
     }
     try {
       event();
     } catch (error) {
-      verdict.report("crash", textOf(error));
+      result.report("crash", textOf(error));
       return;
     }
     yield;
@@ -112,8 +112,8 @@ function* drive(world: ClusterWorld, random: Random, scenario: Promise<void>): G
  * Reports unhandled rejections as crashes, since they would end a real process. Returns a function
  * that stops watching.
  */
-function watchRejections({ verdict }: ClusterWorld): () => void {
-  const onRejection = (reason: unknown): void => verdict.report("crash", textOf(reason));
+function watchRejections({ result }: ClusterWorld): () => void {
+  const onRejection = (reason: unknown): void => result.report("crash", textOf(reason));
   process.on("unhandledRejection", onRejection);
   return () => {
     process.off("unhandledRejection", onRejection);

@@ -93,7 +93,7 @@ export class FaultSchedule {
     while (!isEnough()) {
       await this.world.sleep(300 + this.below(4_000));
       const name = must(names[this.below(names.length)], "the index selects a fault");
-      this.world.verdict.logEvent(name);
+      this.world.result.logEvent(name);
       this.world.trace.add("fault", name);
       this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
       const undone = must(faults[name], "the fault name is known")(this);
@@ -109,7 +109,7 @@ export class FaultSchedule {
    */
   async repairAll(): Promise<void> {
     await this.#allUndone();
-    const { rpc, nodes, verdict } = this.world;
+    const { rpc, nodes, result } = this.world;
     rpc.links.healAll();
     for (const node of nodes) {
       node.process?.faults.setRules([]);
@@ -117,7 +117,7 @@ export class FaultSchedule {
       if (this.world.corruptedNodes.delete(node.id)) node.wipe();
       this.world.start(node);
     }
-    verdict.logEvent("all faults are repaired");
+    result.logEvent("all faults are repaired");
   }
 
   anyNode(): ClusterNode {
@@ -401,6 +401,6 @@ export class FaultSchedule {
   }
 
   #logTarget(node: ClusterNode): void {
-    this.world.verdict.logEvent(`  node ${node.id}`);
+    this.world.result.logEvent(`  node ${node.id}`);
   }
 }

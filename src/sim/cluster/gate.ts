@@ -202,8 +202,10 @@ function gatedRpc(rpc: Rpc, gate: Gate): Rpc {
   return {
     listen: (address, services) => gate.later(rpc.listen(address, gatedServices(services, gate))),
     open: (address, service, opening, listener) => {
-      const one = gatedStream(gate);
-      return one.wrap(rpc.open(address, service, opening, one.hear(listener)));
+      const wrappers = gatedStream(gate);
+      return wrappers.wrapStream(
+        rpc.open(address, service, opening, wrappers.wrapListener(listener)),
+      );
     },
   };
 }
@@ -219,13 +221,13 @@ function gatedStream({ pass }: Gate) {
       if (!isOver) event();
     });
   return {
-    hear: (listener: RpcStreamListener): RpcStreamListener => ({
+    wrapListener: (listener: RpcStreamListener): RpcStreamListener => ({
       onOpen: (response) => unlessOver(() => listener.onOpen?.(response)),
       onMessage: (message) => unlessOver(() => listener.onMessage(message)),
       ...(listener.onDrain && { onDrain: () => unlessOver(() => listener.onDrain?.()) }),
       onEnd: (end) => unlessOver(() => listener.onEnd(end)),
     }),
-    wrap: (stream: RpcStream): RpcStream => ({
+    wrapStream: (stream: RpcStream): RpcStream => ({
       remote: stream.remote,
       get queuedBytes() {
         return stream.queuedBytes;
@@ -259,8 +261,8 @@ function gatedServices(
       return {
         ...admission,
         onStream: (stream) => {
-          const one = gatedStream(gate);
-          return one.hear(admission.onStream(one.wrap(stream)));
+          const wrappers = gatedStream(gate);
+          return wrappers.wrapListener(admission.onStream(wrappers.wrapStream(stream)));
         },
       };
     };

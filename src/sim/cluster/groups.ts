@@ -38,7 +38,7 @@ export interface GroupPlan {
 /**
  * Runs the members and outsiders of a run's consumer groups, and checks their committed offsets at the end.
  *
- * `history` must learn of every coordinator change. With several brokers, call `onApplied` and `look` from the
+ * `history` must learn of every coordinator change. With several brokers, call `onApplied` and `afterEvent` from the
  * world's observer; `__consumer_offsets` must then have one partition. With one broker, call
  * `history.onStart` before each start.
  */
@@ -56,7 +56,7 @@ export class GroupClients {
     this.#plan = plan;
     this.#clients = world.clientWorld("groups");
     this.history = new GroupHistory({
-      report: (rule, detail) => world.verdict.report(rule, detail),
+      report: (rule, detail) => world.result.report(rule, detail),
       mayLose: world.plan.mayLose,
       nowMs: () => world.clock.nowMs,
       retentionMs: plan.expiryMs ?? Infinity,
@@ -132,10 +132,10 @@ export class GroupClients {
   }
 
   async #expectExpired(): Promise<void> {
-    const { verdict } = this.#world;
+    const { result } = this.#world;
     for (const groupId of [MEMBERS, OUTSIDE]) {
       const offsets = await this.#fetchOffsets(groupId, { mayExpire: true });
-      verdict.check(
+      result.check(
         "offsets-expire-when-empty",
         offsets.every((offset) => offset < 0),
         () => `Group ${groupId} still has the offsets ${offsets.join()} after their retention`,
@@ -150,7 +150,7 @@ export class GroupClients {
       );
       return response.errorCode === 0 ? response.groups.map(({ groupId }) => groupId).join() : null;
     });
-    verdict.check(
+    result.check(
       "offsets-expire-when-empty",
       listed === KEPT,
       () => `ListGroups returns [${listed}], expected [${KEPT}]`,
@@ -177,7 +177,7 @@ export class GroupClients {
   /** Runs the task on a new connection to the coordinator until it returns something other than null. */
   async #retry<T>(task: (client: SimClient) => Promise<T | null>): Promise<T> {
     for (;;) {
-      const client = await this.#connect("judge");
+      const client = await this.#connect("check");
       try {
         const result = await task(client);
         if (result !== null) return result;

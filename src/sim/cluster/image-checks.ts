@@ -14,7 +14,7 @@ import type { CommittedRecord } from "./reference-log.ts";
 
 /** Checks the controller's invariants on every committed metadata record and batch. */
 export class ImageChecks {
-  readonly #verdict: CheckResult;
+  readonly #result: CheckResult;
   readonly #nodes: readonly ClusterNode[];
   readonly #mayLose: boolean;
   readonly #topicIds = new Set<Uuid>();
@@ -28,11 +28,11 @@ export class ImageChecks {
   uncleanStartCount = 0;
 
   constructor(
-    verdict: CheckResult,
+    result: CheckResult,
     nodes: readonly ClusterNode[],
     { mayLose }: { readonly mayLose: boolean },
   ) {
-    this.#verdict = verdict;
+    this.#result = result;
     this.#mayLose = mayLose;
     this.#nodes = nodes;
   }
@@ -41,7 +41,7 @@ export class ImageChecks {
     if (entry.kind === "registerBroker") {
       const { brokerId, brokerEpoch } = entry.record;
       const isFresh = brokerEpoch === offset && !this.#brokerEpochs.has(brokerEpoch);
-      this.#verdict.check(
+      this.#result.check(
         "fencing-follows-log",
         isFresh,
         () =>
@@ -52,7 +52,7 @@ export class ImageChecks {
     }
     if (entry.kind === "topic") {
       const { topicId, name } = entry.record;
-      this.#verdict.check(
+      this.#result.check(
         "deleted-topic-stays-deleted",
         !this.#topicIds.has(topicId),
         () => `Topic ${name} reuses the topic id ${topicId}`,
@@ -61,7 +61,7 @@ export class ImageChecks {
     }
     if (entry.kind === "producerIds") {
       const { nextProducerId } = entry.record;
-      this.#verdict.check(
+      this.#result.check(
         "unique-producer-ids",
         nextProducerId > before.nextProducerId,
         () => `${nextProducerId}`,
@@ -71,7 +71,7 @@ export class ImageChecks {
       for (const membership of memberships)
         if (!hasMembership(after, brokerId, membership)) memberships.delete(membership);
       if (after.brokers.get(brokerId)?.isFenced !== false) continue;
-      this.#verdict.check(
+      this.#result.check(
         "restart-fencing",
         memberships.size === 0,
         () =>
@@ -118,13 +118,13 @@ export class ImageChecks {
   #checkPartition({ name }: TopicImage, partition: PartitionImage, image: MetadataImage): void {
     const { leader, isr, eligibleLeaderReplicas: elr, partitionIndex } = partition;
     const text = (): string => `${name}-${partitionIndex}: ${JSON.stringify(partition)}`;
-    this.#verdict.check("leader-in-isr", leader === NO_LEADER || isr.includes(leader), text);
-    this.#verdict.check(
+    this.#result.check("leader-in-isr", leader === NO_LEADER || isr.includes(leader), text);
+    this.#result.check(
       "elr-has-committed",
       elr.every((id) => !isr.includes(id)),
       text,
     );
-    this.#verdict.check(
+    this.#result.check(
       "leader-in-isr",
       leader === NO_LEADER || !isFencedOrUnregistered(image.brokers.get(leader)),
       text,
@@ -139,7 +139,7 @@ export class ImageChecks {
     const text = (): string =>
       `${name}-${partition.partitionIndex} changed from ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
     const { leader, leaderEpoch, isr, eligibleLeaderReplicas: elr } = partition;
-    this.#verdict.check(
+    this.#result.check(
       "partition-epoch-increases",
       partition.partitionEpoch > old.partitionEpoch,
       text,
@@ -148,15 +148,15 @@ export class ImageChecks {
     const isEpochRight = isNewLeader
       ? leaderEpoch > old.leaderEpoch
       : leaderEpoch >= old.leaderEpoch;
-    this.#verdict.check("one-leader-per-epoch", isEpochRight, text);
+    this.#result.check("one-leader-per-epoch", isEpochRight, text);
     const joined = isr.filter((id) => !old.isr.includes(id));
-    this.#verdict.check(
+    this.#result.check(
       "isr-join-caught-up",
       joined.every((id) => !isFencedOrUnregistered(after.brokers.get(id))),
       text,
     );
     const eligible = elr.filter((id) => !old.eligibleLeaderReplicas.includes(id));
-    this.#verdict.check(
+    this.#result.check(
       "elr-has-committed",
       eligible.every((id) => old.isr.includes(id)),
       text,
@@ -169,7 +169,7 @@ export class ImageChecks {
     // So may a new replica when a reassignment completes: the old leader proposed an ISR that drops
     // itself and includes the new leader.
     const isHandedOver = old.removingReplicas.includes(old.leader) && isReassigned(partition);
-    this.#verdict.check(
+    this.#result.check(
       "unclean-election-opt-in",
       isKnown || isHandedOver || this.#mayBeUnclean(name, after),
       text,

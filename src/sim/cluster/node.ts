@@ -175,7 +175,7 @@ export class ClusterNode {
       process.isStarted = true;
       trace.add("started", name);
     } catch (error) {
-      trace.add("refused", name, error instanceof Error ? error.message : String(error));
+      trace.add("start failed", name, error instanceof Error ? error.message : String(error));
       if (this.process !== process) return;
       this.#end("kill");
       watcher.onStartFailure(this, error);

@@ -33,7 +33,7 @@ interface Observation {
 }
 
 interface Dependencies {
-  readonly verdict: CheckResult;
+  readonly result: CheckResult;
   readonly wire: WireChecks;
   readonly reference: ReferenceLog;
   readonly nowMs: () => number;
@@ -57,7 +57,7 @@ export class RaftChecks {
 
   /** Wraps a node's Raft client to check its snapshots, committed batches and leader changes. */
   watch(node: ClusterNode, raft: RaftClient): RaftClient {
-    const { verdict, reference } = this.#dependencies;
+    const { result, reference } = this.#dependencies;
     return {
       get leader() {
         return raft.leader;
@@ -77,13 +77,13 @@ export class RaftChecks {
       createSnapshot: (endOffset, timestampMs, records) => {
         const values = [...records];
         const expected = reference.imageAt(endOffset);
-        verdict.check(
+        result.check(
           "snapshot-matches-log",
           imageText(replayed(values)) === imageText(expected),
           () =>
             `Node ${node.id} took a snapshot at offset ${endOffset} that differs from the replayed log`,
         );
-        verdict.logEvent(`node ${node.id} takes a snapshot at offset ${endOffset}`);
+        result.logEvent(`node ${node.id} takes a snapshot at offset ${endOffset}`);
         return raft.createSnapshot(endOffset, timestampMs, values);
       },
       close: () => raft.close(),
@@ -91,7 +91,7 @@ export class RaftChecks {
   }
 
   #listener(node: ClusterNode, raft: RaftClient, listener: RaftListener): RaftListener {
-    const { verdict, reference, wire } = this.#dependencies;
+    const { result, reference, wire } = this.#dependencies;
     const delivered = { offset: 0, leads: false };
     let parts: Buffer[] = [];
     return {
@@ -100,7 +100,7 @@ export class RaftChecks {
         listener.onCommitted(batches);
       },
       onSnapshot: (part) => {
-        verdict.check(
+        result.check(
           "leader-loads-no-snapshot",
           !delivered.leads,
           () => `Node ${node.id} loaded a snapshot while it was the leader`,
@@ -120,7 +120,7 @@ export class RaftChecks {
         delivered.leads = leaderId === node.id;
         if (delivered.leads) {
           const needed = reference.endBefore(leaderEpoch);
-          verdict.check(
+          result.check(
             "leader-completeness",
             delivered.offset >= needed,
             () =>
@@ -132,7 +132,7 @@ export class RaftChecks {
       onFailure: (error) => {
         delivered.leads = false;
         if (node.process !== null) this.#failed.add(node.process);
-        verdict.logEvent(`node ${node.id}: the metadata log failed: ${error.message}`);
+        result.logEvent(`node ${node.id}: the metadata log failed: ${error.message}`);
         listener.onFailure(error);
       },
     };
@@ -144,8 +144,8 @@ export class RaftChecks {
     delivered: { offset: number },
     batch: CommittedBatch,
   ): void {
-    const { verdict, reference } = this.#dependencies;
-    verdict.check(
+    const { result, reference } = this.#dependencies;
+    result.check(
       "applied-is-prefix",
       batch.baseOffset === delivered.offset,
       () =>
@@ -153,7 +153,7 @@ export class RaftChecks {
     );
     delivered.offset = batch.lastOffset + 1;
     if (!reference.isNew(batch)) {
-      verdict.check(
+      result.check(
         "state-machine-safety",
         reference.has(batch),
         () =>
@@ -163,7 +163,7 @@ export class RaftChecks {
     }
     const { leader, highWatermark } = raft;
     if (leader.leaderId === node.id && highWatermark === delivered.offset) {
-      verdict.check(
+      result.check(
         "commit-own-epoch",
         batch.leaderEpoch === leader.leaderEpoch,
         () =>
@@ -179,21 +179,21 @@ export class RaftChecks {
     part: SnapshotPart,
     values: readonly Buffer[],
   ): void {
-    const { verdict, reference } = this.#dependencies;
+    const { result, reference } = this.#dependencies;
     const { endOffset } = part;
-    verdict.check(
+    result.check(
       "applied-is-prefix",
       endOffset >= before,
       () => `Node ${node.id} loaded a snapshot at offset ${endOffset}, below what it had applied`,
     );
     const isSame = imageText(replayed(values)) === imageText(reference.imageAt(endOffset));
-    verdict.check(
+    result.check(
       "snapshot-matches-log",
       isSame,
       () =>
         `Node ${node.id} loaded a snapshot at offset ${endOffset} that differs from the replayed log`,
     );
-    verdict.logEvent(`node ${node.id} loads the snapshot at offset ${endOffset}`);
+    result.logEvent(`node ${node.id} loads the snapshot at offset ${endOffset}`);
   }
 
   /** Checks the nodes that took part in the last event. */
@@ -204,7 +204,7 @@ export class RaftChecks {
   #checkNode(node: ClusterNode, process: NodeProcess): void {
     const { raft } = process;
     if (raft === null) return;
-    const { verdict, wire, nowMs } = this.#dependencies;
+    const { result, wire, nowMs } = this.#dependencies;
     const { leader, highWatermark, nextOffset } = raft;
     const before = this.#observations.get(process);
     const epoch = leader.leaderEpoch;
@@ -215,7 +215,7 @@ export class RaftChecks {
     if (before && isSame(before.state, now) && nowMs() - before.atMs < CHECK_INTERVAL_MS) return;
     const sinceMs = this.#sinceMs(process, before, now);
     this.#observations.set(process, { state: now, sinceMs, atMs: nowMs() });
-    verdict.check(
+    result.check(
       "no-committed-metadata-truncation",
       nextOffset >= highWatermark,
       () =>
@@ -239,8 +239,8 @@ export class RaftChecks {
   }
 
   #compare(node: ClusterNode, process: NodeProcess, before: State, now: State): void {
-    const { verdict } = this.#dependencies;
-    verdict.check(
+    const { result } = this.#dependencies;
+    result.check(
       "majority-fsynced",
       now.highWatermark >= before.highWatermark,
       () =>
@@ -251,13 +251,13 @@ export class RaftChecks {
     const durableEpoch = this.#failed.has(process)
       ? (node.durableLog.state()?.leaderEpoch ?? 0)
       : Infinity;
-    verdict.check(
+    result.check(
       "epoch-monotonic",
       now.epoch >= Math.min(before.epoch, durableEpoch),
       () => `The epoch of node ${node.id} fell from ${before.epoch} to ${now.epoch}`,
     );
     if (!now.isLeader || !before.isLeader || now.epoch !== before.epoch) return;
-    verdict.check(
+    result.check(
       "leader-append-only",
       now.nextOffset >= before.nextOffset,
       () =>
@@ -267,24 +267,24 @@ export class RaftChecks {
 
   /** Checks that all nodes have the same, complete voter set. No workload changes the voters. */
   #checkVoters(node: ClusterNode, raft: RaftClient): void {
-    const { verdict, wire } = this.#dependencies;
+    const { result, wire } = this.#dependencies;
     const { voters } = raft.quorum;
     if (voters.length === 0) return;
     wire.voters ??= voters;
     const textOf = (keys: readonly ReplicaKey[]): string =>
       keys.map(replicaKeyString).sort().join();
     const [known, actual] = [textOf(wire.voters), textOf(voters)];
-    verdict.check(
+    result.check(
       "single-voter-change",
       known === actual,
       () => `Node ${node.id} has the voters ${actual}, expected ${known}`,
     );
-    verdict.check(
+    result.check(
       "quorum-bootstrap",
       voters.length === this.#dependencies.voterCount,
       () => `The quorum was bootstrapped with only the voters ${actual}`,
     );
-    verdict.check(
+    result.check(
       "quorum-bootstrap",
       known === actual,
       () => `Node ${node.id} belongs to the quorum ${actual}, expected ${known}`,
@@ -292,13 +292,13 @@ export class RaftChecks {
   }
 
   #checkQuorumContact(node: ClusterNode, process: NodeProcess, sinceMs: number): void {
-    const { verdict, wire, nowMs } = this.#dependencies;
+    const { result, wire, nowMs } = this.#dependencies;
     const lastFetchMs = wire.lastFetchAtMs.get(process) ?? new Map<number, number>();
     const others = (wire.voters ?? []).filter(({ nodeId }) => nodeId !== node.id);
     const times = others.map(({ nodeId }) => lastFetchMs.get(nodeId) ?? 0).sort((a, b) => b - a);
     const needed = Math.floor((others.length + 1) / 2);
     const lastMs = Math.max(sinceMs, times[needed - 1] ?? nowMs());
-    verdict.check(
+    result.check(
       "pre-vote-and-check-quorum",
       nowMs() - lastMs < MAX_WITHOUT_MAJORITY_MS,
       () =>

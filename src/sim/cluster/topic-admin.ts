@@ -115,7 +115,7 @@ export class TopicAdmin {
     const { topic, partitionIndex } = pick(random, this.#cluster.partitions);
     const { id, options } = pick(random, this.#cluster.brokers);
     const path = pick(random, [options.logDirectory, ...options.otherDirectories]);
-    this.#cluster.verdict.logEvent(`  move ${topic}-${partitionIndex} on broker ${id} to ${path}`);
+    this.#cluster.result.logEvent(`  move ${topic}-${partitionIndex} on broker ${id} to ${path}`);
     const body = { dirs: [{ path, topics: [{ name: topic, partitions: [partitionIndex] }] }] };
     const toBroker = { ...this.#world, bootstrapPorts: [options.clientPort] };
     await this.#tryOnce(async (client, connection) => {
@@ -149,7 +149,7 @@ export class TopicAdmin {
   }
 
   async #move({ topic, partitionIndex }: PartitionRef, replicas: readonly number[]): Promise<void> {
-    this.#cluster.verdict.logEvent(`  reassign ${topic}-${partitionIndex} to ${replicas.join()}`);
+    this.#cluster.result.logEvent(`  reassign ${topic}-${partitionIndex} to ${replicas.join()}`);
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
     await this.#tryOnce(async (client, connection) => {
       const body = { topics, timeoutMs: TIMEOUT_MS };

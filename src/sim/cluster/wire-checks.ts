@@ -15,7 +15,7 @@ type Vote = Extract<RaftMessage, { kind: "vote" }>;
  * the time of sending.
  */
 export class WireChecks {
-  readonly #verdict: CheckResult;
+  readonly #result: CheckResult;
   readonly #clusterId: string;
   /** The voters that the quorum was bootstrapped with, or null until a node reports them. */
   voters: readonly ReplicaKey[] | null = null;
@@ -30,8 +30,8 @@ export class WireChecks {
   readonly lastFetchAtMs = new WeakMap<NodeProcess, Map<number, number>>();
   readonly #nowMs: () => number;
 
-  constructor(verdict: CheckResult, clusterId: string, nowMs: () => number) {
-    this.#verdict = verdict;
+  constructor(result: CheckResult, clusterId: string, nowMs: () => number) {
+    this.#result = result;
     this.#clusterId = clusterId;
     this.#nowMs = nowMs;
   }
@@ -108,13 +108,13 @@ export class WireChecks {
    */
   onLeader(source: string, leaderId: number, epoch: number): void {
     const known = this.#leaders.get(epoch) ?? leaderId;
-    this.#verdict.check(
+    this.#result.check(
       "election-safety",
       known === leaderId,
       () =>
         `According to ${source}, node ${leaderId} leads epoch ${epoch}, but node ${known} already does`,
     );
-    if (!this.#leaders.has(epoch)) this.#verdict.logEvent(`node ${leaderId} leads epoch ${epoch}`);
+    if (!this.#leaders.has(epoch)) this.#result.logEvent(`node ${leaderId} leads epoch ${epoch}`);
     this.#leaders.set(epoch, known);
   }
 
@@ -155,7 +155,7 @@ export class WireChecks {
     const { epoch } = message;
     const state = node.durableLog.state();
     const durable = state?.leaderEpoch ?? 0;
-    this.#verdict.check(
+    this.#result.check(
       "epoch-monotonic",
       durable >= epoch,
       () =>
@@ -165,7 +165,7 @@ export class WireChecks {
     // processes sent.
     const sent = this.#sentEpochs.get(key) ?? { process: 0, before: 0, max: 0 };
     if (sent.process !== process.number) sent.before = sent.max;
-    this.#verdict.check(
+    this.#result.check(
       "epoch-monotonic",
       epoch >= sent.before,
       () =>
@@ -182,7 +182,7 @@ export class WireChecks {
     switch (message.kind) {
       case "beginQuorumEpoch":
         this.onLeader(`node ${node.id}`, node.id, message.epoch);
-        this.#verdict.check(
+        this.#result.check(
           "observers-never-vote",
           this.isVoter(node),
           () => `Observer ${key} is the leader of epoch ${message.epoch}`,
@@ -206,7 +206,7 @@ export class WireChecks {
 
   #onFetchSent(node: ClusterNode, fetchOffset: number): void {
     const synced = node.durableLog.endOffset();
-    this.#verdict.check(
+    this.#result.check(
       "majority-fsynced",
       synced >= fetchOffset,
       () =>
@@ -220,14 +220,14 @@ export class WireChecks {
     if (!this.#votes.has(vote)) {
       const granted = this.#preVotes.get(process)?.size ?? 0;
       const needed = Math.floor((this.voters?.length ?? 0) / 2);
-      this.#verdict.check(
+      this.#result.check(
         "pre-vote-and-check-quorum",
         granted >= needed,
         () =>
           `Replica ${key} became a candidate in epoch ${epoch} with only ${granted} pre-votes from other voters`,
       );
       this.#preVotes.delete(process);
-      this.#verdict.logEvent(`node ${node.id} becomes a candidate in epoch ${epoch}`);
+      this.#result.logEvent(`node ${node.id} becomes a candidate in epoch ${epoch}`);
     }
     this.#onVote(node, { key, epoch, candidateId: node.id });
   }
@@ -237,19 +237,19 @@ export class WireChecks {
     vote: { readonly key: string; readonly epoch: number; readonly candidateId: number },
   ): void {
     const { key, epoch, candidateId } = vote;
-    this.#verdict.check(
+    this.#result.check(
       "observers-never-vote",
       this.isVoter(node),
       () => `Observer ${key} voted in epoch ${epoch}`,
     );
-    this.#verdict.check(
+    this.#result.check(
       "no-vote-without-state",
       !node.hasCorruptVoteFile,
       () => `Replica ${key} voted in epoch ${epoch} although its quorum-state file is corrupt`,
     );
     const name = `${key}/${epoch}`;
     const first = this.#votes.get(name) ?? candidateId;
-    this.#verdict.check(
+    this.#result.check(
       "vote-persisted",
       first === candidateId,
       () => `Vote ${name} (replica/epoch) was granted to both ${first} and ${candidateId}`,
@@ -257,7 +257,7 @@ export class WireChecks {
     this.#votes.set(name, first);
     const state = node.durableLog.state();
     const isDurable = (state?.leaderEpoch ?? 0) > epoch || state?.voted?.nodeId === candidateId;
-    this.#verdict.check(
+    this.#result.check(
       "vote-persisted",
       isDurable,
       () => `Vote ${name} (replica/epoch) was sent before it was durable`,

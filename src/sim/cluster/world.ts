@@ -59,11 +59,11 @@ export class ClusterWorld implements NodeWatcher {
   readonly clock = new SimClock();
   readonly history = new HistoryRecorder();
   readonly trace: Trace;
-  readonly verdict = new CheckResult(() => this.clock.nowMs);
+  readonly result = new CheckResult(() => this.clock.nowMs);
   readonly rpc: SimRpcNet;
   readonly net: SimNet;
   readonly nodes: readonly ClusterNode[];
-  readonly wire = new WireChecks(this.verdict, CLUSTER_ID, () => this.clock.nowMs);
+  readonly wire = new WireChecks(this.result, CLUSTER_ID, () => this.clock.nowMs);
   readonly images: ImageChecks;
   readonly reference: ReferenceLog;
   readonly raft: RaftChecks;
@@ -90,7 +90,7 @@ export class ClusterWorld implements NodeWatcher {
           nodeOptionsOf(plan, node),
         ),
     );
-    this.images = new ImageChecks(this.verdict, this.nodes, plan);
+    this.images = new ImageChecks(this.result, this.nodes, plan);
     this.reference = new ReferenceLog({
       onBatch: (_node, batch) => this.#checkMajority(batch.baseOffset, batch.leaderEpoch),
       onRecord: (record: CommittedRecord) => this.images.onRecord(record),
@@ -99,10 +99,10 @@ export class ClusterWorld implements NodeWatcher {
         this.observer.onApplied?.(before, after);
       },
     });
-    const { verdict, wire, reference } = this;
+    const { result, wire, reference } = this;
     const nowMs = (): number => clock.nowMs;
     this.raft = new RaftChecks({
-      verdict,
+      result,
       wire,
       reference,
       nowMs,
@@ -138,11 +138,11 @@ export class ClusterWorld implements NodeWatcher {
 
   /** Returns the environment for one simulated client, with a random generator of its own. */
   clientWorld(name: string): ClientWorld {
-    const { net, clock, verdict, history, brokers, plan } = this;
+    const { net, clock, result, history, brokers, plan } = this;
     return {
       net,
       clock,
-      result: verdict,
+      result,
       history,
       config: plan.clients,
       mayLose: plan.mayLose,
@@ -227,13 +227,13 @@ export class ClusterWorld implements NodeWatcher {
 
   onStartFailure(node: ClusterNode, error: unknown): void {
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    this.verdict.logEvent(`node ${node.id} fails to start: ${text}`);
+    this.result.logEvent(`node ${node.id} fails to start: ${text}`);
     if (this.corruptedNodes.has(node.id)) return;
     const stack = error instanceof Error ? error.stack : "";
     // A node may legitimately fail to start on a failing disk.
     const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
     if (isExplained && this.plan.mayFailToStart) return;
-    this.verdict.report("crash", `Node ${node.id} failed to start: ${text}\n${stack ?? ""}`);
+    this.result.report("crash", `Node ${node.id} failed to start: ${text}\n${stack ?? ""}`);
   }
 
   onLog(node: ClusterNode, level: string, fields: object, message: string): void {
@@ -244,9 +244,9 @@ export class ClusterWorld implements NodeWatcher {
       this.observer.onWarning?.(text);
       return;
     }
-    this.verdict.logEvent(text);
+    this.result.logEvent(text);
     if (this.plan.mayLogErrors) return;
-    this.verdict.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
+    this.result.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
   }
 
   /**
@@ -259,7 +259,7 @@ export class ClusterWorld implements NodeWatcher {
       if (wipeCount > 0 || durableLog.snapshotEnd() > baseOffset) return true;
       return durableLog.holds({ baseOffset, leaderEpoch });
     }).length;
-    this.verdict.check(
+    this.result.check(
       "majority-fsynced",
       durableCount > voters.length / 2,
       () =>

@@ -86,7 +86,7 @@ test.each([
       await until(world, () => newLeaderPartitions().length > 0, "another broker is the leader");
       startOffset = must(newLeaderPartitions()[0], "the partition has a new leader").logStartOffset;
     });
-    expect(world.verdict.findings).toEqual([]);
+    expect(world.result.findings).toEqual([]);
     expect(startOffset).toBe(7);
   },
 );

@@ -187,7 +187,7 @@ describe("the simulator", { timeout: 60_000 }, () => {
     const polledOffsets = (): number[] =>
       world.history.polledBy("consumer", `${topic}-0`).map(({ offset }) => offset);
     // Only consumers check this invariant here, once for each batch that they receive.
-    const receivedBatches = (): number => world.verdict.checkCounts.get("offsets-increase") ?? 0;
+    const receivedBatches = (): number => world.result.checkCounts.get("offsets-increase") ?? 0;
     await runScript(world, random, async () => {
       const { leader, followers } = leadership(world);
       await append(world);
@@ -255,6 +255,6 @@ describe("the simulator", { timeout: 60_000 }, () => {
         maxAgeMs: 0,
       });
     });
-    expect(world.verdict.checkCounts.get("no-deposed-leader-ack")).toBe(1);
+    expect(world.result.checkCounts.get("no-deposed-leader-ack")).toBe(1);
   });
 });

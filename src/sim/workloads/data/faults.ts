@@ -64,12 +64,12 @@ async function moveLeadershipAndBack(schedule: FaultSchedule, admin: TopicAdmin)
     const { leader = -1, isr = [], replicas = [] } = world.partition(topicPartition) ?? {};
     const others = isr.filter((id) => id !== leader && mayBePartitioned(id));
     return mayBePartitioned(leader)
-      ? others.map((other) => ({ place: topicPartition, leader, other, replicas }))
+      ? others.map((other) => ({ topicPartition, leader, other, replicas }))
       : [];
   });
   const choice = choices[schedule.below(choices.length)];
   if (choice === undefined) return;
-  const { place: topicPartition, leader, other, replicas } = choice;
+  const { topicPartition, leader, other, replicas } = choice;
   const { links } = world.rpc;
   const [one, two] = [world.node(leader).machine, world.node(other).machine];
   links.block(one, two);

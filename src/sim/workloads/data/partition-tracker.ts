@@ -24,7 +24,7 @@ export interface HighWatermarkAdvance {
  */
 export class PartitionTracker {
   readonly name: string;
-  readonly #verdict: CheckResult;
+  readonly #result: CheckResult;
   readonly #mayLose: boolean;
   readonly #batches = new ShadowBatches();
   readonly #shadows = new Map<number, ShadowLog>();
@@ -36,7 +36,7 @@ export class PartitionTracker {
   readonly #commits = new Map<number, ShadowBatch>();
 
   constructor(
-    verdict: CheckResult,
+    result: CheckResult,
     {
       topicId,
       partitionIndex,
@@ -49,7 +49,7 @@ export class PartitionTracker {
       readonly mayLose: boolean;
     },
   ) {
-    this.#verdict = verdict;
+    this.#result = result;
     this.#mayLose = mayLose;
     this.name = `${name}-${partitionIndex} (${topicId})`;
   }
@@ -81,7 +81,7 @@ export class PartitionTracker {
       return;
     }
     if (!this.#mayLose) {
-      this.#verdict.check(
+      this.#result.check(
         "recovery-keeps-fsynced",
         logEndOffset >= mustKeepOffset,
         () =>
@@ -89,7 +89,7 @@ export class PartitionTracker {
       );
     }
     shadow.truncateTo(logEndOffset);
-    this.#verdict.check(
+    this.#result.check(
       "recovery-yields-prefix",
       shadow.endOffset === logEndOffset,
       () =>
@@ -115,7 +115,7 @@ export class PartitionTracker {
     const baseOffset = batchBaseOffset(bytes);
     if (baseOffset < shadow.endOffset) this.#rollBack(nodeId, baseOffset);
     const { batch, problem } = this.#batches.intern(bytes, shadow.last);
-    this.#verdict.check(
+    this.#result.check(
       "replica-log-matching",
       problem === null,
       () => `${this.name}: on node ${nodeId}, batch ${problem}`,
@@ -129,7 +129,7 @@ export class PartitionTracker {
    */
   #rollBack(nodeId: number, endOffset: number): void {
     const { mustKeepOffset } = this.shadow(nodeId);
-    this.#verdict.check(
+    this.#result.check(
       "recovery-keeps-fsynced",
       this.#mayLose || mustKeepOffset <= endOffset,
       () =>
@@ -148,7 +148,7 @@ export class PartitionTracker {
     let batch = this.#lastCommitted();
     while (batch !== null && batch.nextOffset > shadow.endOffset) batch = batch.previous;
     const isKept = batch === null || !shadow.has(batch) || batch.nextOffset <= endOffset;
-    this.#verdict.check(
+    this.#result.check(
       "no-committed-truncation",
       isKept,
       () =>
@@ -167,7 +167,7 @@ export class PartitionTracker {
    */
   onLeader(nodeId: number, leaderEpoch: number): void {
     const known = this.#leaders.get(leaderEpoch) ?? nodeId;
-    this.#verdict.check(
+    this.#result.check(
       "one-leader-per-epoch",
       known === nodeId,
       () => `${this.name}: nodes ${known} and ${nodeId} are both leaders in epoch ${leaderEpoch}`,
@@ -179,7 +179,7 @@ export class PartitionTracker {
     if (!this.#mayLose) {
       const text = (): string =>
         `${this.name}: node ${nodeId} is the leader in epoch ${leaderEpoch} but lacks the committed offset ${needed.nextOffset - 1}`;
-      this.#verdict.check("committed-never-lost", hasAll, text);
+      this.#result.check("committed-never-lost", hasAll, text);
     } else if (!hasAll) this.#commits.clear();
   }
 
@@ -191,7 +191,7 @@ export class PartitionTracker {
     const followers = this.#followers.get(leaderEpoch);
     for (const id of isr) {
       const hasFollowed = id === nodeId || followers?.has(id) === true;
-      this.#verdict.check(
+      this.#result.check(
         "same-epoch-progress",
         hasFollowed,
         () => `${text()}: node ${id} has not been a follower in that epoch`,
@@ -238,7 +238,7 @@ export class PartitionTracker {
   }
 
   #checkHas(rule: Rule, nodeId: number, batch: ShadowBatch, text: () => string): void {
-    this.#verdict.check(
+    this.#result.check(
       rule,
       this.shadow(nodeId).has(batch),
       () =>

@@ -80,13 +80,13 @@ export class ReplicaChecks {
    */
   onAck(ack: Ack): void {
     const { brokerId, topicId, partitionIndex, endOffset, acks } = ack;
-    const { verdict, nodes } = this.#world;
+    const { result, nodes } = this.#world;
     const tracker = this.#trackers.get(`${topicId}/${partitionIndex}`);
     if (tracker === undefined) return;
     const text = (): string =>
       `${tracker.name}: node ${brokerId} acknowledged offset ${endOffset - 1} with acks=${acks}`;
     if (acks === -1 && !this.#mayLose) {
-      verdict.check("no-deposed-leader-ack", tracker.committedEndOffset >= endOffset, text);
+      result.check("no-deposed-leader-ack", tracker.committedEndOffset >= endOffset, text);
     }
     for (const { id, process } of nodes) {
       if (id === brokerId && process !== null) this.#checkLeader(process, ack, text);
@@ -100,7 +100,7 @@ export class ReplicaChecks {
     // Skip a delayed acknowledgement: since it was sent, the broker may have truncated its log and
     // become the leader again.
     const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
-    this.#world.verdict.check("write-before-ack", isWritten, text);
+    this.#world.result.check("write-before-ack", isWritten, text);
     // If the leader is the only ISR member, no other broker can have been elected.
     if (hosted.isr.length > 1) this.#checkLease(process, maxAgeMs, text);
   }
@@ -110,9 +110,9 @@ export class ReplicaChecks {
    * `leader-lease`).
    */
   #checkLease(process: NodeProcess, maxAgeMs: number, text: () => string): void {
-    const { verdict, clock } = this.#world;
+    const { result, clock } = this.#world;
     const silentMs = clock.nowMs - this.#leases.confirmedMs(process);
-    verdict.check(
+    result.check(
       "no-deposed-leader-ack",
       silentMs - maxAgeMs < LEASE_MS + SLACK_MS,
       () => `${text()}, but its last confirmed heartbeat is ${Math.round(silentMs)} ms old`,
@@ -164,8 +164,8 @@ export class ReplicaChecks {
     const key = `${topicId}/${partitionIndex}`;
     let tracker = this.#trackers.get(key);
     if (tracker === undefined) {
-      const { verdict } = this.#world;
-      tracker = new PartitionTracker(verdict, {
+      const { result } = this.#world;
+      tracker = new PartitionTracker(result, {
         topicId,
         partitionIndex,
         name,
@@ -225,7 +225,7 @@ export class ReplicaChecks {
     if (replica === undefined) return;
     const { safeEndOffset } = replica.log;
     const { committedEndOffset, name } = tracker;
-    this.#world.verdict.check(
+    this.#world.result.check(
       "isr-join-caught-up",
       safeEndOffset >= committedEndOffset,
       () =>
@@ -251,7 +251,7 @@ export class ReplicaChecks {
     log.append = (batch, options) => {
       const result = append(batch, options);
       if (result.kind !== "appended") return result;
-      this.#world.verdict.check(
+      this.#world.result.check(
         "one-leader-per-epoch",
         this.#replica(node.id, topicId, partitionIndex) instanceof Partition,
         () => `${tracker.name}: node ${node.id} appended as leader while it is a follower`,
@@ -288,7 +288,7 @@ export class ReplicaChecks {
       const result = await read(options);
       const { records } = result;
       for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
-        this.#world.verdict.check(
+        this.#world.result.check(
           "batch-checksum-valid",
           isBatchCrcValid(records, at),
           () =>
@@ -315,7 +315,7 @@ export class ReplicaChecks {
   ): void {
     const { committedEndOffset } = tracker;
     if (this.#mayLose) return;
-    this.#world.verdict.check(
+    this.#world.result.check(
       "follower-high-watermark-bounded",
       highWatermark <= committedEndOffset,
       () =>
@@ -324,15 +324,15 @@ export class ReplicaChecks {
   }
 
   #onLeaderHighWatermark(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
-    const { verdict } = this.#world;
+    const { result } = this.#world;
     const { tracker } = seen;
     const { highWatermark, leaderEpoch, isr, isrSizes } = partition;
     const text = (): string =>
       `${tracker.name}: leader ${node.id} (epoch ${leaderEpoch}, ISR ${isr.join()}) moved its ` +
       `high watermark from ${seen.highWatermark} to ${highWatermark}`;
-    verdict.check("high-watermark-monotonic", highWatermark > seen.highWatermark, text);
+    result.check("high-watermark-monotonic", highWatermark > seen.highWatermark, text);
     const needed = Math.min(isrSizes.minInsyncReplicas, partition.replicas.length);
-    verdict.check("high-watermark-needs-min-isr", isr.length >= needed, text);
+    result.check("high-watermark-needs-min-isr", isr.length >= needed, text);
     seen.highWatermark = highWatermark;
     const controllerState = this.#controllerState(partition);
     tracker.onCommitted(node.id, { highWatermark, leaderEpoch, isr, controllerState, text });
@@ -359,7 +359,7 @@ export class ReplicaChecks {
     if (removed.every(wasNew)) return;
     const added = partition.replicas.filter((id) => !old.replicas.includes(id) || wasNew(id));
     const awaited = added.length < removed.length ? partition.replicas : added;
-    this.#world.verdict.check(
+    this.#world.result.check(
       "reassignment-keeps-replicas",
       awaited.every((id) => partition.isr.includes(id)),
       text,
@@ -448,7 +448,7 @@ export async function compareReplicas(world: ClusterWorld): Promise<void> {
 }
 
 async function comparePartition(world: ClusterWorld, topicPartition: PartitionRef): Promise<void> {
-  const { verdict } = world;
+  const { result } = world;
   const replicas = (world.partition(topicPartition)?.replicas ?? []).flatMap((id) => {
     const replica = world.replica(world.node(id), topicPartition);
     return replica === undefined ? [] : [{ id, replica }];
@@ -460,7 +460,7 @@ async function comparePartition(world: ClusterWorld, topicPartition: PartitionRe
     const bytes = await readBetween(replica.log, from, to);
     first ??= { id, bytes };
     const { id: other, bytes: expected } = first;
-    verdict.check(
+    result.check(
       "replica-log-matching",
       bytes.equals(expected),
       () =>

@@ -132,7 +132,7 @@ class DataScenario {
 
   async run(script: DataScript | undefined): Promise<void> {
     const world = this.#world;
-    const { clock, brokers, verdict } = world;
+    const { clock, brokers, result } = world;
     await formCluster(world, this.#random);
     await this.#admin.createAll();
     if (!(await until(world, isInSync, "the new topics to be in sync"))) return;
@@ -157,14 +157,14 @@ class DataScenario {
     );
     await this.#groups.checkCommitted();
     await compareReplicas(world);
-    this.report = world.history.check(verdict, {
+    this.report = world.history.check(result, {
       mayLose: this.#plan.mayLose,
       deletedKeys: this.#deletedKeys,
     });
   }
 
   async #injectFaults(beganMs: number): Promise<void> {
-    const { clock, verdict, history } = this.#world;
+    const { clock, result, history } = this.#world;
     const isEnough = (): boolean =>
       history.ackedOperationCount >= MIN_ACKED && this.faults.count >= MIN_FAULTS;
     await this.faults.run(() => {
@@ -173,7 +173,7 @@ class DataScenario {
     });
     if (isEnough()) return;
     const { ackedOperationCount } = history;
-    verdict.report(
+    result.report(
       "workload",
       `The run did too little: ${ackedOperationCount} acknowledged operations and ${this.faults.count} faults`,
     );
@@ -266,9 +266,9 @@ async function createFresh(admin: TopicAdmin, topic: PlannedTopic, random: Rando
  * `fast-failure-detection`), restarts it, and waits until all replicas are in sync again.
  */
 export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode): Promise<void> {
-  const { controllers, reference, clock, verdict } = world;
+  const { controllers, reference, clock, result } = world;
   const isFenced = (): boolean => reference.image.brokers.get(node.id)?.isFenced === true;
-  verdict.logEvent(`kill -9 of node ${node.id}, with no other fault active`);
+  result.logEvent(`kill -9 of node ${node.id}, with no other fault active`);
   node.kill();
   let sinceMs = clock.nowMs;
   while (!isFenced() && clock.nowMs < sinceMs + MAX_DETECTION_MS) {
@@ -277,7 +277,7 @@ export async function checkKillIsDetected(world: ClusterWorld, node: ClusterNode
     if (controllers.some(({ process }) => process?.faults.isDelaying)) sinceMs = clock.nowMs;
     await world.sleep(20);
   }
-  verdict.check(
+  result.check(
     "fast-failure-detection",
     isFenced(),
     () => `Node ${node.id} was not fenced promptly after it was killed`,

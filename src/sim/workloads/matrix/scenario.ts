@@ -155,7 +155,7 @@ export class MatrixScenario {
     this.#random = random;
     world.observer = {
       onApplied: (before, after) => this.#onApplied(before, after),
-      onWarning: (text) => world.verdict.logEvent(text),
+      onWarning: (text) => world.result.logEvent(text),
     };
     this.#producers = new Map(
       plan.topics.map(({ name, settings: { acks } }) => [
@@ -181,7 +181,7 @@ export class MatrixScenario {
     const random = this.#random.fork("fault");
     const lasting = inject({ world, random, topics: topics.map(({ name }) => name) }, fault);
     for (const producer of producers) producer.batchesPerSecond = RATES.after;
-    world.verdict.logEvent(`${fault.kind}, ${fault.course}`);
+    world.result.logEvent(`${fault.kind}, ${fault.course}`);
     await lasting;
     world.rpc.links.healAll();
     const healedMs = world.clock.nowMs;
@@ -200,7 +200,7 @@ export class MatrixScenario {
     for (const producer of producers) producer.abandon();
     await written;
     await this.#collectOutcomes(before, faultMs, healedMs);
-    world.history.check(world.verdict, world.plan);
+    world.history.check(world.result, world.plan);
   }
 
   /**
@@ -237,7 +237,7 @@ export class MatrixScenario {
       for (const { partitionIndex, leader, leaderEpoch: epoch, isr } of partitions) {
         const known = before.topicsByName.get(topic)?.partitions[partitionIndex];
         if (known?.leaderEpoch === epoch && known.isr === isr) continue;
-        this.#world.verdict.logEvent(
+        this.#world.result.logEvent(
           `${topic}: epoch ${epoch}, leader ${leader}, ISR ${isr.join()}`,
         );
         const isLeaderRunning = leader !== NO_LEADER && this.#world.node(leader).isRunning;

@@ -139,7 +139,7 @@ class NodeScenario {
   }
 
   async run(): Promise<void> {
-    const { clock, history, verdict } = this.#world;
+    const { clock, history, result } = this.#world;
     await this.#start();
     const crashes = this.#crashRepeatedly();
     await new TopicAdmin(this.#world, "admin").createAll();
@@ -153,7 +153,7 @@ class NodeScenario {
     // A producer that starts after the crashes must not be given an id that was used before them.
     await this.#produce("late-producer", -1, 1);
     const idsNow = await this.#topicIds();
-    verdict.check(
+    result.check(
       "metadata-always-fsynced",
       idsNow === topicIds,
       () => `The topic ids changed from ${topicIds} to ${idsNow}`,
@@ -162,9 +162,9 @@ class NodeScenario {
     await this.#readAll(FINAL_READER);
     await this.groups.checkExpiry(() => this.#crash(lastCrash));
     await this.#checkCleanRestart();
-    history.check(verdict, this.#plan);
+    history.check(result, this.#plan);
     await this.#node.stop();
-    checkSegments(this.#node, verdict);
+    checkSegments(this.#node, result);
   }
 
   /** Resolves when the producers and the group clients have finished. */
@@ -226,7 +226,7 @@ class NodeScenario {
   /** Ends the process and starts a new one. One time in four it returns before the new one serves. */
   async #crash(kind: Crash): Promise<void> {
     this.crashes[kind] += 1;
-    this.#world.verdict.logEvent(kind);
+    this.#world.result.logEvent(kind);
     if (kind === "clean restart") await this.#node.stop();
     else if (kind === "kill -9") this.#node.kill();
     else this.#node.powerOff();
@@ -271,14 +271,14 @@ class NodeScenario {
 
   /** A clean shutdown and restart must not change any log, whatever the flush policy. */
   async #checkCleanRestart(): Promise<void> {
-    const { history, verdict, partitions } = this.#world;
+    const { history, result, partitions } = this.#world;
     await this.#node.stop();
     await this.#start();
     await this.#readAll("after-restart");
     for (const { key } of partitions) {
       const before = history.polledBy(FINAL_READER, key);
       const after = history.polledBy("after-restart", key);
-      verdict.check(
+      result.check(
         "recovery-yields-prefix",
         JSON.stringify(before) === JSON.stringify(after),
         () =>
@@ -388,26 +388,26 @@ function groupConfig(random: Random, plan: GroupPlan): Record<string, string> {
  * Checks that after a clean shutdown every segment on disk consists of complete, valid batches with
  * increasing offsets (invariants `offsets-increase` and `batch-checksum-valid`).
  */
-function checkSegments({ disk }: ClusterNode, verdict: CheckResult): void {
+function checkSegments({ disk }: ClusterNode, result: CheckResult): void {
   for (const [path, bytes] of disk.durable.files()) {
     // Stray directories and those awaiting deletion are not recovered, so they may still have torn
     // writes.
     if (!/\/\d{20}\.log$/.test(path) || /-(stray|delete)\//.test(path)) continue;
     const end = completeBatchesBytes(bytes);
     if (end !== bytes.length)
-      verdict.report(
+      result.report(
         "recovery-yields-prefix",
         `${path} ends with ${bytes.length - end} bytes that are not a complete batch`,
       );
     let nextOffset = Number(path.slice(-24, -4));
     for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
       if (!isBatchCrcValid(bytes, position))
-        verdict.report(
+        result.report(
           "batch-checksum-valid",
           `${path}: the batch at position ${position} has an invalid checksum`,
         );
       if (batchBaseOffset(bytes, position) < nextOffset)
-        verdict.report(
+        result.report(
           "offsets-increase",
           `${path}: the batch at position ${position} starts below the expected offset`,
         );

@@ -28,7 +28,7 @@ const MAX_TOPICS = 8;
 const SET = 0;
 
 /** The outcome of an admin request, as far as the client can tell. */
-type Outcome = "done" | "refused" | "unknown";
+type Outcome = "done" | "rejected" | "unknown";
 
 /**
  * Errors that mean the change was definitely not applied. TOPIC_ALREADY_EXISTS is not among them:
@@ -148,7 +148,7 @@ export class AdminClient {
       // Sometimes switch brokers: another one may be able to reach the controller.
       if (randomBelow(this.#world.random, 2) === 0) this.#client = null;
     }
-    if (outcome === "refused") history.rejectedCount += 1;
+    if (outcome === "rejected") history.rejectedCount += 1;
     return outcome;
   }
 
@@ -182,7 +182,7 @@ export class AdminClient {
       if (!wasOpen) expected.partitionCounts = new Set([numPartitions]);
       expected.retentions = new Set([null, ...pendingChanges.retentions]);
       history.onAcked(expected);
-    } else if (outcome === "refused" && wasGone && !wasOpen) {
+    } else if (outcome === "rejected" && wasGone && !wasOpen) {
       expected.mayExist = false;
       expected.partitionCounts.clear();
     }
@@ -220,7 +220,7 @@ export class AdminClient {
 
   async #createPartitions(expected: ExpectedTopic): Promise<Outcome> {
     const count = Math.max(...expected.partitionCounts, 1) + 1;
-    if (count > 3) return "refused";
+    if (count > 3) return "rejected";
     const client = await this.#connected();
     expected.partitionCounts.add(count);
     const { results } = await this.#withTimeout(
@@ -336,6 +336,6 @@ export class AdminClient {
   #outcomeOf(errorCode: number): Outcome {
     this.#world.history.onErrorCode(errorCode);
     if (errorCode === 0) return "done";
-    return DEFINITE_ERRORS.has(errorName(errorCode)) ? "refused" : "unknown";
+    return DEFINITE_ERRORS.has(errorName(errorCode)) ? "rejected" : "unknown";
   }
 }

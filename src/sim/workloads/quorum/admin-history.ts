@@ -36,12 +36,12 @@ export class AdminHistory {
   ackedCount = 0;
   unknownCount = 0;
   rejectedCount = 0;
-  readonly #verdict: CheckResult;
+  readonly #result: CheckResult;
   readonly #reference: ReferenceLog;
   readonly #producerIds = new Set<number>();
 
-  constructor(verdict: CheckResult, reference: ReferenceLog) {
-    this.#verdict = verdict;
+  constructor(result: CheckResult, reference: ReferenceLog) {
+    this.#result = result;
     this.#reference = reference;
   }
 
@@ -66,7 +66,7 @@ export class AdminHistory {
    */
   onErrorCode(errorCode: number): void {
     const error = errorName(errorCode);
-    this.#verdict.check(
+    this.#result.check(
       "forwarding",
       error !== "NOT_CONTROLLER",
       () => `A client received ${error}`,
@@ -74,14 +74,14 @@ export class AdminHistory {
   }
 
   onProducerId(producerId: number): void {
-    this.#verdict.check(
+    this.#result.check(
       "unique-producer-ids",
       !this.#producerIds.has(producerId),
       () => `Producer id ${producerId} was assigned twice`,
     );
     this.#producerIds.add(producerId);
     const { nextProducerId } = this.#reference.image;
-    this.#verdict.check(
+    this.#result.check(
       "acked-metadata-survives",
       producerId < nextProducerId,
       () =>
@@ -105,7 +105,7 @@ export class AdminHistory {
   checkAll(image: MetadataImage, where: string): void {
     for (const expected of this.topics) this.#check(expected, image, where);
     for (const id of this.deletedIds) {
-      this.#verdict.check(
+      this.#result.check(
         "deleted-topic-stays-deleted",
         !image.topicsById.has(id),
         () => `The deleted topic ${id} exists ${where}`,
@@ -117,7 +117,7 @@ export class AdminHistory {
     const { name, mayExist, mayBeGone, topicId, partitionCounts, retentions } = expected;
     const topic = image.topicsByName.get(name);
     const check = (isRight: boolean, what: string): void =>
-      this.#verdict.check(
+      this.#result.check(
         "acked-metadata-survives",
         isRight,
         () => `${name} ${what}, ${where}; ${expected.events.join("; ")}`,

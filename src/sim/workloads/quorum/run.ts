@@ -130,7 +130,7 @@ class QuorumScenario {
       { faults: FAULTS, mayWipe: plan.mayWipe },
       random.fork("faults"),
     );
-    this.history = new AdminHistory(world.verdict, world.reference);
+    this.history = new AdminHistory(world.result, world.reference);
   }
 
   get faults(): ReadonlyMap<string, number> {
@@ -138,7 +138,7 @@ class QuorumScenario {
   }
 
   async run(): Promise<void> {
-    const { clock, reference, verdict } = this.#world;
+    const { clock, reference, result } = this.#world;
     await formCluster(this.#world, this.#random);
     const clients = Array.from({ length: this.#plan.clientCount }, (_, index) =>
       this.#client(`c${index}`).run(),
@@ -155,7 +155,7 @@ class QuorumScenario {
     await Promise.all(clients);
     await this.#converge();
     if (reference.commandCount < MIN_COMMANDS || this.#schedule.count < MIN_FAULTS) {
-      verdict.report(
+      result.report(
         "workload",
         `The run did too little: ${reference.commandCount} committed commands and ${this.#schedule.count} faults`,
       );
@@ -185,11 +185,11 @@ class QuorumScenario {
    * metadata on all nodes.
    */
   async #converge(): Promise<void> {
-    const { clock, verdict, reference } = this.#world;
+    const { clock, result, reference } = this.#world;
     if (!(await until(this.#world, isQuorumConverged, "the quorum to converge"))) return;
     const client = this.#client("last");
     const isCreated = await client.createTopicBefore(clock.nowMs + CONVERGENCE_MS);
-    verdict.check(
+    result.check(
       "acked-metadata-survives",
       isCreated,
       () => "No topic could be created after the faults were repaired",
@@ -209,7 +209,7 @@ class QuorumScenario {
    * `fencing-follows-log` and `acked-metadata-survives`).
    */
   async #compareServed(client: AdminClient, node: ClusterNode): Promise<void> {
-    const { clock, verdict, reference } = this.#world;
+    const { clock, result, reference } = this.#world;
     const committed = committedText(reference.image);
     const deadlineMs = clock.nowMs + SERVED_MS;
     let served = await this.#servedText(client, node);
@@ -220,12 +220,12 @@ class QuorumScenario {
     }
     const { text, brokers } = served;
     const known = idsText(unfencedIds(reference.image));
-    verdict.check(
+    result.check(
       "fencing-follows-log",
       brokers === known,
       () => `Node ${node.id} lists the brokers ${brokers}, expected ${known}`,
     );
-    verdict.check(
+    result.check(
       "acked-metadata-survives",
       text === committed,
       () => `Node ${node.id} serves ${text}, expected ${committed}`,
