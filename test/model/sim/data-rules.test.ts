@@ -1,7 +1,31 @@
 import { expect, test } from "vitest";
 import { DATA_RULES, RULES } from "../../../src/sim/runtime/check-result.ts";
 
+const REPLICATION_INVARIANTS = [
+  "replica-log-matching",
+  "committed-never-lost",
+  "committed-on-all-isr",
+  "strong-isr",
+  "weak-isr",
+  "leader-in-isr",
+  "high-watermark-covers-pending-isr",
+  "high-watermark-monotonic",
+  "one-leader-per-epoch",
+  "same-epoch-progress",
+  "no-committed-truncation",
+  "isr-join-caught-up",
+  "partition-epoch-increases",
+  "follower-high-watermark-bounded",
+  "high-watermark-needs-min-isr",
+  "elr-has-committed",
+  "no-deposed-leader-ack",
+  "unclean-election-opt-in",
+  "no-consumer-rewind",
+  "reassignment-keeps-replicas",
+];
+
 test("every replication invariant has a check", () => {
-  const ids = Array.from({ length: 20 }, (_, index) => `R-${index + 1}`);
-  expect(Object.keys({ ...RULES, ...DATA_RULES })).toEqual(expect.arrayContaining(ids));
+  expect(Object.keys({ ...RULES, ...DATA_RULES })).toEqual(
+    expect.arrayContaining(REPLICATION_INVARIANTS),
+  );
 });
