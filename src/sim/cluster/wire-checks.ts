@@ -56,19 +56,6 @@ export class WireChecks {
       end: () => stream.end(),
       destroy: () => stream.destroy(),
     });
-    const tapListener = (
-      listener: RpcStreamListener,
-      from: () => number | null,
-    ): RpcStreamListener => ({
-      onOpen: (response) => listener.onOpen?.(response),
-      onMessage: (message) => {
-        const sender = from();
-        if (sender !== null) this.#onReceived(process, sender, decodeRaftMessage(message));
-        listener.onMessage(message);
-      },
-      onDrain: () => listener.onDrain?.(),
-      onEnd: (end) => listener.onEnd(end),
-    });
     const service =
       (inner: RpcService): RpcService =>
       (opening) => {
@@ -79,7 +66,7 @@ export class WireChecks {
         return {
           ...admission,
           onStream: (stream) =>
-            tapListener(admission.onStream(tap(stream, () => peer)), () => peer),
+            this.#tapListener(process, admission.onStream(tap(stream, () => peer)), () => peer),
         };
       };
     return {
@@ -97,7 +84,10 @@ export class WireChecks {
         if (name !== RAFT_SERVICE) return rpc.open(address, name, opening, listener);
         this.#recordDirectoryId(node, opening);
         const peer = (): number => Number(address.host.slice(1));
-        return tap(rpc.open(address, name, opening, tapListener(listener, peer)), peer);
+        return tap(
+          rpc.open(address, name, opening, this.#tapListener(process, listener, peer)),
+          peer,
+        );
       },
     };
   }
@@ -125,6 +115,23 @@ export class WireChecks {
   isVoter({ id, directoryId }: ClusterNode): boolean {
     if (directoryId === null) return false;
     return this.voters?.some((voter) => isSameReplica(voter, { nodeId: id, directoryId })) ?? false;
+  }
+
+  #tapListener(
+    process: NodeProcess,
+    listener: RpcStreamListener,
+    from: () => number | null,
+  ): RpcStreamListener {
+    return {
+      onOpen: (response) => listener.onOpen?.(response),
+      onMessage: (message) => {
+        const sender = from();
+        if (sender !== null) this.#onReceived(process, sender, decodeRaftMessage(message));
+        listener.onMessage(message);
+      },
+      onDrain: () => listener.onDrain?.(),
+      onEnd: (end) => listener.onEnd(end),
+    };
   }
 
   #helloOf(bytes: Buffer): Hello | null {
