@@ -12,27 +12,27 @@ export interface PlantedBug {
 /** Bugs in the metadata quorum and the controller that the quorum workload must find. */
 export const PLANTED_QUORUM_BUGS: readonly PlantedBug[] = [
   {
-    name: "fenced broker elected",
+    name: "a fenced broker is elected leader",
     file: "server/controller/partition-change.ts",
     from: "const isActive = !broker.isFenced && !broker.isInControlledShutdown;",
     to: "const isActive = true;",
   },
   {
-    name: "two clusters formed: a promise is given again",
+    name: "two clusters form: a member of a cluster promises to join another",
     file: "raft/driver.ts",
-    from: "this.#tellFormed(from);\n        break;",
+    from: "this.#sendFormed(from);\n        break;",
     to:
       "this.#peers?.transport.send(from.nodeId, " +
       '{ kind: "promised", clusterId: this.#peers.clusterId, founder: from });\n        break;',
   },
   {
-    name: "two clusters formed: the founder waits for nobody",
+    name: "two clusters form: the founder does not wait for the other voters",
     file: "raft/bootstrap/formation.ts",
     from: "if (this.missingIds.length > 0) return;",
     to: "",
   },
   {
-    name: 'corrupt vote file read as "no vote"',
+    name: "a corrupt quorum-state file is read as not having voted",
     file: "raft/log/quorum-state.ts",
     from: "  return parseQuorumState(text, path);\n}",
     to:
@@ -40,49 +40,49 @@ export const PLANTED_QUORUM_BUGS: readonly PlantedBug[] = [
       "return { leaderEpoch: 0, leaderId: null, voted: null, hasOthers: true }; }\n}",
   },
   {
-    name: "wiped voter votes",
+    name: "a voter votes after its disk was wiped",
     file: "raft/core/election.ts",
     from: "if (!isSameReplica(request.voter, state.self)) return;",
     to: "",
   },
   {
-    name: "an answer given before the commit",
+    name: "a response is sent before its records are committed",
     file: "server/lifecycle/metadata-manager.ts",
-    from: "const failure = await this.#whenServed(decided, timeoutMs);",
-    to: "const failure = null as Awaited<ReturnType<typeof this.#whenServed>>;",
+    from: "const failure = await this.#whenApplied(result, timeoutMs);",
+    to: "const failure = null as Awaited<ReturnType<typeof this.#whenApplied>>;",
   },
   {
-    name: "a forwarded answer given before the commit",
+    name: "a forwarded request gets its response before the commit",
     file: "server/controller/apis.ts",
     from: "    await committed;\n",
     to: "",
   },
   {
-    name: "R5's order reversed: unfenced at its registration",
+    name: "restart-fencing: a broker is unfenced as soon as it registers",
     file: "server/controller/broker-registration.ts",
     from: "fenced: true,",
     to: "fenced: false,",
   },
   {
-    name: "an unclean restart costs nothing",
+    name: "restart-fencing: a broker stays in the ISR after an unclean restart",
     file: "server/controller/broker-registration.ts",
     from: "if (isClean && !isLost) return null;",
     to: "if (!isLost) return null;",
   },
   {
-    name: "the vote's name is not synced",
+    name: "the directory is not fsynced after a vote is written",
     file: "raft/log/quorum-state.ts",
     from: "Buffer.from(formatQuorumState(state)));\n  await disk.syncDir(directory);",
     to: "Buffer.from(formatQuorumState(state)));",
   },
   {
-    name: "a block of producer ids is recorded as one id",
+    name: "a block of producer ids is recorded as a single id",
     file: "server/controller/producer-id-blocks.ts",
     from: "const nextProducerId = firstProducerId + PRODUCER_ID_BLOCK_SIZE;",
     to: "const nextProducerId = firstProducerId + 1;",
   },
   {
-    name: "a partition's epoch does not rise",
+    name: "a partition change does not bump the partition epoch",
     file: "server/metadata/record-replay.ts",
     from: "partitionEpoch: partition.partitionEpoch + 1,",
     to: "partitionEpoch: partition.partitionEpoch,",
