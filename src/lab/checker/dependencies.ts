@@ -123,8 +123,9 @@ export class Dependencies {
     const last = new Map<KeyLog, Observation>();
     for (const step of entry.steps) {
       if (step.kind === "send") continue;
-      for (const sighting of step.observations) {
-        if (sighting.offset > (last.get(step.log)?.offset ?? -1)) last.set(step.log, sighting);
+      for (const observation of step.observations) {
+        if (observation.offset > (last.get(step.log)?.offset ?? -1))
+          last.set(step.log, observation);
       }
     }
     for (const [log, { slot, version }] of last) {

@@ -61,8 +61,8 @@ export class Version {
    * value.
    */
   get location(): Observation | null {
-    const [sighting] = this.observations;
-    return sighting?.isAlone === true && this.observations.length === 1 ? sighting : null;
+    const [observation] = this.observations;
+    return observation?.isUnique === true && this.observations.length === 1 ? observation : null;
   }
 
   at(offset: number): Observation | undefined {
@@ -70,11 +70,11 @@ export class Version {
     return first?.offset === offset ? first : this.#byOffset?.get(offset);
   }
 
-  add(sighting: Observation): void {
-    this.observations.push(sighting);
+  add(observation: Observation): void {
+    this.observations.push(observation);
     if (this.observations.length < 2) return;
     this.#byOffset ??= new Map();
-    this.#byOffset.set(sighting.offset, sighting);
+    this.#byOffset.set(observation.offset, observation);
   }
 }
 
@@ -87,8 +87,8 @@ export interface Observation {
    * Whether no other value was observed at this offset. Otherwise `nextConflict` links all its
    * observations, starting at the first.
    */
-  isAlone: boolean;
-  rival: Observation | null;
+  isUnique: boolean;
+  nextConflict: Observation | null;
   /** The index of this offset in `KeyLog.slots`. */
   slot: number;
   /** The number of lower offsets that a consumer must not skip. */
@@ -135,20 +135,20 @@ export class KeyLog {
       ...entry.operation,
     }));
     const first = this.#byOffset.get(offset);
-    const isAlone = first === undefined;
-    const sighting = { offset, version, entry, isAlone, rival: null, slot: 0, rank: 0 };
+    const isUnique = first === undefined;
+    const observation = { offset, version, entry, isUnique, nextConflict: null, slot: 0, rank: 0 };
     if (first === undefined) {
-      this.#byOffset.set(offset, sighting);
-      this.slots.push(sighting);
+      this.#byOffset.set(offset, observation);
+      this.slots.push(observation);
     } else {
       // Insert right after the first observation, which takes constant time however many conflicts
       // there are.
-      Object.assign(sighting, { rival: first.rival });
-      first.rival = sighting;
-      first.isAlone = false;
+      Object.assign(observation, { nextConflict: first.nextConflict });
+      first.nextConflict = observation;
+      first.isUnique = false;
     }
-    version.add(sighting);
-    return sighting;
+    version.add(observation);
+    return observation;
   }
 
   /** Sorts and ranks the observations. Call it once, after the whole history is indexed. */
@@ -156,9 +156,9 @@ export class KeyLog {
     this.slots.sort((a, b) => a.offset - b.offset);
     if (this.#retention.isCompacted === true) this.#indexRecordKeys();
     for (const [index, slot] of this.slots.entries()) {
-      for (const sighting of atOffset(slot)) {
-        sighting.slot = index;
-        sighting.rank = this.#visible.length;
+      for (const observation of atOffset(slot)) {
+        observation.slot = index;
+        observation.rank = this.#visible.length;
       }
       if (mustBeVisible(slot.version) && !this.mayBeDeleted(slot.version, slot.offset)) {
         this.#visible.push(slot);
@@ -205,7 +205,7 @@ export class KeyLog {
 
 /** Yields all observations of an offset, given the first one. */
 export function* atOffset(first: Observation): Generator<Observation> {
-  for (let each: Observation | null = first; each !== null; each = each.rival) yield each;
+  for (let each: Observation | null = first; each !== null; each = each.nextConflict) yield each;
 }
 
 /**

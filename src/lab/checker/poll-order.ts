@@ -5,7 +5,7 @@ import type { OrderCase } from "./report.ts";
 
 /** The last record that a consumer polled from a key, and the operation that polled it. */
 interface Position {
-  readonly sighting: Observation;
+  readonly observation: Observation;
   readonly entry: DataEntry;
 }
 
@@ -71,8 +71,8 @@ export class PollOrder {
       const last = observations.at(-1);
       if (first === undefined || last === undefined) continue;
       const before = consumer.positions.get(log.key) ?? [];
-      yield* this.#betweenErrors(log, before, { sighting: first, entry }, consumer);
-      const position = { sighting: last, entry };
+      yield* this.#betweenErrors(log, before, { observation: first, entry }, consumer);
+      const position = { observation: last, entry };
       if (operation.outcome === "ok") consumer.positions.set(log.key, [position]);
       else if (before[0] !== undefined) consumer.positions.set(log.key, [before[0], position]);
     }
@@ -86,12 +86,12 @@ export class PollOrder {
   ): Generator<OrderCase> {
     const [settled] = before;
     if (settled === undefined) return;
-    if (before.some(({ sighting }) => log.isNext(sighting, to.sighting))) return;
-    const isRewind = to.sighting.offset <= settled.sighting.offset;
+    if (before.some(({ observation }) => log.isNext(observation, to.observation))) return;
+    const isRewind = to.observation.offset <= settled.observation.offset;
     yield {
       type: isRewind ? "nonmonotonic-poll" : "poll-skip",
       isTolerated: isSubscribed && !this.#options.rebalancesAreLogged,
-      ...jump(log, settled.sighting, to.sighting),
+      ...jump(log, settled.observation, to.observation),
       operations: [settled.entry.operation, to.entry.operation],
     };
   }

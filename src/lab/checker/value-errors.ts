@@ -11,7 +11,7 @@ import { Series } from "./series.ts";
 export function* inconsistentOffsets({ logs }: IndexedHistory): Generator<OffsetCase> {
   for (const { key, slots } of logs.values()) {
     for (const slot of slots) {
-      if (slot.isAlone) continue;
+      if (slot.isUnique) continue;
       const observations = [...atOffset(slot)].slice(0, MAX_SHOWN);
       yield {
         type: "inconsistent-offsets",

@@ -118,14 +118,14 @@ test(
   "repairs bit flips on each replica in turn while nodes lose power",
   { timeout: 240_000 },
   async () => {
-    const seen = { rotten: 0, repaired: 0 };
+    const seen = { corrupted: 0, repaired: 0 };
     await run(async ({ world, faults }) => {
       await world.sleep(15_000);
       for (const [index, node] of world.brokers.entries()) {
         // Corrupt the batch's length on the first broker, its checksum on the second and its
         // records on the third.
         flipBit(node, [9, 18, 70][index]);
-        seen.rotten += 1;
+        seen.corrupted += 1;
         const rebooted = faults.reboot(faults.anyNode(), (each) => each.powerOff());
         const isRead = async (): Promise<boolean> => (await readAll(world, node)) === null;
         for (let round = 0; round < 600 && !(await isRead()); round += 1) await world.sleep(100);
@@ -133,6 +133,6 @@ test(
         await rebooted;
       }
     }, 6);
-    expect(seen).toEqual({ rotten: 3, repaired: 3 });
+    expect(seen).toEqual({ corrupted: 3, repaired: 3 });
   },
 );

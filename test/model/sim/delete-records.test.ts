@@ -30,11 +30,11 @@ test.each(Array.from({ length: 20 }, (_, seed) => seed))(
       const replicas = new ReplicaManager({ nodeId: 1, clock, logger, logs });
       const partition = await run(replicas.becomeLeader(assignmentOf({ config: CONFIG })));
       const powerOff = (): void => world.losePower();
-      return { replicas, partition, cut: powerOff };
+      return { replicas, partition, powerOff };
     };
     let ackedStartOffset = 0;
     for (let restart = 0; restart < 4; restart += 1) {
-      const { replicas, partition, cut: powerOff } = await start();
+      const { replicas, partition, powerOff } = await start();
       expect(partition.logStartOffset).toBeGreaterThanOrEqual(ackedStartOffset);
       for (let i = 0; i < 6; i += 1) {
         const options = { requiredAcks: -1, origin: "client" } as const;

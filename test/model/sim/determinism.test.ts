@@ -99,7 +99,7 @@ describe("the simulator's checks", () => {
       for (const { rule, detail } of result.findings) {
         if (
           (rule === "history" && /^(lost-write|unseen):/.test(detail)) ||
-          detail.includes("damaged below its durable point")
+          detail.includes("Log is corrupt below its recovery point")
         ) {
           found.push(detail);
         }

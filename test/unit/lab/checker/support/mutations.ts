@@ -70,7 +70,7 @@ export class AnomalyInjector {
       const witness = this.#sent("x", "k", `x@${this.#end("k")}`);
       return { type: "unseen", fields: { key: "k", value: "x" }, witness };
     },
-    C21: () => {
+    "no-phantom-records": () => {
       const witness = this.#reads("y", "k", `x@${this.#end("k")}`);
       return { type: "no-phantom-records", fields: { key: "k", value: "x" }, witness };
     },
