@@ -149,7 +149,7 @@ export interface Point {
 export interface Report {
   /** Whether every case found is tolerated. */
   readonly isValid: boolean;
-  /** The cases of each type that was found, in the order of `ERROR_TYPES`. */
+  /** The anomalies found, grouped by type in the order of `ERROR_TYPES`. */
   readonly cases: ReadonlyMap<ErrorType, readonly Case[]>;
   /**
    * The number of acknowledged records that no consumer has polled yet, over time. The last point

@@ -69,7 +69,7 @@ export class SnapshotManager {
     this.#timer?.cancel();
   }
 
-  /** Counts bytes delivered to the listener towards the size threshold. */
+  /** Counts committed bytes passed to the state machine. Enough of them trigger a new snapshot. */
   onDelivered(sizeBytes: number): void {
     this.#newBytes += sizeBytes;
     if (this.#newBytes >= this.#config.maxBytes) this.#notifyDue();

@@ -201,8 +201,9 @@ export class IsrState {
   }
 
   /**
-   * Returns the safe offsets of all followers in the ISR and the pending ISR, with -1 for a
-   * follower that has not reported (invariant `high-watermark-covers-pending-isr`).
+   * Returns the safe offset (written, or fsynced if the flush policy requires it) of each follower
+   * in the ISR or the pending ISR, with -1 for one that has not reported (invariant `high-
+   * watermark-covers-pending-isr`).
    */
   followerSafeOffsets(): readonly number[] {
     const { isr } = this.#committed;

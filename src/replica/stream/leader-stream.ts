@@ -97,7 +97,10 @@ export class LeaderStream {
   #nextSlot = 0;
   #lastSession = 0;
   #receivedBytes = 0;
-  /** Record bytes written or discarded on this connection. Never exceeds `#receivedBytes`. */
+  /**
+   * Record bytes from the leader that this follower has written to its logs or discarded. The
+   * leader uses it for flow control. Never exceeds `#receivedBytes`.
+   */
   #consumedBytes = 0;
   #reportedConsumedBytes = 0;
   #link: PeerLink | null = null;

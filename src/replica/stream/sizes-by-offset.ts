@@ -1,6 +1,6 @@
 /**
- * A FIFO queue of byte sizes, keyed by increasing end offset. It tracks batches above the high
- * watermark and frames in flight.
+ * A FIFO queue of byte sizes, keyed by increasing end offset. It counts the bytes above the high
+ * watermark, and the bytes sent to a follower that it has not confirmed yet.
  */
 export class SizesByOffset {
   readonly #endOffsets: number[] = [];

@@ -67,7 +67,10 @@ export function listGroups(state: GroupsState, filter: GroupFilter): readonly Gr
   return found;
 }
 
-/** Describes one group using the committed state. Returns null if the group does not exist. */
+/**
+ * Describes one group as of the high watermark of its `__consumer_offsets` partition. Returns null
+ * if the group does not exist.
+ */
 export function describeGroup(state: GroupsState, groupId: string): GroupDescription | null {
   const group = state.groups.getCommitted(groupId);
   if (group === undefined) return null;

@@ -88,7 +88,7 @@ const MAX_LOGGED_REPLICAS = 20;
 export class BrokerLifecycle {
   readonly #dependencies: BrokerLifecycleDependencies;
   readonly #options: BrokerLifecycleOptions;
-  /** Called each time a successful heartbeat advances `confirmedMs`. */
+  /** Called each time a heartbeat response renews the leader lease (see `confirmedMs`). */
   onConfirmed: () => void = () => undefined;
   #offlineDirectories: () => readonly Uuid[] = () => [];
   #brokerEpoch: number | null = null;

@@ -79,7 +79,7 @@ export type MissingBatchesSource = (
   request: MissingBatchesRequest,
 ) => Promise<LogReadResult | null>;
 
-/** The controller operations that other nodes trigger through the control streams. */
+/** The controller operations that brokers request over their gRPC streams to this node. */
 export interface ControllerService {
   serve(request: ControllerRequest): Promise<ControllerResponse>;
   brokerGone(session: LostSession): void;

@@ -22,7 +22,7 @@ export interface PlannedTopic extends ClientTopic {
 
 /** The cluster that a run simulates. Workloads spread DEFAULT_PLAN and override what they need. */
 export interface ClusterPlan {
-  /** A single node runs without a controller listener, like the embedded broker. */
+  /** The nodes to start. A cluster of one has no controller listener. */
   readonly nodes: readonly PlannedNode[];
   /** Broker config for every node, in addition to its id, roles and listeners. */
   readonly config: Readonly<Record<string, string>>;

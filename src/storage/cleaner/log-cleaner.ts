@@ -357,8 +357,8 @@ export class LogCleaner {
       if (log.corruptRanges.length === 0) this.#uncleanable.add(log);
       logger.error(
         { directory, error },
-        "Cannot compact the log, so it will keep growing. If no other replica can repair the corrupt segment, " +
-          "restore or remove it and restart the broker",
+        "Cannot compact the log, so it will keep growing. The corrupt segment is repaired automatically if another replica has it. " +
+          "Otherwise restore the segment file, or delete it and lose its records, and restart the broker",
       );
     } else {
       throw error;

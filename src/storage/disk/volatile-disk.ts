@@ -21,7 +21,10 @@ export interface VolatileDiskDependencies {
 }
 
 export interface VolatileDiskOptions {
-  /** The log directories to cache. Paths outside them go straight to the inner disk. */
+  /**
+   * The directories whose writes stay in the emulated page cache until fsync. Other paths go
+   * straight to the inner disk.
+   */
   readonly directories: readonly string[];
   /** `holdfast.disk.page.cache.age.ms`: data that has been dirty for longer is written back. */
   readonly ageMs: number;

@@ -235,7 +235,7 @@ export class LogDirectory {
         count: missing.length,
         logs: missing.slice(0, MAX_LOGGED_PARTITIONS),
       },
-      "Partition directories were removed since the last shutdown; this broker leaves all ISRs until it has caught up",
+      "Partition directories were removed since the last shutdown; this broker leaves the ISR of all its partitions and rejoins each one when it has caught up",
     );
   }
 

@@ -74,8 +74,8 @@ export class TailCache {
   }
 
   /**
-   * Creates the cache handle for one log. `writtenEndOffset` returns the offset below which no file
-   * write still needs the slabs.
+   * Creates the cache handle for one log. Pending file writes read from the cache's buffers, so a
+   * buffer is reused only once its batches are below `writtenEndOffset`.
    */
   open(writtenEndOffset: () => number): LogTail {
     return new LogTail(this, writtenEndOffset);

@@ -135,8 +135,8 @@ class ProduceAppend {
   readonly #request: ProduceRequest;
   readonly #context: RequestContext;
   /**
-   * Appends that are waiting for their own batch, or an earlier one, to be prepared. These promises
-   * never reject.
+   * Appends that wait for their own batch, or an earlier one, to be decompressed and validated.
+   * These promises never reject: a failure goes into the partition's response.
    */
   readonly #appending: Promise<void>[] = [];
   readonly #acks = new AckGroup();

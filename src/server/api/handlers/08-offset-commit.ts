@@ -61,8 +61,8 @@ export function offsetCommitHandler(deps: {
 interface TopicPlan {
   readonly response: { readonly name: string; readonly topicId: Uuid };
   /**
-   * The validation error of each partition, in request order. Null if the partition exists, so that
-   * the coordinator's result applies.
+   * One entry per requested partition, in request order. `error` is set for an unknown partition.
+   * Where it is null, the response carries the group coordinator's result of the commit.
    */
   readonly errors: readonly { readonly partitionIndex: number; readonly error: ErrorName | null }[];
   readonly offsets: readonly OffsetToCommit[];
