@@ -9,24 +9,37 @@ import { checkSeed, runSeeds } from "./run-seeds.ts";
 import { serveSeeds, WORKER } from "./seed-processes.ts";
 import { WORKLOADS } from "./workloads.ts";
 
-const USAGE = `usage: npm run sim -- [--workload data|load|node|quorum] [--seed N | --seeds FROM-TO | --replay N] [--once] [--jobs N] [--verbose]
-       npm run sim -- --matrix [--cell A8/power-all | A8 | power-all] [--replay N | --seeds N | FROM-TO] [--json]
+const USAGE = `Usage: npm run sim -- [--workload NAME] [OPTIONS]
+       npm run sim -- --matrix [--cell NAME] [OPTIONS]
 
-Runs whole brokers in virtual time, while all goes wrong:
-  data    three to five nodes replicate partitions; clients produce and consume
-  load    as data, with 500 operations a second
-  node    one node is killed and loses power; clients produce and consume
-  quorum  three to five nodes share their metadata; clients change it
-Each seed runs twice (--once: once), and both runs must have the same hash over all port calls and response bytes.
---jobs says how many processes run seeds beside each other (as many as there are processors).
+Runs whole clusters on a virtual clock, disk and network, and injects faults.
+The same seed always produces the same run.
 
---matrix holds what each setting promises under each fault (docs/reliability.md, section 2) against runs.
+Random faults:
+  --workload data     Clients produce and consume on 3 or 5 nodes (the default)
+  --workload load     Like data, with 500 operations per second
+  --workload node     Clients produce and consume on a single node
+  --workload quorum   Clients change the metadata of 3 or 5 nodes
+  --once              Run each seed once, not twice: skips the determinism check
+  --jobs N            Number of parallel processes (default: number of CPUs)
 
---replay runs one seed and tells all of it, --verbose tells all of each. Exits 1 on a violation, with the command that
-repeats it.`;
+Durability matrix (see docs/guide/durability.md):
+  --matrix            Compare simulated runs with the predicted outcomes
+  --cell NAME         Run only CONFIG/FAULT, CONFIG or FAULT, for example
+                      acks=all,min-isr=2,flush=never/power-loss-all
+  --json              Print the report as JSON
 
-/** Runs the simulator with the given command-line arguments. Returns the exit code. */
-async function main(args: readonly string[]): Promise<number> {
+Options:
+  --seed N            Run seed N
+  --seeds N|FROM-TO   Run seeds 1 to N, or a range
+  --replay N          Run seed N and print every event
+  --verbose           Print every event of every seed
+  --help              Print this help
+
+Exit codes: 0 if all runs pass, 1 on a violation, 2 on invalid arguments.`;
+
+/** Parses the command line. Throws a TypeError with a message for the user if it is invalid. */
+function parseOptions(args: readonly string[]) {
   const { values } = parseArgs({
     args: [...args],
     options: {
@@ -43,15 +56,35 @@ async function main(args: readonly string[]): Promise<number> {
       help: { type: "boolean" },
     },
   });
+  const workload = WORKLOADS[values.workload];
+  if (workload === undefined) {
+    const names = Object.keys(WORKLOADS).join(", ");
+    throw new TypeError(`Unknown workload "${values.workload}". Valid workloads: ${names}`);
+  }
   const isMatrix = values.matrix === true;
-  const defaultSeeds = isMatrix ? "20" : WORKLOADS[values.workload]?.defaultSeeds;
-  const seeds = seedsOf(values, defaultSeeds);
-  const cells = selectCells(values.cell);
+  if (!isMatrix && values.cell !== undefined) throw new TypeError("--cell requires --matrix");
   const jobCount = Number(values.jobs);
-  const isKnown = defaultSeeds !== undefined && cells.length > 0 && jobCount >= 1;
-  if (values.help === true || seeds === null || !isKnown) {
+  if (!(jobCount >= 1)) {
+    throw new TypeError(`Invalid --jobs "${values.jobs}": expected a positive number`);
+  }
+  const seeds = seedsOf(values, isMatrix ? "20" : workload.defaultSeeds);
+  return { values, isMatrix, jobCount, seeds, cells: selectCells(values.cell) };
+}
+
+/** Runs the simulator with the given command-line arguments. Returns the exit code. */
+async function main(args: readonly string[]): Promise<number> {
+  let options: ReturnType<typeof parseOptions>;
+  try {
+    options = parseOptions(args);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    console.error(`sim: ${error.message}\nRun "npm run sim -- --help" for usage.`);
+    return 2;
+  }
+  const { values, isMatrix, jobCount, seeds, cells } = options;
+  if (values.help === true) {
     console.log(USAGE);
-    return values.help === true ? 0 : 2;
+    return 0;
   }
   const offload = await InlineOffload.open();
   const isVerbose = values.verbose === true || values.replay !== undefined;
@@ -82,19 +115,18 @@ async function serve([workloadName = "data", once]: readonly string[]): Promise<
   serveSeeds((seed) => isWarm.then(() => checkSeed(workload, seed, options)));
 }
 
-/**
- * Returns the selected seeds, or null if the value is invalid. `seeds` is a range `FROM-TO` or a
- * count.
- */
+/** Returns the selected seeds. `seeds` is a range `FROM-TO` or a count. */
 function seedsOf(
   values: { readonly seed?: string; readonly replay?: string; readonly seeds?: string },
-  defaultSeeds = "",
-): number[] | null {
+  defaultSeeds: string,
+): number[] {
   const { replay, seed = replay, seeds = defaultSeeds } = values;
   const range = seed === undefined ? seeds.replace(/^\d+$/, "1-$&") : `${seed}-${seed}`;
   const match = /^(\d+)-(\d+)$/.exec(range);
   const [from, to] = [Number(match?.[1] ?? NaN), Number(match?.[2] ?? NaN)];
-  if (!(from <= to)) return null;
+  if (!(from <= to)) {
+    throw new TypeError(`Invalid seeds "${seed ?? seeds}": expected a number or a range FROM-TO`);
+  }
   return Array.from({ length: to - from + 1 }, (_, index) => from + index);
 }
 

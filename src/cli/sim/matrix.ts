@@ -1,6 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
 import type { Offload } from "../../base/offload.ts";
-import { FAULTS } from "../../lab/matrix/cells.ts";
+import { faultText } from "../../lab/matrix/cells.ts";
 import {
   type Cell,
   cellName,
@@ -11,15 +11,22 @@ import {
   reportOf,
   eventsOf,
 } from "../../sim/workloads/matrix/grid.ts";
-import { type Column, type ColumnRun, runColumn } from "../../sim/workloads/matrix/run.ts";
 import {
-  headOf,
-  legendOf,
-  lineOf,
+  type CellRun,
+  type Column,
+  type ColumnRun,
+  runColumn,
+} from "../../sim/workloads/matrix/run.ts";
+import {
+  countText,
+  faultHeading,
+  formatReport,
+  lossDefinitions,
   NO_COLOURS,
   TERMINAL_COLOURS,
 } from "../../sim/workloads/matrix/table.ts";
 
+/** The command-line options of `--matrix`. */
 export interface MatrixOptions {
   readonly offload: Offload;
   readonly isJson: boolean;
@@ -53,16 +60,16 @@ export async function runMatrix(
       print(`\n${nameOf(run)}`);
       for (const event of eventsOf(run, selected)) print(`    ${event}`);
     }
-    print(headOf(FAULTS[kind], colours));
+    print(`\n${faultHeading(kind, colours)}`);
     const ofKind = selected.map((cell) => reportOf(cell, runs));
-    for (const report of ofKind) print(lineOf(report, colours));
+    for (const report of ofKind) print(formatReport(report, colours));
     reports.push(...ofKind);
   }
-  const legend = legendOf(reports);
-  if (legend.length > 0) print(`\n${legend.join("\n")}`);
+  const definitions = lossDefinitions(reports);
+  if (definitions.length > 0) print(`\n${definitions.join("\n")}`);
   for (const finding of findings) print(`\nFINDING ${finding}`);
-  const count = (verdict: CellResult): number =>
-    reports.filter((report) => report.verdict === verdict).length;
+  const count = (result: CellResult): number =>
+    reports.filter((report) => report.result === result).length;
   const summary = {
     cells: reports.length,
     seeds: seeds.length,
@@ -76,8 +83,8 @@ export async function runMatrix(
   }
   const { violations, notSeen, seconds } = summary;
   print(
-    `\n${reports.length} cells, ${seeds.length} seeds in ${seconds.toFixed(1)} s: ${violations} violations, ` +
-      `${notSeen} allowed losses not seen, ${findings.length} other findings`,
+    `\n${countText(reports.length, "cell")}, ${countText(seeds.length, "seed")} in ${seconds.toFixed(1)} s: ` +
+      `${countText(violations, "violation")}, ${notSeen} not seen, ${countText(findings.length, "other finding")}`,
   );
   const failedCount =
     violations + findings.length + (seeds.length < MIN_SEEDS_TO_REQUIRE_LOSS ? 0 : notSeen);
@@ -96,34 +103,39 @@ async function runAll(
   return runs;
 }
 
-function nameOf({ column, course, seed }: ColumnRun): string {
+function nameOf({ column, variant, seed }: ColumnRun): string {
   const elr = column.isElrEnabled ? "" : ", ELR disabled";
-  return `${column.kind} (${course}), ISR size ${column.startIsr}${elr}, seed ${seed}`;
+  return `${faultText({ kind: column.kind, variant })}, ISR size ${column.startIsr}${elr}, seed ${seed}`;
 }
 
 /** Returns the `--json` representation of a cell's report. */
 function jsonOf(report: CellReport) {
-  const { expected, observed, verdict, witnessSeed, runs } = report;
+  const { expected, observed, result, exampleSeed, runs } = report;
   return {
     cell: cellName(report),
     expected,
     observed: Object.fromEntries(observed),
-    verdict,
-    witnessSeed,
+    result,
+    exampleSeed,
     runs: runs.map(({ column, cell }) => ({
       seed: column.seed,
-      course: column.course,
+      variant: column.variant,
       hash: column.hash,
-      settings: cell.outcome.settings,
+      config: cell.outcome.config,
       faultMs: cell.outcome.faultMs,
       sent: cell.outcome.sentCount,
       acked: cell.outcome.acked.length,
       lostCount: cell.lost.length,
       lost: cell.lost,
-      exposure: exposureOf(cell),
+      unsynced: unsyncedJson(cell),
       writeGapMs: Math.round(cell.outcome.writeGapMs),
       violations: cell.violations,
-      timeline: column.story,
+      timeline: column.events,
     })),
   };
+}
+
+function unsyncedJson(cell: CellRun) {
+  const { L, F1, F2 } = exposureOf(cell);
+  return { leader: L, freshestFollower: F1, stalestFollower: F2 };
 }

@@ -38,7 +38,7 @@ export interface SeedOutcome extends Pick<SeedResult, "virtualMs" | "faultyMs" |
   readonly hash: string;
   readonly description: string;
   readonly counts: Readonly<Record<string, number>>;
-  readonly story: readonly string[];
+  readonly events: readonly string[];
   /** Invariant violations and determinism failures. Empty if the seed passed. */
   readonly problems: readonly string[];
   /** The CPU time of one run. */
@@ -69,7 +69,7 @@ export async function checkSeed<Result extends SeedResult>(
     virtualMs,
     faultyMs,
     faults,
-    story: events,
+    events,
     description: workload.describe(first),
     counts: { faults: faultCountOf(first), ...workload.countsOf(first) },
     problems: [
@@ -100,7 +100,7 @@ export async function runSeeds(
     for (const running of seeds.map((seed) => processes.run(seed))) {
       const outcome = withHashCheck(await running, outcomes);
       report(workloadName, outcome, isVerbose);
-      outcomes.push({ ...outcome, story: [] });
+      outcomes.push({ ...outcome, events: [] });
     }
   } finally {
     processes.close();
@@ -127,10 +127,10 @@ function withHashCheck(outcome: SeedOutcome, earlier: readonly SeedOutcome[]): S
 }
 
 function report(workloadName: string, outcome: SeedOutcome, isVerbose: boolean): void {
-  const { seed, hash, description, story, problems } = outcome;
+  const { seed, hash, description, events, problems } = outcome;
   console.log(`seed ${seed} ${hash.slice(0, 16)}: ${description}`);
   for (const problem of problems) console.log(`  VIOLATION ${problem}`);
-  const shown = isVerbose ? story : problems.length > 0 ? story.slice(-LAST_EVENTS) : [];
+  const shown = isVerbose ? events : problems.length > 0 ? events.slice(-LAST_EVENTS) : [];
   for (const event of shown) console.log(`    ${event}`);
   if (problems.length === 0) return;
   console.log(`  Replay with: npm run sim -- --workload ${workloadName} --replay ${seed}`);

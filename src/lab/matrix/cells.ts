@@ -36,8 +36,8 @@ export type StartIsr = 1 | 2 | 3;
 export const FAULTS = {
   "kill-leader": "the leader's process crashes",
   "kill-all": "every process crashes",
-  "power-leader": "the leader loses power",
-  "power-all": "all nodes lose power",
+  "power-loss-leader": "the leader loses power",
+  "power-loss-all": "all nodes lose power",
   "partition-leader": "the leader is isolated from the other nodes",
   "pause-leader": "the leader's process is frozen, then resumed",
   "disk-full": "the leader's disk fills up",
@@ -49,57 +49,74 @@ export type FaultKind = keyof typeof FAULTS;
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[];
 
 /** The variants of each fault, mildest first. Variants of one fault can lose different records. */
-export const COURSES = {
-  "kill-leader": ["usual"],
-  "kill-all": ["all return", "just F1 returns", "just F2 returns"],
-  "power-leader": ["usual"],
-  "power-all": ["all return", "just F1 returns", "just F2 returns"],
-  "partition-leader": ["usual"],
-  "pause-leader": ["usual"],
-  "disk-full": ["usual"],
-  "fsync-error": ["usual"],
+export const VARIANTS = {
+  "kill-leader": ["default"],
+  "kill-all": [
+    "all nodes return",
+    "only the freshest follower returns",
+    "only the stalest follower returns",
+  ],
+  "power-loss-leader": ["default"],
+  "power-loss-all": [
+    "all nodes return",
+    "only the freshest follower returns",
+    "only the stalest follower returns",
+  ],
+  "partition-leader": ["default"],
+  "pause-leader": ["default"],
+  "disk-full": ["default"],
+  "fsync-error": ["default"],
   /** Whether the followers have already replicated the corrupted batch. */
   "bit-flip": ["replicated", "not replicated"],
   /** Whether the stall is long enough for the leader to resign (rule `resign-on-disk-failure`). */
   "slow-disk": ["short", "long"],
 } as const satisfies Record<FaultKind, readonly string[]>;
-export type Course = (typeof COURSES)[FaultKind][number];
+export type Variant = (typeof VARIANTS)[FaultKind][number];
 
+/** The follower that returns long before the other replicas, for the variants that have one. */
+export const FIRST_TO_RETURN: Readonly<Partial<Record<Variant, Replica>>> = {
+  "only the freshest follower returns": "F1",
+  "only the stalest follower returns": "F2",
+};
+
+/** A fault to inject: its kind, and which of its variants. */
 export interface Fault {
   readonly kind: FaultKind;
-  readonly course: Course;
+  readonly variant: Variant;
+}
+
+/** Returns a fault's name, followed by its variant if it has several. */
+export function faultText({ kind, variant }: Fault): string {
+  return variant === "default" ? kind : `${kind} (${variant})`;
 }
 
 /**
  * A row of the matrix: an initial ISR size, and the configurations that share the same outcomes.
  */
 export interface Row {
-  readonly id: string;
+  /** The name used in the documentation and on the command line: `acks=all,min-isr=2,flush=1`. */
+  readonly name: string;
   readonly startIsr: StartIsr;
-  readonly settings: readonly DurabilityConfig[];
+  readonly configs: readonly DurabilityConfig[];
+}
+
+/** The values that a row covers. `unclean` and `elr` cover both values by default. */
+interface RowSpec {
+  readonly acks: readonly Acks[];
+  readonly min: 1 | 2 | 3;
+  readonly flush: Flush;
+  readonly unclean?: readonly boolean[];
+  readonly elr?: readonly boolean[];
 }
 
 const EITHER = [false, true] as const;
+const [OFF, ON] = [[false], [true]] as const;
 const FLUSHES = ["never", "interval", "every"] as const;
+const FLUSH_NAMES = { never: "never", interval: "1s", every: "1" } as const;
 
-function row(
-  id: string,
-  startIsr: StartIsr,
-  {
-    acks,
-    min,
-    flush,
-    unclean = EITHER,
-    elr = EITHER,
-  }: {
-    readonly acks: readonly Acks[];
-    readonly min: 1 | 2 | 3;
-    readonly flush: Flush;
-    readonly unclean?: readonly boolean[];
-    readonly elr?: readonly boolean[];
-  },
-): Row {
-  const settings = acks.flatMap((each) =>
+function row(startIsr: StartIsr, spec: RowSpec): Row {
+  const { acks, min, flush, unclean = EITHER, elr = EITHER } = spec;
+  const configs = acks.flatMap((each) =>
     unclean.flatMap((isUncleanElectionEnabled) =>
       elr.map((isElrEnabled) => ({
         acks: each,
@@ -110,42 +127,55 @@ function row(
       })),
     ),
   );
-  return { id, startIsr, settings };
+  return { name: rowName(startIsr, spec), startIsr, configs };
+}
+
+/** Builds a row's name, leaving out the values that are defaults or do not affect its outcomes. */
+function rowName(
+  startIsr: StartIsr,
+  { acks, min, flush, unclean = EITHER, elr = EITHER }: RowSpec,
+): string {
+  if (acks.includes(0)) return "acks=0";
+  return [
+    ...(acks.length === 1 ? [`acks=${acks.join()}`] : []),
+    ...(acks.includes("all") ? [`min-isr=${min}`] : []),
+    `flush=${FLUSH_NAMES[flush]}`,
+    ...(startIsr < REPLICAS.length ? [`isr=${startIsr}`] : []),
+    ...(unclean.includes(false) ? [] : ["unclean=on"]),
+    ...(elr.includes(true) ? [] : ["elr=off"]),
+  ].join(",");
+}
+
+/** Returns the name of the topic that tests a row. Topic names cannot contain `=` or `,`. */
+export function topicOf({ name }: Row): string {
+  return name.replaceAll("=", "-").replaceAll(",", "_");
 }
 
 /** The rows in which all three replicas are in sync when the fault occurs. */
-export const FULL_ISR_ROWS: readonly Row[] = [
-  row("A1", 3, { acks: [0], min: 2, flush: "every" }),
-  ...(
-    [
-      [1, 1],
-      ["all", 1],
-      ["all", 2],
-      ["all", 3],
-    ] as const
-  ).flatMap(([acks, min], block) =>
-    FLUSHES.map((flush, index) =>
-      row(`A${2 + 3 * block + index}`, 3, { acks: [acks], min, flush }),
-    ),
+const FULL_ISR_ROWS: readonly Row[] = [
+  row(3, { acks: [0], min: 2, flush: "every" }),
+  ...FLUSHES.map((flush) => row(3, { acks: [1], min: 1, flush })),
+  ...([1, 2, 3] as const).flatMap((min) =>
+    FLUSHES.map((flush) => row(3, { acks: ["all"], min, flush })),
   ),
 ];
 
 const MIN_ISR_1 = { acks: [1, "all"], min: 1 } as const;
 const MIN_ISR_2 = { acks: ["all"], min: 2 } as const;
-const [OFF, ON] = [[false], [true]] as const;
 
 /** The rows in which only the leader is in sync when the fault occurs. */
-export const LEADER_ONLY_ROWS: readonly Row[] = [
-  row("B1", 1, { ...MIN_ISR_1, flush: "never", unclean: OFF }),
-  row("B2", 1, { ...MIN_ISR_1, flush: "interval", unclean: OFF }),
-  row("B3", 1, { ...MIN_ISR_1, flush: "every", unclean: OFF }),
-  row("B4", 1, { ...MIN_ISR_1, flush: "never", unclean: ON }),
-  row("B5", 1, { ...MIN_ISR_1, flush: "every", unclean: ON }),
-  row("B6", 1, { ...MIN_ISR_2, flush: "never", unclean: OFF, elr: ON }),
-  row("B7", 1, { ...MIN_ISR_2, flush: "never", unclean: OFF, elr: OFF }),
-  row("B8", 1, { ...MIN_ISR_2, flush: "every", unclean: OFF, elr: ON }),
-  row("B9", 1, { ...MIN_ISR_2, flush: "every", unclean: ON, elr: ON }),
-  row("B10", 1, { ...MIN_ISR_2, flush: "every", unclean: ON, elr: OFF }),
+const LEADER_ONLY_ROWS: readonly Row[] = [
+  row(1, { ...MIN_ISR_1, flush: "never", unclean: OFF }),
+  row(1, { ...MIN_ISR_1, flush: "interval", unclean: OFF }),
+  row(1, { ...MIN_ISR_1, flush: "every", unclean: OFF }),
+  row(1, { ...MIN_ISR_1, flush: "never", unclean: ON }),
+  row(1, { ...MIN_ISR_1, flush: "every", unclean: ON }),
+  row(1, { ...MIN_ISR_2, flush: "never", unclean: OFF, elr: ON }),
+  row(1, { ...MIN_ISR_2, flush: "never", unclean: OFF, elr: OFF }),
+  row(1, { ...MIN_ISR_2, flush: "every", unclean: OFF, elr: ON }),
+  row(1, { ...MIN_ISR_2, flush: "every", unclean: ON, elr: ON }),
+  row(1, { ...MIN_ISR_2, flush: "every", unclean: ON, elr: OFF }),
 ];
 
+/** All rows of the matrix. */
 export const ROWS: readonly Row[] = [...FULL_ISR_ROWS, ...LEADER_ONLY_ROWS];

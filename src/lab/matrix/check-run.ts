@@ -18,7 +18,7 @@ export interface AckedRecord {
 
 /** The observations about one partition at the end of a run, simulated or on real processes. */
 export interface PartitionObservation {
-  readonly settings: DurabilityConfig;
+  readonly config: DurabilityConfig;
   readonly startIsr: StartIsr;
   readonly fault: Fault;
   readonly faultMs: number;
@@ -36,7 +36,7 @@ export interface PartitionObservation {
    * Whether writes were still acknowledged while the fault lasted, or null if the run cannot show
    * that.
    */
-  readonly wentOn: boolean | null;
+  readonly writesContinued: boolean | null;
   readonly flushIntervalMs: number;
   /** How long a leader may acknowledge without reaching the controller (rule `leader-lease`). */
   readonly leaseMs: number;
@@ -60,7 +60,13 @@ export interface CheckResult {
   readonly violations: readonly string[];
 }
 
-const RULE_OF: Readonly<Record<Loss, Rule>> = { T: "R2", W: "R4", B: "R7", D: "R10", Z: "R15" };
+const RULE_OF: Readonly<Record<Loss, Rule>> = {
+  "unreplicated-tail": "leader-epoch-truncation",
+  unsynced: "flush-on-followers",
+  "unclean-election": "unclean-election-truncates",
+  "corrupt-only-copy": "repair-from-replica",
+  "deposed-leader-ack": "leader-lease",
+};
 const OLD_LEADER_SURVIVES: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
 /** Tolerance on time bounds, for one fsync and the delivery of an ack. */
 const SLACK_MS = 200;
@@ -70,8 +76,8 @@ const SLACK_MS = 200;
  * allow.
  */
 export function checkRun(observation: PartitionObservation): CheckResult {
-  const { settings, startIsr, fault, acked, found, wentOn } = observation;
-  const expectation = expect(settings, startIsr, fault);
+  const { config, startIsr, fault, acked, found, writesContinued } = observation;
+  const expectation = expect(config, startIsr, fault);
   const offsets = new Map([...found].map(([offset, value]) => [value, offset]));
   const violations: string[] = [];
   if (offsets.size < found.size) violations.push("the log contains a duplicate record");
@@ -95,9 +101,9 @@ export function checkRun(observation: PartitionObservation): CheckResult {
       );
     }
   }
-  if (wentOn !== null && wentOn !== (expectation.availability === "goes on")) {
+  if (writesContinued !== null && writesContinued !== (expectation.availability === "continues")) {
     violations.push(
-      wentOn
+      writesContinued
         ? "writes continued during the fault, but should have stopped"
         : "writes stopped during the fault, but should have continued",
     );
@@ -112,17 +118,19 @@ function nameOf({ value }: AckedRecord): string {
 
 /** Infers the loss class of a missing record from the fault and the replica that was elected. */
 function classifyLoss(observation: PartitionObservation, { ackedBy, ackedMs }: AckedRecord): Loss {
-  const { settings, fault, faultMs, successor } = observation;
-  if (fault.kind === "bit-flip") return successor === null ? "D" : "T";
-  if (successor === null || fault.course === "all return") return "W";
-  if (OLD_LEADER_SURVIVES.has(fault.kind) && ackedBy === "L" && ackedMs > faultMs + 1) return "Z";
-  if (!isEligible(observation, successor)) return "B";
-  return settings.acks === 1 || fault.kind !== "power-all" ? "T" : "W";
+  const { config, fault, faultMs, successor } = observation;
+  if (fault.kind === "bit-flip")
+    return successor === null ? "corrupt-only-copy" : "unreplicated-tail";
+  if (successor === null || fault.variant === "all nodes return") return "unsynced";
+  if (OLD_LEADER_SURVIVES.has(fault.kind) && ackedBy === "L" && ackedMs > faultMs + 1)
+    return "deposed-leader-ack";
+  if (!isEligible(observation, successor)) return "unclean-election";
+  return config.acks === 1 || fault.kind !== "power-loss-all" ? "unreplicated-tail" : "unsynced";
 }
 
 /** Whether the replica was in the ISR or the ELR. */
-function isEligible({ startIsr, settings }: PartitionObservation, replica: Replica): boolean {
-  const { isElrEnabled, minInsyncReplicas } = settings;
+function isEligible({ startIsr, config }: PartitionObservation, replica: Replica): boolean {
+  const { isElrEnabled, minInsyncReplicas } = config;
   const eligibleCount = isElrEnabled ? Math.max(startIsr, minInsyncReplicas) : startIsr;
   return REPLICAS.indexOf(replica) < eligibleCount;
 }
@@ -136,13 +144,14 @@ function violationOf(
   const { faultMs, flushIntervalMs, leaseMs } = observation;
   if (!allowed.includes(loss))
     return allowed.length === 0 ? "no loss is allowed" : "this loss class is not allowed";
-  if (loss === "W" && offset < survivingSyncedEndOffset(observation)) {
+  if (loss === "unsynced" && offset < survivingSyncedEndOffset(observation)) {
     return "a surviving replica had fsynced it";
   }
-  if (loss === "W" && bound !== null && faultMs - ackedMs > 2 * flushIntervalMs + SLACK_MS) {
+  if (loss === "unsynced" && bound !== null && faultMs - ackedMs > 2 * flushIntervalMs + SLACK_MS) {
     return "it is older than the flush interval";
   }
-  if (loss === "Z" && ackedMs - faultMs > leaseMs + SLACK_MS) return "the leader lease had expired";
+  if (loss === "deposed-leader-ack" && ackedMs - faultMs > leaseMs + SLACK_MS)
+    return "the leader lease had expired";
   return null;
 }
 
@@ -153,6 +162,6 @@ function violationOf(
 function survivingSyncedEndOffset(observation: PartitionObservation): number {
   const { syncedEndOffsets, fault, successor } = observation;
   if (syncedEndOffsets === undefined) return 0;
-  if (fault.course === "all return") return Math.max(...Object.values(syncedEndOffsets));
+  if (fault.variant === "all nodes return") return Math.max(...Object.values(syncedEndOffsets));
   return syncedEndOffsets[successor ?? "L"];
 }

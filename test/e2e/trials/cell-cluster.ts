@@ -176,15 +176,15 @@ export class CellCluster {
     await this.#retry("the topics are created", async (client) => {
       await client.request(APIS.createTopics, 7, {
         ...{ timeoutMs: 10_000, validateOnly: false },
-        topics: [...topics].map(([name, settings]) => ({
+        topics: [...topics].map(([name, config]) => ({
           ...{ name, numPartitions: -1, replicationFactor: -1, assignments },
           configs: [
-            { name: "min.insync.replicas", value: String(settings.minInsyncReplicas) },
+            { name: "min.insync.replicas", value: String(config.minInsyncReplicas) },
             {
               name: "unclean.leader.election.enable",
-              value: String(settings.isUncleanElectionEnabled),
+              value: String(config.isUncleanElectionEnabled),
             },
-            ...Object.entries(FLUSH_CONFIGS[settings.flush]).map(([key, value]) => ({
+            ...Object.entries(FLUSH_CONFIGS[config.flush]).map(([key, value]) => ({
               ...{ name: key, value },
             })),
           ],

@@ -1,15 +1,14 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Fault, FaultKind } from "../../../src/lab/matrix/cells.ts";
+import { type Fault, type FaultKind, FIRST_TO_RETURN } from "../../../src/lab/matrix/cells.ts";
 import { type CellCluster, CONTROLLER, NODE_OF, SESSION_MS } from "./cell-cluster.ts";
 
 /** The fault kinds that can be injected into real processes. */
 export const KINDS = [
-  ...(["kill-leader", "kill-all", "power-leader", "power-all"] as const),
+  ...(["kill-leader", "kill-all", "power-loss-leader", "power-loss-all"] as const),
   ...(["partition-leader", "pause-leader"] as const),
 ] as const satisfies readonly FaultKind[];
 export type Kind = (typeof KINDS)[number];
 
-const BACK_FIRST = { "just F1 returns": NODE_OF.F1, "just F2 returns": NODE_OF.F2 } as const;
 /**
  * Time allowed for the first returning replica to become leader. It covers the controller's wait
  * for missing replicas (rule `best-log-election`).
@@ -24,11 +23,11 @@ export function injectFault(cluster: CellCluster, kind: Kind): Promise<void> {
   switch (kind) {
     case "kill-leader":
       return nodes.kill([NODE_OF.L]);
-    case "power-leader":
+    case "power-loss-leader":
       return nodes.powerOff([NODE_OF.L]);
     case "kill-all":
       return nodes.kill(nodes.ids);
-    case "power-all":
+    case "power-loss-all":
       return nodes.powerOff(nodes.ids);
     case "partition-leader":
       cluster.isolateLeader();
@@ -45,12 +44,13 @@ export function injectFault(cluster: CellCluster, kind: Kind): Promise<void> {
  */
 export async function sustainFault(
   cluster: CellCluster,
-  { kind, course }: Fault,
+  { kind, variant }: Fault,
   hasResumed: () => boolean,
 ): Promise<void> {
-  if (kind === "kill-all" || kind === "power-all") {
-    if (course === "all return") return;
-    const first = BACK_FIRST[course as keyof typeof BACK_FIRST];
+  if (kind === "kill-all" || kind === "power-loss-all") {
+    const replica = FIRST_TO_RETURN[variant];
+    if (replica === undefined) return;
+    const first = NODE_OF[replica];
     cluster.nodes.setBlockedLinks([]);
     await cluster.start([CONTROLLER, first]);
     // If this replica is not eligible, the partitions stay offline until L returns.

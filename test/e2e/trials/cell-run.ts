@@ -1,10 +1,11 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type {
-  DurabilityConfig,
-  Fault,
-  Replica,
-  Row,
-  StartIsr,
+import {
+  type DurabilityConfig,
+  type Fault,
+  type Replica,
+  type Row,
+  type StartIsr,
+  topicOf,
 } from "../../../src/lab/matrix/cells.ts";
 import { expect, type Loss } from "../../../src/lab/matrix/expectation.ts";
 import { type AckedRecord, checkRun } from "../../../src/lab/matrix/check-run.ts";
@@ -19,7 +20,7 @@ export interface FaultPlan {
   readonly isElrEnabled: boolean;
   readonly fault: Fault & { readonly kind: Kind };
   /** The configurations to test in the same run, each with its own topic. */
-  readonly plans: readonly { readonly row: Row; readonly settings: DurabilityConfig }[];
+  readonly plans: readonly { readonly row: Row; readonly config: DurabilityConfig }[];
 }
 
 /** The result of one fault for one topic. */
@@ -37,7 +38,7 @@ interface Observed {
   readonly faultMs: number;
   readonly healedMs: number;
   /** Whether writes resumed during the fault, or null if this fault kind does not show that. */
-  readonly wentOn: boolean | null;
+  readonly writesContinued: boolean | null;
 }
 
 interface InjectedFault {
@@ -48,7 +49,7 @@ interface InjectedFault {
 
 interface Topic {
   readonly name: string;
-  readonly settings: DurabilityConfig;
+  readonly config: DurabilityConfig;
   readonly writer: CellWriter;
 }
 
@@ -70,10 +71,12 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
   const topics: Topic[] = [];
   try {
     if (!plan.isElrEnabled) await cluster.disableElr();
-    await cluster.createTopics(new Map(plan.plans.map(({ row, settings }) => [row.id, settings])));
-    for (const { row, settings } of plan.plans) {
-      const writer = new CellWriter(cluster, row.id, settings.acks);
-      topics.push({ name: row.id, settings, writer });
+    await cluster.createTopics(
+      new Map(plan.plans.map(({ row, config }) => [topicOf(row), config])),
+    );
+    for (const { row, config } of plan.plans) {
+      const writer = new CellWriter(cluster, topicOf(row), config.acks);
+      topics.push({ name: topicOf(row), config, writer });
     }
     await until(
       () => topics.every(({ writer }) => writer.acked.length >= FIRST_ACKS),
@@ -83,12 +86,12 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
     await reachStartState(cluster, plan.startIsr);
     const faultMs = await injectAfterAck(cluster, plan, topics);
     const expected = topics.filter(
-      ({ settings }) => expect(settings, plan.startIsr, plan.fault).availability === "goes on",
+      ({ config }) => expect(config, plan.startIsr, plan.fault).availability === "continues",
     );
     await sustainFault(cluster, plan.fault, () =>
-      expected.every((topic) => wentOn(topic, faultMs)),
+      expected.every((topic) => writesContinued(topic, faultMs)),
     );
-    const isOn = topics.map((topic) => wentOn(topic, faultMs));
+    const isOn = topics.map((topic) => writesContinued(topic, faultMs));
     const healedMs = performance.now();
     await recoverCluster(cluster);
     await cluster.untilIsr("all replicas are in sync again", (isr) => isr.length === 3);
@@ -97,7 +100,7 @@ export async function runFault(folder: string, plan: FaultPlan): Promise<readonl
       topics.map((topic, index) =>
         outcomeOf(cluster, plan, topic, {
           ...{ faultMs, healedMs },
-          wentOn: SHOWS_AVAILABILITY.has(plan.fault.kind) ? isOn[index]! : null,
+          writesContinued: SHOWS_AVAILABILITY.has(plan.fault.kind) ? isOn[index]! : null,
         }),
       ),
     );
@@ -129,12 +132,12 @@ async function reachStartState(cluster: CellCluster, startIsr: StartIsr): Promis
  */
 async function injectAfterAck(
   cluster: CellCluster,
-  { startIsr, fault: { kind, course } }: FaultPlan,
+  { startIsr, fault: { kind, variant } }: FaultPlan,
   topics: readonly Topic[],
 ): Promise<number> {
   // When all replicas return, the longest log wins the election. Only recent unsynced records can
   // then be lost, so replication need not be blocked.
-  if (startIsr === 1 || course !== "all return") cluster.blockReplicationTo(["F1", "F2"]);
+  if (startIsr === 1 || variant !== "all nodes return") cluster.blockReplicationTo(["F1", "F2"]);
   let [left, isInjected] = [UNREPLICATED.acks, false];
   const { faultMs, done } = await new Promise<InjectedFault>((resolve) => {
     const injectOnce = (): void => {
@@ -159,7 +162,7 @@ async function injectAfterAck(
  * Whether a record was acked after the fault: by a new leader, or by L after its lease expired
  * (rule `leader-lease`).
  */
-function wentOn({ writer }: Topic, faultMs: number): boolean {
+function writesContinued({ writer }: Topic, faultMs: number): boolean {
   return writer.acked.some(
     ({ ackedBy, ackedMs }) =>
       ackedMs > faultMs && (ackedBy !== "L" || ackedMs > faultMs + LEASE_MS + 1_000),
@@ -169,8 +172,8 @@ function wentOn({ writer }: Topic, faultMs: number): boolean {
 async function outcomeOf(
   { bootstrap, successors }: CellCluster,
   { startIsr, fault }: FaultPlan,
-  { name, settings, writer: { acked } }: Topic,
-  { faultMs, healedMs, wentOn }: Observed,
+  { name, config, writer: { acked } }: Topic,
+  { faultMs, healedMs, writesContinued }: Observed,
 ): Promise<Outcome> {
   // An ack received from a dead leader was sent before it died, so date it to the fault.
   const backdate = (ack: AckedRecord): AckedRecord =>
@@ -179,7 +182,7 @@ async function outcomeOf(
       : ack;
   const log = await readLog(bootstrap.join(","), name);
   const { lost, violations } = checkRun({
-    ...{ settings, startIsr, fault, faultMs, wentOn },
+    ...{ config, startIsr, fault, faultMs, writesContinued },
     acked: LEADER_LIVES.has(fault.kind) ? acked : acked.map(backdate),
     found: new Map(log.map(({ offset, value }) => [offset, String(value)])),
     successor: successors.get(name) ?? null,

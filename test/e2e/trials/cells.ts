@@ -1,6 +1,6 @@
 import { must } from "../../../src/base/assert.ts";
 import {
-  COURSES,
+  VARIANTS,
   type DurabilityConfig,
   type Fault,
   type Row,
@@ -25,8 +25,8 @@ type RealColumn = Column & { readonly kind: Kind };
 export interface CellTrial extends Outcome {
   readonly cell: string;
   readonly isElrEnabled: boolean;
-  readonly course: string;
-  readonly settings: DurabilityConfig;
+  readonly variant: string;
+  readonly config: DurabilityConfig;
   readonly allowed: readonly Loss[];
   readonly folder?: string;
 }
@@ -92,28 +92,28 @@ function isWanted(
   const done = entries.filter(
     (entry) => entry.cell === names[0] && entry.isElrEnabled === isElrEnabled,
   ).length;
-  const courseCount = COURSES[kind].length;
+  const variantCount = VARIANTS[kind].length;
   if (done > attempt) return false;
   const isUnseen = names.some((name) => summary.notSeen.includes(name));
-  return attempt < courseCount || (attempt < MAX_ATTEMPTS * courseCount && isUnseen);
+  return attempt < variantCount || (attempt < MAX_ATTEMPTS * variantCount && isUnseen);
 }
 
 async function runColumn(column: RealColumn, attempt: number): Promise<readonly CellTrial[]> {
   const { kind, startIsr, isElrEnabled, rows } = column;
-  const courses = COURSES[kind];
+  const variants = VARIANTS[kind];
   const fault = {
     kind,
-    course: must(courses[attempt % courses.length], "a fault must have a variant"),
+    variant: must(variants[attempt % variants.length], "a fault must have a variant"),
   };
-  const plans = rows.map((row) => ({ row, settings: settingsFor(column, row, fault, attempt) }));
+  const plans = rows.map((row) => ({ row, config: configFor(column, row, fault, attempt) }));
   const { trials, folder } = await withKeptFolder(async (own) => {
     const outcomes = await runFault(own, { startIsr, isElrEnabled, fault, plans }).catch(
       // A failure of the run itself counts against every cell in it.
       (error: unknown) => plans.map(() => ({ ...NOTHING, violations: [String(error)] })),
     );
-    const found = plans.map(({ row, settings }, index) => ({
-      ...{ cell: cellName({ row, kind }), isElrEnabled, course: fault.course, settings },
-      allowed: expect(settings, startIsr, fault).allowed,
+    const found = plans.map(({ row, config }, index) => ({
+      ...{ cell: cellName({ row, kind }), isElrEnabled, variant: fault.variant, config },
+      allowed: expect(config, startIsr, fault).allowed,
       ...must(outcomes[index], "each plan must have an outcome"),
     }));
     return { trials: found, violations: found.flatMap(({ violations }) => violations) };
@@ -124,13 +124,13 @@ async function runColumn(column: RealColumn, attempt: number): Promise<readonly 
 const NOTHING: Outcome = { acked: 0, lost: {}, gapMs: 0, violations: [] };
 
 /** Picks one of a row's configurations, preferring those that allow a loss under this fault. */
-function settingsFor(
+function configFor(
   { startIsr, isElrEnabled }: Column,
-  { settings }: Row,
+  { configs }: Row,
   fault: Fault,
   attempt: number,
 ): DurabilityConfig {
-  const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
+  const possible = configs.filter((each) => each.isElrEnabled === isElrEnabled);
   const losing = possible.filter((each) => expect(each, startIsr, fault).allowed.length > 0);
   const among = losing.length > 0 ? losing : possible;
   return must(among[attempt % among.length], "a row must have a configuration");
@@ -138,7 +138,7 @@ function settingsFor(
 
 function textOf({
   cell,
-  course,
+  variant,
   allowed,
   acked,
   lost,
@@ -147,11 +147,11 @@ function textOf({
   folder,
 }: CellTrial): string {
   const losses = Object.entries(lost).map(([loss, count]) => `${count} ${loss}`);
-  const may = allowed.length === 0 ? "nothing" : allowed.join("+");
+  const may = allowed.length === 0 ? "nothing" : allowed.join(" + ");
   const wrong = violations.map((each) => `\n  VIOLATION: ${each}`).join("");
   const left = folder === undefined ? "" : `\n  node data and logs: ${folder}`;
   return (
-    `${cell}, ${course}: ${acked} acked, lost ${losses.join(", ") || "nothing"} (may lose ${may}), ` +
+    `${cell}, ${variant}: ${acked} acked, lost ${losses.join(", ") || "nothing"} (may lose ${may}), ` +
     `${gapMs} ms without an ack${wrong}${left}`
   );
 }

@@ -6,7 +6,7 @@ import { Results, type Stamp } from "./results.ts";
 import { runRounds, summaryOfRounds } from "./rounds.ts";
 
 /**
- * Usage: npm run test:e2e:trials -- [--kill N] [--power N] [--cells all|NAME,…] [--results FOLDER]
+ * Usage: npm run test:e2e:trials -- [--kill N] [--power N] [--cells all|NAME]... [--results FOLDER]
  *
  * Runs kill -9 rounds, power loss rounds and durability matrix cells on real processes (see
  * README.md), resuming from the existing results. Exits with 1 if the results contain a violation,

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { type Cell, selectCells } from "../../../src/sim/workloads/matrix/grid.ts";
+import { type Cell, matchesName, selectCells } from "../../../src/sim/workloads/matrix/grid.ts";
 import { KINDS } from "./cell-faults.ts";
 
 /** The command-line options of the trials. */
@@ -12,10 +12,13 @@ export interface TrialOptions {
 }
 
 /**
- * The matrix rows that run on real processes: the most informative ones. The simulator runs all
- * rows.
+ * The cells that run on real processes. The least informative rows are left to the simulator:
+ * acks=0, min-isr=3, and unclean election with min-isr=2.
  */
-const ROW_IDS = /^(A([2-9]|10)|B[1-8])$/;
+const REAL_CELLS = selectCells(undefined).filter(
+  ({ row, kind }) =>
+    KINDS.some((each) => each === kind) && !/acks=0|min-isr=3|min-isr=2.*unclean=on/.test(row.name),
+);
 
 /** Parses the arguments. Throws TypeError if they are invalid or select nothing. */
 export function parseOptions(args: readonly string[]): TrialOptions {
@@ -24,7 +27,7 @@ export function parseOptions(args: readonly string[]): TrialOptions {
     options: {
       kill: { type: "string", default: "0" },
       power: { type: "string", default: "0" },
-      cells: { type: "string" },
+      cells: { type: "string", multiple: true },
       results: { type: "string", default: "docs/results" },
     },
   });
@@ -36,24 +39,24 @@ export function parseOptions(args: readonly string[]): TrialOptions {
     throw new TypeError("nothing to run; for example: --kill 500 --power 200 --cells all");
   }
   const cells =
-    values.cells === undefined ? null : { names: values.cells, cells: cellsOf(values.cells) };
+    values.cells === undefined
+      ? null
+      : { names: values.cells.join(" "), cells: values.cells.flatMap(cellsOf) };
   return { rounds, cells, results: values.results };
 }
 
-/**
- * Resolves `all`, or a comma-separated list of the simulator's names for cells, rows and faults.
- */
-function cellsOf(names: string): readonly Cell[] {
-  return names.split(",").flatMap((name) => {
-    const cells = selectCells(name === "all" ? undefined : name).filter(
-      ({ row, kind }) => ROW_IDS.test(row.id) && KINDS.some((each) => each === kind),
-    );
-    if (cells.length > 0) return cells;
-    throw new TypeError(
-      `--cells ${name}: no such cell runs on real processes; use all, a row such as A8, a fault ` +
-        `(${KINDS.join(", ")}), or both: A8/power-all`,
-    );
-  });
+/** Resolves one `--cells` value: `all`, `CONFIG/FAULT`, `CONFIG` or `FAULT`. */
+function cellsOf(name: string): readonly Cell[] {
+  const cells = REAL_CELLS.filter((cell) => name === "all" || matchesName(cell, name));
+  if (cells.length > 0) return cells;
+  const configs = new Set(REAL_CELLS.map(({ row }) => row.name));
+  throw new TypeError(
+    [
+      `--cells ${name}: no such cell runs on real processes. Use all, CONFIG/FAULT, CONFIG or FAULT.`,
+      ["Valid configurations:", ...configs].join("\n  "),
+      ["Valid faults:", ...KINDS].join("\n  "),
+    ].join("\n"),
+  );
 }
 
 function countOf(option: string, text: string): number {

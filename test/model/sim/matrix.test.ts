@@ -25,24 +25,28 @@ async function run(cell: string, seed: number): Promise<readonly ColumnRun[]> {
 /** Returns the names of the rows that lost records. */
 function losing(runs: readonly ColumnRun[]): readonly string[] {
   return runs.flatMap(({ cells }) =>
-    cells.filter(({ lost }) => lost.length > 0).map(({ row }) => row.id),
+    cells.filter(({ lost }) => lost.length > 0).map(({ row }) => row.name),
   );
 }
 
 test("only flush.messages=1 keeps every record when all nodes lose power", TIMEOUT, async () => {
   // With this seed all nodes return. If the leader stayed down, acks=1 could lose records despite
   // the fsync.
-  const runs = await run("A10/power-all", 4);
+  const runs = await run("acks=all,min-isr=2,flush=1/power-loss-all", 13);
   const lost = losing(runs);
-  expect(lost).toContain("A8");
+  expect(lost).toContain("acks=all,min-isr=2,flush=never");
   // No row that fsyncs before every ack has lost a record.
-  expect(lost.filter((id) => ["A4", "A7", "A10", "A13"].includes(id))).toEqual([]);
-  const [again] = await run("A10/power-all", 4);
+  expect(lost.filter((name) => name.endsWith("flush=1"))).toEqual([]);
+  const [again] = await run("acks=all,min-isr=2,flush=1/power-loss-all", 13);
   expect(again?.hash).toBe(runs[0]?.hash);
   // The event log includes only the selected row's topic.
-  const story = eventsOf(again!, selectCells("A10/power-all")).join("\n");
-  expect(story).toMatch(/ A10: .* power-all, .* A10: /s);
-  expect(story).not.toContain(" A1: ");
+  const events = eventsOf(again!, selectCells("acks=all,min-isr=2,flush=1/power-loss-all")).join(
+    "\n",
+  );
+  expect(events).toMatch(
+    / acks-all_min-isr-2_flush-1: .* injected power-loss-all .* acks-all_min-isr-2_flush-1: /s,
+  );
+  expect(events).not.toContain(" acks-0: ");
 });
 
 test(
@@ -50,10 +54,10 @@ test(
   TIMEOUT,
   async () => {
     const lost = losing([
-      ...(await run("B6/power-leader", 1)),
-      ...(await run("B7/power-leader", 1)),
+      ...(await run("acks=all,min-isr=2,flush=never,isr=1/power-loss-leader", 1)),
+      ...(await run("acks=all,min-isr=2,flush=never,isr=1,elr=off/power-loss-leader", 1)),
     ]);
-    expect(lost).toContain("B7");
-    expect(lost).not.toContain("B6");
+    expect(lost).toContain("acks=all,min-isr=2,flush=never,isr=1,elr=off");
+    expect(lost).not.toContain("acks=all,min-isr=2,flush=never,isr=1");
   },
 );

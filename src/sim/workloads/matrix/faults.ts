@@ -62,11 +62,11 @@ export function inject({ world, random, topics }: Injection, fault: Fault): Prom
   switch (fault.kind) {
     case "kill-leader":
       return stopAndRestart(world, leader, () => leader.kill(), DEAD_MS);
-    case "power-leader":
+    case "power-loss-leader":
       return stopAndRestart(world, leader, () => leader.powerOff(), SILENT_MS);
     case "kill-all":
       return stopAndRestartAll(world, fault, random, (node) => node.kill());
-    case "power-all":
+    case "power-loss-all":
       return stopAndRestartAll(world, fault, random, (node) => node.powerOff());
     case "partition-leader":
       return partition(world, leader);
@@ -80,7 +80,7 @@ export function inject({ world, random, topics }: Injection, fault: Fault): Prom
       return applyDiskFaults(
         world,
         leader,
-        slow(fault.course === "long" ? 20_000 : 300),
+        slow(fault.variant === "long" ? 20_000 : 300),
         SLOW_DISK_MS,
       );
     case "bit-flip":
@@ -105,13 +105,18 @@ async function stopAndRestart(
  */
 async function stopAndRestartAll(
   world: ClusterWorld,
-  { course }: Fault,
+  { variant }: Fault,
   random: Random,
   end: (node: ClusterNode) => void,
 ): Promise<void> {
   for (const node of world.nodes) end(node);
   const [, first, last] = replicasOf(world);
-  const alone = course === "just F1 returns" ? first : course === "just F2 returns" ? last : null;
+  const alone =
+    variant === "only the freshest follower returns"
+      ? first
+      : variant === "only the stalest follower returns"
+        ? last
+        : null;
   if (alone !== null) {
     void world.node(CONTROLLER_ID).start();
     void alone.start();
@@ -173,11 +178,11 @@ async function failSyncs(world: ClusterWorld, node: ClusterNode): Promise<void> 
  */
 async function flipBits(
   world: ClusterWorld,
-  { course }: Fault,
+  { variant }: Fault,
   topics: readonly string[],
 ): Promise<void> {
   const [leader, ...followers] = replicasOf(world);
-  const isAlone = course === "not replicated";
+  const isAlone = variant === "not replicated";
   if (isAlone) {
     world.rpc.links.partition([[leader.machine], followers.map(({ machine }) => machine)]);
     await world.sleep(UNREPLICATED_MS);

@@ -6,6 +6,7 @@ import {
   REPLICAS,
   type Row,
   ROWS,
+  topicOf,
 } from "../../../lab/matrix/cells.ts";
 import type { Loss } from "../../../lab/matrix/expectation.ts";
 import type { CellRun, Column, ColumnRun } from "./run.ts";
@@ -33,9 +34,9 @@ export interface CellReport extends Cell {
   readonly expected: string;
   /** The number of runs that lost records, by loss class. */
   readonly observed: ReadonlyMap<Loss, number>;
-  readonly verdict: CellResult;
+  readonly result: CellResult;
   /** The first seed with a violation or, if there is none, with a loss. */
-  readonly witnessSeed: number | null;
+  readonly exampleSeed: number | null;
   readonly runs: readonly SeedRun[];
 }
 
@@ -47,18 +48,35 @@ export interface SeedRun {
 
 /** Returns `CONFIG/FAULT`, for example `acks=all,min-isr=2,flush=never/power-loss-all`. */
 export function cellName({ row, kind }: Cell): string {
-  return `${row.id}/${kind}`;
+  return `${row.name}/${kind}`;
 }
 
 /**
  * Returns the cells that match `CONFIG/FAULT`, `CONFIG` or `FAULT`, or all cells if `name` is
- * undefined.
+ * undefined. Throws a TypeError that lists the valid choices if a part of the name is unknown.
  */
 export function selectCells(name: string | undefined): readonly Cell[] {
   const all = FAULT_KINDS.flatMap((kind) => ROWS.map((row) => ({ row, kind })));
-  return all.filter(
-    (cell) => name === undefined || [cellName(cell), cell.row.id, cell.kind].includes(name),
-  );
+  if (name === undefined) return all;
+  const cells = all.filter((cell) => matchesName(cell, name));
+  if (cells.length === 0) throw new TypeError(unknownNameMessage(name));
+  return cells;
+}
+
+/** Whether `name` is the name of the cell, of its row or of its fault. */
+export function matchesName(cell: Cell, name: string): boolean {
+  return [cellName(cell), cell.row.name, cell.kind].includes(name);
+}
+
+function unknownNameMessage(name: string): string {
+  const configs = ["Valid configurations:", ...ROWS.map((row) => row.name)].join("\n  ");
+  const faults = ["Valid faults:", ...FAULT_KINDS].join("\n  ");
+  const slash = name.indexOf("/");
+  if (slash < 0) return `Unknown configuration or fault "${name}".\n${configs}\n${faults}`;
+  const config = name.slice(0, slash);
+  return ROWS.some((row) => row.name === config)
+    ? `Unknown fault "${name.slice(slash + 1)}".\n${faults}`
+    : `Unknown configuration "${config}".\n${configs}`;
 }
 
 /**
@@ -74,7 +92,7 @@ export function columnsOf(cells: readonly Cell[]): readonly Column[] {
         const rows = ROWS.filter(
           (row) =>
             row.startIsr === startIsr &&
-            row.settings.some((each) => each.isElrEnabled === isElrEnabled),
+            row.configs.some((each) => each.isElrEnabled === isElrEnabled),
         );
         const isSelected = cells.some((cell) => cell.kind === kind && rows.includes(cell.row));
         return isSelected ? [{ kind, startIsr, isElrEnabled, rows }] : [];
@@ -99,7 +117,7 @@ export function reportOf(cell: Cell, columns: readonly ColumnRun[]): CellReport 
   const violating = runs.find(({ cell: one }) => one.violations.length > 0);
   const losing = runs.find(({ cell: one }) => one.lost.length > 0);
   const mayLose = runs.some(({ cell: one }) => one.expectation.allowed.length > 0);
-  const verdict =
+  const result =
     violating !== undefined
       ? "VIOLATION"
       : mayLose && losing === undefined
@@ -109,16 +127,16 @@ export function reportOf(cell: Cell, columns: readonly ColumnRun[]): CellReport 
     ...cell,
     expected: cellText(cell.row, cell.kind),
     observed,
-    verdict,
-    witnessSeed: (violating ?? losing)?.column.seed ?? null,
+    result,
+    exampleSeed: (violating ?? losing)?.column.seed ?? null,
     runs,
   };
 }
 
 /** Returns a run's event log, without the events of rows that are not among `cells`. */
-export function eventsOf({ column, story }: ColumnRun, cells: readonly Cell[]): readonly string[] {
+export function eventsOf({ column, events }: ColumnRun, cells: readonly Cell[]): readonly string[] {
   const others = column.rows.filter((row) => !cells.some((cell) => cell.row === row));
-  return story.filter((event) => !others.some(({ id }) => event.includes(` ${id}: `)));
+  return events.filter((event) => !others.some((row) => event.includes(` ${topicOf(row)}: `)));
 }
 
 /** An amount of acknowledged data that a replica had not fsynced. */

@@ -2,11 +2,12 @@ import { must } from "../../../base/assert.ts";
 import type { Offload } from "../../../base/offload.ts";
 import { SeededRandom } from "../../../base/random.ts";
 import {
-  type Course,
-  COURSES,
+  type Variant,
+  VARIANTS,
   type FaultKind,
   type Row,
   type StartIsr,
+  topicOf,
 } from "../../../lab/matrix/cells.ts";
 import { checkRun, type CheckResult } from "../../../lab/matrix/check-run.ts";
 import { createWorld, driveWorld } from "../../cluster/drive.ts";
@@ -37,14 +38,14 @@ export interface CellRun extends CheckResult {
 /** The result of running a column with one seed. */
 export interface ColumnRun {
   readonly column: Column;
-  readonly course: Course;
+  readonly variant: Variant;
   readonly seed: number;
   readonly hash: string;
   readonly eventCount: number;
   readonly cells: readonly CellRun[];
   /** Invariant violations that do not belong to a single cell. */
   readonly findings: readonly string[];
-  readonly story: readonly string[];
+  readonly events: readonly string[];
 }
 
 /** Runs a column in a new simulated cluster. The same seed always gives the same result. */
@@ -64,18 +65,18 @@ export async function runColumn(
     () => scenario.run(),
   );
   const cells = column.rows.flatMap((row) => {
-    const outcome = scenario.outcomes.get(row.id);
+    const outcome = scenario.outcomes.get(topicOf(row));
     return outcome === undefined ? [] : [{ row, outcome, ...checkRun(outcome) }];
   });
   return {
     column,
-    course: plan.fault.course,
+    variant: plan.fault.variant,
     seed,
     hash,
     cells,
     findings: findings.map(({ rule, detail }) => `${rule}: ${detail}`),
     eventCount,
-    story: events,
+    events,
   };
 }
 
@@ -84,17 +85,17 @@ export async function runColumn(
  * configurations.
  */
 function planOf({ kind, startIsr, isElrEnabled, rows }: Column, seed: number): ColumnPlan {
-  const courses: readonly Course[] = COURSES[kind];
+  const variants: readonly Variant[] = VARIANTS[kind];
   const seedIndex = seed - 1;
-  const courseIndex = seedIndex % courses.length;
-  const course = must(courses[courseIndex], "a fault must have a variant");
-  const topics = rows.map(({ id, settings }) => {
-    const possible = settings.filter((each) => each.isElrEnabled === isElrEnabled);
+  const variantIndex = seedIndex % variants.length;
+  const variant = must(variants[variantIndex], "a fault must have a variant");
+  const topics = rows.map((row) => {
+    const possible = row.configs.filter((each) => each.isElrEnabled === isElrEnabled);
     // The later variants mostly need an unclean election to lose records, so start with the last
     // configuration, which enables it.
-    const first = courseIndex > 0 ? possible.length - 1 : 0;
-    const index = (first + Math.floor(seedIndex / courses.length)) % possible.length;
-    return { name: id, settings: must(possible[index], "a row must have a configuration") };
+    const first = variantIndex > 0 ? possible.length - 1 : 0;
+    const index = (first + Math.floor(seedIndex / variants.length)) % possible.length;
+    return { name: topicOf(row), config: must(possible[index], "a row must have a configuration") };
   });
-  return { startIsr, isElrEnabled, fault: { kind, course }, isSlow: seed % 2 === 0, topics };
+  return { startIsr, isElrEnabled, fault: { kind, variant }, isSlow: seed % 2 === 0, topics };
 }

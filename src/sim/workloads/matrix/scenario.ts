@@ -14,6 +14,7 @@ import {
 import {
   type DurabilityConfig,
   type Fault,
+  faultText,
   type FaultKind,
   type Flush,
   type Replica,
@@ -55,7 +56,7 @@ const SKIP_CORRUPT_MS = 3_000;
 /** The topic that tests one row of the matrix. */
 export interface RowTopic {
   readonly name: string;
-  readonly settings: DurabilityConfig;
+  readonly config: DurabilityConfig;
 }
 
 /** The parameters of one matrix run. */
@@ -97,11 +98,11 @@ export function clusterPlanOf({ fault: { kind }, isElrEnabled, topics }: ColumnP
       // `best-log-election`). That wait must end before the fault does.
       ...(kind === "fsync-error" && { "holdfast.recovery.wait.ms": "1000" }),
     },
-    topics: topics.map(({ name, settings }) => ({
+    topics: topics.map(({ name, config }) => ({
       name,
       partitionCount: 1,
       replicationFactor: 3,
-      config: topicConfig(settings),
+      config: topicConfig(config),
       // List F2 before F1, so that an unclean election picks the stalest replica.
       replicas: [leaderId, last, first],
     })),
@@ -158,7 +159,7 @@ export class MatrixScenario {
       onWarning: (text) => world.result.logEvent(text),
     };
     this.#producers = new Map(
-      plan.topics.map(({ name, settings: { acks } }) => [
+      plan.topics.map(({ name, config: { acks } }) => [
         name,
         this.#producer(name, { name, acks: acks === "all" ? -1 : acks }, () => this.#isOver),
       ]),
@@ -181,7 +182,7 @@ export class MatrixScenario {
     const random = this.#random.fork("fault");
     const lasting = inject({ world, random, topics: topics.map(({ name }) => name) }, fault);
     for (const producer of producers) producer.batchesPerSecond = RATES.after;
-    world.result.logEvent(`${fault.kind}, ${fault.course}`);
+    world.result.logEvent(`injected ${faultText(fault)}`);
     await lasting;
     world.rpc.links.healAll();
     const healedMs = world.clock.nowMs;
@@ -254,7 +255,7 @@ export class MatrixScenario {
    */
   async #reachStartState(): Promise<void> {
     const world = this.#world;
-    const ackedTopics = this.#plan.topics.filter(({ settings }) => settings.acks !== 0);
+    const ackedTopics = this.#plan.topics.filter(({ config }) => config.acks !== 0);
     const hasAcks = (): boolean =>
       ackedTopics.every(({ name }) => this.#ackedOf(name).length >= MIN_ACKS);
     await until(world, hasAcks, "every topic has acknowledged records", FORMATION_MS);
@@ -318,7 +319,7 @@ export class MatrixScenario {
   ): Promise<void> {
     const { startIsr, fault, topics } = this.#plan;
     const showsAvailability = SHOWS_AVAILABILITY.has(fault.kind);
-    for (const { name, settings } of topics) {
+    for (const { name, config } of topics) {
       const { syncedEndOffsets, leaderEpoch } = must(
         before.get(name),
         "the state before the fault must include every topic",
@@ -333,7 +334,7 @@ export class MatrixScenario {
           topic === name && epoch > leaderEpoch && leader !== BROKER_IDS[0],
       );
       this.outcomes.set(name, {
-        settings,
+        config,
         startIsr,
         fault,
         faultMs,
@@ -341,8 +342,8 @@ export class MatrixScenario {
         syncedEndOffsets,
         successor: next === undefined ? null : replicaOf(next.leader),
         found: await this.#readBack(name),
-        wentOn:
-          showsAvailability && settings.acks !== 0
+        writesContinued:
+          showsAvailability && config.acks !== 0
             ? acked.some(
                 ({ ackedMs }) => ackedMs > healedMs - AVAILABILITY_WINDOW_MS && ackedMs <= healedMs,
               )
@@ -403,11 +404,11 @@ const FLUSH_CONFIGS: Readonly<Record<Flush, Readonly<Record<string, string>>>> =
   every: { "flush.messages": "1" },
 };
 
-function topicConfig(settings: DurabilityConfig): Readonly<Record<string, string>> {
+function topicConfig(config: DurabilityConfig): Readonly<Record<string, string>> {
   return {
-    "min.insync.replicas": String(settings.minInsyncReplicas),
-    "unclean.leader.election.enable": String(settings.isUncleanElectionEnabled),
-    ...FLUSH_CONFIGS[settings.flush],
+    "min.insync.replicas": String(config.minInsyncReplicas),
+    "unclean.leader.election.enable": String(config.isUncleanElectionEnabled),
+    ...FLUSH_CONFIGS[config.flush],
   };
 }
 

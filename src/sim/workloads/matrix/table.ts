@@ -1,9 +1,10 @@
-import type { DurabilityConfig, Row } from "../../../lab/matrix/cells.ts";
+import { type FaultKind, FAULTS, faultText } from "../../../lab/matrix/cells.ts";
 import { LOSSES } from "../../../lab/matrix/expectation.ts";
-import { cellName, type CellReport, type CellResult } from "./grid.ts";
+import { cellName, type CellReport } from "./grid.ts";
 
 type Paint = (text: string) => string;
 
+/** The text styles of the matrix report. */
 export interface Colours {
   readonly bold: Paint;
   readonly good: Paint;
@@ -25,83 +26,58 @@ export const TERMINAL_COLOURS: Colours = {
   bad: ansi(31),
 };
 
-const WIDTHS = { cell: 21, settings: 25, expected: 34, observed: 38, verdict: 13 };
-
-export function headOf(title: string, { bold }: Colours): string {
-  const names = Object.entries(WIDTHS).map(([name, width]) => name.padEnd(width));
-  return `\n${bold(title)}\n${[...names, "witness"].join(" ")}`;
+/** Formats the heading above the cells of one fault. */
+export function faultHeading(kind: FaultKind, { bold }: Colours): string {
+  return bold(`${kind}: ${FAULTS[kind]}`);
 }
 
-export function lineOf(report: CellReport, colours: Colours): string {
-  const { row, expected, observed, verdict, witnessSeed, runs } = report;
-  const seen = [...observed].map(([loss, count]) => `${loss} in ${count}`).join(", ");
-  const lostCount = runs.reduce((sum, { cell }) => sum + cell.lost.length, 0);
-  const summary = row.settings.every(({ acks }) => acks === 0)
-    ? unackedText(runs)
-    : seen === ""
-      ? `0 of ${runs.length} runs lose`
-      : `${seen} of ${runs.length} runs, ${lostCount} records`;
-  const paint = verdict === "VIOLATION" ? colours.bad : seen === "" ? colours.good : colours.loss;
-  const witness = witnessSeed === null ? "" : `seed ${witnessSeed}`;
-  const line = [
-    cellName(report).padEnd(WIDTHS.cell),
-    settingsText(row).padEnd(WIDTHS.settings),
-    expected.padEnd(WIDTHS.expected),
-    paint(summary.padEnd(WIDTHS.observed)),
-    paintVerdict(verdict, colours)(verdict.padEnd(WIDTHS.verdict)),
-    witness,
-  ].join(" ");
-  const [violation] = runs.flatMap(({ column, cell }) =>
-    cell.violations.map((text) => `seed ${column.seed}, ${column.course}: ${text}`),
+/** Formats a cell's result, its expected and observed outcomes, and its first violation, if any. */
+export function formatReport(report: CellReport, colours: Colours): string {
+  const { row, kind, expected, observed, result, exampleSeed, runs } = report;
+  const paint = { "as predicted": colours.good, "not seen": colours.loss, VIOLATION: colours.bad };
+  const paintObserved = observed.size === 0 ? colours.good : colours.loss;
+  const lines = [
+    `  ${row.name}: ${paint[result](result)}`,
+    `    expected: ${expected}`,
+    `    observed: ${paintObserved(observedText(report))}`,
+  ];
+  const [violation] = runs.flatMap(({ column: { seed, variant }, cell }) =>
+    cell.violations.map((text) => `seed ${seed}, ${faultText({ kind, variant })}: ${text}`),
   );
-  const repeat = `npm run sim -- --matrix --cell ${cellName(report)} --replay ${witnessSeed}`;
-  if (violation === undefined) return line.trimEnd();
-  return `${line}\n    ${colours.bad(violation)}\n    repeat it with: ${repeat}`;
+  if (violation !== undefined) {
+    lines.push(
+      `    ${colours.bad(violation)}`,
+      `    Replay with: npm run sim -- --matrix --cell ${cellName(report)} --replay ${exampleSeed}`,
+    );
+  }
+  return lines.join("\n");
 }
 
 /** Returns a one-line definition of each loss class that was observed. */
-export function legendOf(reports: readonly CellReport[]): readonly string[] {
+export function lossDefinitions(reports: readonly CellReport[]): readonly string[] {
   const seen = new Set(reports.flatMap(({ observed }) => [...observed.keys()]));
   return [...seen].map((loss) => `${loss}: ${LOSSES[loss]}`);
+}
+
+/** Formats a count with its noun, such as "1 run" or "3 runs". */
+export function countText(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+function observedText({ row, observed, runs }: CellReport): string {
+  if (row.configs.every(({ acks }) => acks === 0)) return unackedText(runs);
+  const runCount = countText(runs.length, "run");
+  const firstLoss = runs.find(({ cell }) => cell.lost.length > 0);
+  if (firstLoss === undefined) return `no loss in ${runCount}`;
+  const losses = [...observed].map(([loss, count]) => `${loss} in ${count}`).join(", ");
+  const lostCount = runs.reduce((sum, { cell }) => sum + cell.lost.length, 0);
+  return `${losses} of ${runCount} (${countText(lostCount, "record")} lost, first with seed ${firstLoss.column.seed})`;
 }
 
 /** Summarizes acks=0 runs. Nothing is guaranteed, so missing records are only counted. */
 function unackedText(runs: CellReport["runs"]): string {
   const sent = runs.reduce((sum, { cell }) => sum + cell.outcome.sentCount, 0);
-  const missing = runs.reduce((sum, { cell }) => sum + missingOf(cell.outcome), 0);
-  return `${missing} of ${sent} sent are not there`;
-}
-
-/**
- * Returns the number of sent records that are not in the log. The log also has the final marker
- * record.
- */
-function missingOf({ sentCount, found }: CellReport["runs"][number]["cell"]["outcome"]): number {
-  return sentCount + 1 - found.size;
-}
-
-function paintVerdict(verdict: CellResult, { good, loss, bad }: Colours): Paint {
-  if (verdict === "as predicted") return good;
-  return verdict === "VIOLATION" ? bad : loss;
-}
-
-const FLUSH_TEXTS = { never: "∞", interval: "T", every: "1" } as const;
-
-/** What the settings of a row have in common, as docs/reliability.md writes it. */
-function settingsText({ settings }: Row): string {
-  const acks = [...new Set(settings.map((each) => each.acks))];
-  const [first] = settings;
-  if (first === undefined) return "";
-  const common = (of: (each: DurabilityConfig) => boolean, name: string): string => {
-    const values = new Set(settings.map(of));
-    return values.size > 1 ? "" : ` ${name}${values.has(true) ? "+" : "-"}`;
-  };
-  const ofAcks = acks.includes("all")
-    ? `${acks.join("/")} min${first.minInsyncReplicas}`
-    : acks.join();
-  return (
-    `${ofAcks} ${FLUSH_TEXTS[first.flush]}` +
-    common((each) => each.isUncleanElectionEnabled, "unclean") +
-    common((each) => each.isElrEnabled, "elr")
-  );
+  // Each log also ends with one record that the scenario wrote to find the log end.
+  const stored = runs.reduce((sum, { cell }) => sum + cell.outcome.found.size - 1, 0);
+  return `${sent - stored} of ${sent} unacknowledged records missing`;
 }

@@ -14,18 +14,18 @@ function observation(changes: Partial<PartitionObservation> = {}): PartitionObse
     ackedBy: "L" as const,
   }));
   return {
-    settings: {
+    config: {
       ...{ acks: "all", minInsyncReplicas: 2, flush: "never" },
       ...{ isUncleanElectionEnabled: false, isElrEnabled: true },
     },
     startIsr: 3,
-    fault: { kind: "power-all", course: "all return" },
+    fault: { kind: "power-loss-all", variant: "all nodes return" },
     faultMs: FAULT_MS,
     acked,
     found: new Map(acked.map(({ offset, value }) => [offset, value])),
     successor: null,
     syncedEndOffsets: { L: 0, F1: 0, F2: 0 },
-    wentOn: null,
+    writesContinued: null,
     ...{ flushIntervalMs: 300, leaseMs: 1_000 },
     ...changes,
   };
@@ -35,8 +35,8 @@ const LOST_LAST = new Map([
   [0, "r0"],
   [1, "r1"],
 ]);
-const KILLED: Fault = { kind: "kill-leader", course: "usual" };
-const { settings } = observation();
+const KILLED: Fault = { kind: "kill-leader", variant: "default" };
+const { config } = observation();
 
 describe("checkRun", () => {
   test("reports nothing if all records survive", () => {
@@ -45,7 +45,7 @@ describe("checkRun", () => {
 
   test("allows the loss of unsynced records when all nodes lose power", () => {
     const { lost, violations } = checkRun(observation({ found: LOST_LAST }));
-    expect(lost).toEqual([{ offset: 2, loss: "W", rule: "R4" }]);
+    expect(lost).toEqual([{ offset: 2, loss: "unsynced", rule: "flush-on-followers" }]);
     expect(violations).toEqual([]);
   });
 
@@ -57,20 +57,20 @@ describe("checkRun", () => {
     ],
     [
       "every ack waits for an fsync",
-      { settings: { ...settings, flush: "every" } },
+      { config: { ...config, flush: "every" } },
       /no loss is allowed/,
     ],
     [
       "the record is older than the flush interval",
-      { settings: { ...settings, flush: "interval" }, faultMs: FAULT_MS + 2_000 },
+      { config: { ...config, flush: "interval" }, faultMs: FAULT_MS + 2_000 },
       /older than the flush interval/,
     ],
     ["only the leader was killed", { fault: KILLED, successor: "F1" }, /no loss is allowed/],
     [
       "the leader lease had expired",
       {
-        settings: { ...settings, acks: 1 },
-        fault: { kind: "partition-leader", course: "usual" },
+        config: { ...config, acks: 1 },
+        fault: { kind: "partition-leader", variant: "default" },
         ...{ successor: "F1", faultMs: FAULT_MS - 5_000 },
       },
       /lease had expired/,
@@ -93,13 +93,13 @@ describe("checkRun", () => {
   });
 
   test("reports availability that differs from the prediction", () => {
-    const stopped = observation({ fault: KILLED, successor: "F1", wentOn: false });
+    const stopped = observation({ fault: KILLED, successor: "F1", writesContinued: false });
     expect(checkRun(stopped).violations).toEqual([
       "writes stopped during the fault, but should have continued",
     ]);
-    const minIsr3 = { ...settings, minInsyncReplicas: 3 } as const;
-    const wentOn = { ...stopped, settings: minIsr3, wentOn: true };
-    expect(checkRun(wentOn).violations).toEqual([
+    const minIsr3 = { ...config, minInsyncReplicas: 3 } as const;
+    const writesContinued = { ...stopped, config: minIsr3, writesContinued: true };
+    expect(checkRun(writesContinued).violations).toEqual([
       "writes continued during the fault, but should have stopped",
     ]);
   });

@@ -3,24 +3,41 @@ import { describe, expect, test } from "vitest";
 import { cellText } from "../../../../src/lab/matrix/cell-text.ts";
 import { FAULT_KINDS, ROWS } from "../../../../src/lab/matrix/cells.ts";
 
-/** The cells of a table's line in docs/reliability.md, without what is only there for the eye. */
-function documentedCells(id: string): readonly string[] {
-  const page = readFileSync("docs/guide/durability.md", "utf8")
-    .replaceAll("**", "")
-    .replaceAll("\\", "");
-  const line = page.split("\n").find((each) => each.startsWith(`| ${id} |`));
-  const cells = line!.split("|").slice(1, -1);
-  return cells.slice(-FAULT_KINDS.length).map((cell) => cell.trim());
-}
+const PAGE = readFileSync("docs/guide/durability.md", "utf8");
 
-describe("what a setting promises", () => {
-  test.each(ROWS.filter(({ id }) => id !== "A1"))("$id is what the documents say", (row) => {
-    expect(FAULT_KINDS.map((kind) => cellText(row, kind))).toEqual(documentedCells(row.id));
+/** The columns of the page's outcome tables: a row name, and its outcome text by fault. */
+const DOCUMENTED = PAGE.split("\n\n")
+  .filter((block) => block.startsWith("| Fault |"))
+  .flatMap((table) => {
+    const [header, , ...lines] = table.trim().split("\n").map(splitTableLine);
+    return header!.slice(1).map((name, index) => ({
+      name,
+      outcomes: lines.map(([fault, ...texts]) => [fault, texts[index]]),
+    }));
   });
 
-  test("of acks=0 nothing is acked, so nothing acked is lost", () => {
-    const [row] = ROWS;
-    expect(FAULT_KINDS.map((kind) => cellText(row!, kind))).toEqual(FAULT_KINDS.map(() => "n/a"));
-    expect(documentedCells("A1")[0]).toMatch(/^n\/a: nothing is acked/);
+function splitTableLine(line: string): string[] {
+  const cells = line.replaceAll("`", "").split("|").slice(1, -1);
+  return cells.map((cell) => cell.trim());
+}
+
+describe("docs/guide/durability.md", () => {
+  const ackedRows = ROWS.filter(({ name }) => name !== "acks=0");
+
+  test("has exactly one column for each row that acknowledges records", () => {
+    expect(DOCUMENTED.map(({ name }) => name).sort()).toEqual(
+      ackedRows.map(({ name }) => name).sort(),
+    );
+  });
+
+  test.each(ackedRows)("shows the predicted outcomes of $name", (row) => {
+    const { outcomes } = DOCUMENTED.find(({ name }) => name === row.name)!;
+    expect(outcomes).toEqual(FAULT_KINDS.map((kind) => [kind, cellText(row, kind)]));
+  });
+
+  test("gives no guarantee for acks=0", () => {
+    const row = ROWS.find(({ name }) => name === "acks=0")!;
+    for (const kind of FAULT_KINDS) expect(cellText(row, kind)).toBe("no guarantee");
+    expect(PAGE).toContain("With `acks=0` nothing is acknowledged, so there is no guarantee");
   });
 });
