@@ -40,7 +40,8 @@ export default defineConfig({
       ? {}
       : { reporters: ["default", "json"], outputFile: { json: report } }),
     projects: [
-      project("unit"),
+      // The trials are a program, but their option parsing and results file have unit tests.
+      project("unit", { include: ["test/unit/**/*.test.ts", "test/e2e/trials/*.test.ts"] }),
       project("golden"),
       project("model", { exclude: ["test/model/disk-faults/**"] }),
       project("model/disk-faults", { globalSetup: [BUILD] }),
