@@ -10,7 +10,7 @@ import {
 import { MemoryBudget } from "../../../../src/base/memory-budget.ts";
 import { TickBudget } from "../../../../src/base/time-slice.ts";
 import { PartialFrameQueue } from "../../../../src/server/network/partial-frame-queue.ts";
-import { ManualClock } from "../../base/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { frame, MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
@@ -32,7 +32,7 @@ function setUp(
   } = {},
 ) {
   const connection = new MemoryConnection();
-  const clock = new ManualClock();
+  const clock = new ManualClock({ polls: "manual" });
   const logger = new RecordingLogger();
   const budget = options.budget ?? new MemoryBudget(options.budgetBytes ?? -1);
   const started: string[] = [];
@@ -155,7 +155,7 @@ describe("responses", () => {
     own.connection.send(Buffer.concat(Array.from({ length: 20 }, (_, n) => frame(`now ${n}`))));
     expect(own.started.length).toBe(4);
     for (const poll of polls.splice(0)) poll();
-    await own.clock.stall(0);
+    await own.clock.jump(0);
     expect(own.started.length).toBe(8);
   });
 

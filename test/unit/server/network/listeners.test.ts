@@ -7,7 +7,7 @@ import { Listeners, type ListenersOptions } from "../../../../src/server/network
 import type { Connection } from "../../../../src/base/net.ts";
 import { NodeNet } from "../../../../src/server/network/node-net.ts";
 import { TARPIT_BURST } from "../../../../src/server/network/tarpit.ts";
-import { ManualClock } from "../../base/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
 import { limitsOf } from "../support/connection-limits.ts";
 import { frame } from "../support/memory-connection.ts";
@@ -221,7 +221,7 @@ describe("Listeners over real sockets", () => {
   });
 
   test("tarpits a flood of invalid connections, and evicts one for a real client from the same address", async () => {
-    const clock = new ManualClock();
+    const clock = new ManualClock({ polls: "manual" });
     const limits = limitsOf({ maxConnectionsPerIp: TARPIT_BURST + 1 });
     const { listeners } = listenersOn({ limits }, clock);
     await listeners.bindFreePorts();

@@ -6,10 +6,10 @@ import {
   TARPIT_CAPACITY,
   TARPIT_INTERVAL_MS,
 } from "../../../../src/server/network/tarpit.ts";
-import { ManualClock } from "../../base/manual-clock.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 function setUp() {
-  const clock = new ManualClock();
+  const clock = new ManualClock({ polls: "manual" });
   const tarpit = new Tarpit<TarpitConnection>(clock);
   const released: string[] = [];
   const listenedTo = new Set<string>();
