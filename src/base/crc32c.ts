@@ -9,21 +9,17 @@ type Checksum = (bytes: Uint8Array) => number;
 const NATIVE_MIN_BYTES = 384;
 
 const require = createRequire(import.meta.url);
-const pureChecksum = loadPure();
-const nativeChecksum = loadNative() ?? pureChecksum;
-
-/** CRC-32C (Castagnoli) of `bytes[start, end)` as an unsigned 32-bit number. */
-export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
-  return range.length < NATIVE_MIN_BYTES ? pureChecksum(range) : nativeChecksum(range);
-}
-
 /**
  * CRC-32C in plain JavaScript. It is the fallback on platforms without a prebuilt binary, and the
  * reference in tests.
  */
-export function pureCrc32c(bytes: Uint8Array): number {
-  return pureChecksum(bytes);
+export const pureCrc32c = loadPure();
+const nativeChecksum = loadNative() ?? pureCrc32c;
+
+/** CRC-32C (Castagnoli) of `bytes[start, end)` as an unsigned 32-bit number. */
+export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  const range = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
+  return range.length < NATIVE_MIN_BYTES ? pureCrc32c(range) : nativeChecksum(range);
 }
 
 function loadPure(): Checksum {

@@ -6,7 +6,7 @@ import {
   encodeRecordKey,
   encodeVersioned,
   prefixOf,
-} from "../../src/protocol/codec/versioned.ts";
+} from "../support/versioned.ts";
 import { checkVectors, errorOf, grouped, report } from "./check.ts";
 import { INTERNAL_MESSAGES, internalMessage } from "./internal-messages.ts";
 import { expectedValue, IS_OWN_SET, readVectors, type Vector } from "./vectors.ts";

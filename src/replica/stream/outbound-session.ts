@@ -67,10 +67,6 @@ export class OutboundSession {
     return this.#readingBytes > 0;
   }
 
-  get sentOffset(): number {
-    return this.#sentOffset;
-  }
-
   get inFlightBytes(): number {
     return this.#inFlight.totalBytes;
   }

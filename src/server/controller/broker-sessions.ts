@@ -101,12 +101,6 @@ export class BrokerSessions {
       .map(([brokerId, { brokerEpoch }]) => ({ brokerId, brokerEpoch }));
   }
 
-  /** Returns the time at which the next session expires, or null if there are no sessions. */
-  nextDeadlineMs(): number | null {
-    const deadlines = [...this.#sessions.values()].map((session) => this.#deadlineMs(session));
-    return deadlines.length === 0 ? null : Math.min(...deadlines);
-  }
-
   /**
    * Returns the metadata offset that a fenced broker must apply before it is unfenced: the log end
    * at its first contact after the fencing. This target is fixed, so the broker reaches it however

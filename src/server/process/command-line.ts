@@ -3,7 +3,7 @@ import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { configFromEnvironment } from "../config/environment.ts";
 import { ConfigError } from "../config/error.ts";
-import { configurationHelp } from "../config/page.ts";
+import { configurationHelp } from "../config/help.ts";
 import {
   BUILT_IN_CONFIG,
   type LoadedConfig,

@@ -67,13 +67,6 @@ export class CorruptRanges {
   at(offset: number): CorruptRange | null {
     return this.#ranges.find((one) => one.offset <= offset && offset < one.endOffset) ?? null;
   }
-
-  /** Returns the corrupt range that contains the file position, or null. */
-  atPosition(position: number): CorruptRange | null {
-    const holds = (one: CorruptRange): boolean =>
-      one.position <= position && position < one.endPosition;
-    return this.#ranges.find(holds) ?? null;
-  }
 }
 
 function isWithin(inner: CorruptRange, outer: CorruptRange): boolean {

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { configurationPage } from "../../../../src/server/config/page.ts";
+import { configurationPage } from "../../../support/configuration-page.ts";
 
 test("the configuration reference matches the config definitions", () => {
   const path = "docs/reference/configuration.md";

@@ -519,7 +519,6 @@ describe("sessions", () => {
     known.reset(IMAGE, 1000);
     expect(known.expired(9999)).toEqual([]);
     expect(known.expired(10_000)).toEqual([of(1), of(2), of(3)]);
-    expect(known.nextDeadlineMs()).toBe(10_000);
   });
 
   test("renews a session only for the incarnation that sent the heartbeat", () => {

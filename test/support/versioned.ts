@@ -1,8 +1,8 @@
-import { codecFor, joined } from "./codec.ts";
-import { ProtocolError } from "../errors/kafka-error.ts";
-import { Reader } from "./reader.ts";
-import type { Encodable, Infer, Message } from "./schema.ts";
-import { Writer } from "./writer.ts";
+import { codecFor, joined } from "../../src/protocol/codec/codec.ts";
+import { ProtocolError } from "../../src/protocol/errors/kafka-error.ts";
+import { Reader } from "../../src/protocol/codec/reader.ts";
+import type { Encodable, Infer, Message } from "../../src/protocol/codec/schema.ts";
+import { Writer } from "../../src/protocol/codec/writer.ts";
 
 /**
  * Size of the int16 that precedes some messages. It holds the version (in internal topic values,

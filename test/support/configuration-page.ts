@@ -1,8 +1,9 @@
-import { KEYS_WITHOUT_EFFECT } from "./kafka-keys.ts";
-import { allKeys, CONFIG_KEYS } from "./keys.ts";
-import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
-import type { ConfigSpec } from "./spec.ts";
-import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "./topic-config-keys.ts";
+import { isPublic } from "../../src/server/config/help.ts";
+import { KEYS_WITHOUT_EFFECT } from "../../src/server/config/kafka-keys.ts";
+import { CONFIG_KEYS } from "../../src/server/config/keys.ts";
+import { UNSUPPORTED_KEYS } from "../../src/server/config/unsupported-keys.ts";
+import type { ConfigSpec } from "../../src/server/config/spec.ts";
+import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "../../src/server/config/topic-config-keys.ts";
 
 const INTRODUCTION = `# Configuration
 
@@ -89,32 +90,6 @@ value other than its default, empty, \`false\` or \`0\`. The same applies to any
 ${HEADER}
 ${Object.entries(UNSUPPORTED_KEYS).filter(isPublic).map(row).join("\n")}
 `;
-}
-
-/**
- * Renders the output of `--help-config`: the broker and topic configs whose entry contains `text`.
- */
-export function configurationHelp(text = ""): string {
-  const broker = [...allKeys()].filter(isPublic).map(([key, { updateMode, ...spec }]) => {
-    return help(key, spec, updateMode === "read-only" ? "" : `, ${updateMode}`);
-  });
-  const topics = TOPIC_CONFIG_KEYS.map((key) => help(key, TOPIC_CONFIGS[key], ", topic config"));
-  const found = [...broker, ...topics].filter((lines) => lines.includes(text));
-  return found.length === 0 ? `No config matches "${text}"` : found.join("\n");
-}
-
-function help(
-  key: string,
-  spec: Pick<ConfigSpec<unknown>, "type" | "defaultText" | "doc">,
-  remark: string,
-): string {
-  const { type, defaultText, doc } = spec;
-  const value = defaultText === "" ? "empty" : (defaultText ?? "none");
-  return `${key}\n    ${type.kind}, default ${value}${remark}: ${doc}`;
-}
-
-function isPublic([, spec]: [string, ConfigSpec<unknown>]): boolean {
-  return !spec.isInternal;
 }
 
 function row([key, spec]: [string, ConfigSpec<unknown>]): string {
