@@ -66,6 +66,11 @@ export function delay(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(delayMs, resolve));
 }
 
+/** Resolves after the event loop has delivered pending disk and network events. */
+export function nextPoll(clock: Pick<Clock, "afterPoll">): Promise<void> {
+  return new Promise((resolve) => clock.afterPoll(resolve));
+}
+
 /** Captured at module load, because the simulator's guard replaces the global `setImmediate`. */
 const systemSetImmediate = setImmediate;
 

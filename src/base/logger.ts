@@ -1,3 +1,5 @@
+import { ignore } from "./ignore.ts";
+
 /** A structured logger with pino's calling convention: log fields first, then the message. */
 export interface Logger {
   debug(fields: object, message: string): void;
@@ -17,7 +19,3 @@ export const SILENT_LOGGER: Logger = {
   fatal: ignore,
   child: () => SILENT_LOGGER,
 };
-
-function ignore(): void {
-  // Intentionally empty.
-}

@@ -1,3 +1,5 @@
+import { ignore } from "./ignore.ts";
+
 /** The rejection for a task that is submitted to a closed Mailbox. */
 export class MailboxClosedError extends Error {
   override readonly name = "MailboxClosedError";
@@ -24,7 +26,7 @@ export class Mailbox {
     this.#depth += 1;
     const before = this.#tail;
     const result = before === null ? startNow(task) : before.then(task);
-    const settled = result.then(noop, noop).then(() => {
+    const settled = result.then(ignore, ignore).then(() => {
       this.#depth -= 1;
       if (this.#tail === settled) this.#tail = null;
     });
@@ -43,8 +45,4 @@ function startNow<T>(task: () => T | Promise<T>): Promise<T> {
   return new Promise((resolve) => {
     resolve(task());
   });
-}
-
-function noop(): void {
-  // The caller of `run` handles the result or error.
 }

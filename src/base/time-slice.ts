@@ -1,4 +1,4 @@
-import type { Clock } from "./clock.ts";
+import { type Clock, nextPoll } from "./clock.ts";
 
 /** Max time that long-running work may block the event loop before it yields. */
 export const SLICE_MS = 5;
@@ -23,7 +23,7 @@ export class TimeSlice {
   }
 
   async next(): Promise<void> {
-    await new Promise<void>((resolve) => this.#clock.afterPoll(resolve));
+    await nextPoll(this.#clock);
     this.#startMs = this.#clock.nowMs();
   }
 }
@@ -52,6 +52,6 @@ export class TickBudget {
   }
 
   next(): Promise<void> {
-    return new Promise((resolve) => this.#clock.afterPoll(resolve));
+    return nextPoll(this.#clock);
   }
 }

@@ -1,3 +1,4 @@
+import { ignore } from "../base/ignore.ts";
 import { assert } from "../base/assert.ts";
 import { DiskError } from "../base/disk.ts";
 import { Mailbox } from "../base/mailbox.ts";
@@ -176,8 +177,4 @@ export class DiskEffects {
       { maxBytes: peers.fetchMaxBytes },
     );
   }
-}
-
-function ignore(): void {
-  // Callers that await `persisted` see the error.
 }

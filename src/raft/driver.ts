@@ -1,3 +1,4 @@
+import { ignore } from "../base/ignore.ts";
 import { must } from "../base/assert.ts";
 import { schedulePeerTimeout, type Timer } from "../base/clock.ts";
 import { DiskError } from "../base/disk.ts";
@@ -577,8 +578,4 @@ async function readLogState(
   const self: Voter = { ...quorum.self, endpoints: [] };
   if (quorum.peers === undefined) return recoveredSingleNodeLog(metadataLog, [self]);
   return recoveredLog(metadataLog, clock, quorum.peers.voters);
-}
-
-function ignore(): void {
-  // The result is not needed, or the error is reported elsewhere.
 }

@@ -1,4 +1,4 @@
-import type { Clock } from "../base/clock.ts";
+import { type Clock, nextPoll } from "../base/clock.ts";
 import type { CompressionType, Offload } from "../base/offload.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import {
@@ -73,7 +73,7 @@ export class ClientBatches {
     to: CompressionType,
   ): Promise<Buffer> {
     // Yield to the event loop: queued batches run back to back, and each may take milliseconds.
-    await new Promise<void>((resolve) => this.#clock.afterPoll(resolve));
+    await nextPoll(this.#clock);
     const { type: from, body: compressed } = batchBody(batch, 0);
     const body = from === "none" ? compressed : await this.#decompress(from, compressed);
     const validated = this.#validate(batch, body, config);

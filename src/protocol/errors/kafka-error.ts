@@ -78,3 +78,8 @@ export class ProtocolError extends Error {
     this.kind = kind;
   }
 }
+
+/** Whether `error` is a KafkaError CORRUPT_MESSAGE. */
+export function isCorruptMessage(error: unknown): error is KafkaError {
+  return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
+}

@@ -343,10 +343,6 @@ function checkProducer(records: Buffer): void {
   }
 }
 
-function reject(message: string): never {
-  throw new KafkaError("INVALID_RECORD", message);
-}
-
 function computeCrc(bytes: Buffer, position: number): number {
   return crc32c(bytes, position + ATTRIBUTES_OFFSET, position + batchSizeBytes(bytes, position));
 }
@@ -355,4 +351,9 @@ function int64(bytes: Buffer, position: number): number {
   const value = int64At(bytes, position);
   if (value > Number.MAX_SAFE_INTEGER) return Number.MAX_SAFE_INTEGER;
   return value < Number.MIN_SAFE_INTEGER ? Number.MIN_SAFE_INTEGER : value;
+}
+
+/** Throws KafkaError INVALID_RECORD. */
+export function reject(message: string): never {
+  throw new KafkaError("INVALID_RECORD", message);
 }

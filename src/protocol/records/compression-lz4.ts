@@ -1,4 +1,4 @@
-import { copyLiterals, copyMatch, forEachMatch } from "./compression-matches.ts";
+import { byteAt, copyLiterals, copyMatch, forEachMatch } from "./compression-matches.ts";
 
 /**
  * The LZ4 frame format, as Kafka has used it since message format v1. It is implemented here
@@ -299,9 +299,4 @@ function rotate(value: number, bits: number): number {
 function readUInt32(bytes: Buffer, position: number): number {
   if (bytes.length - position < 4) throw new Error("lz4 frame is truncated");
   return bytes.readUInt32LE(position);
-}
-
-/** Returns the byte at `position`, or 0 beyond the end of the buffer. */
-function byteAt(bytes: Buffer, position: number): number {
-  return bytes[position] ?? 0;
 }

@@ -82,6 +82,6 @@ export function copyMatch(output: Buffer, at: number, distance: number, count: n
 }
 
 /** Returns the byte at `position`, or 0 beyond the end of the buffer. */
-function byteAt(bytes: Buffer, position: number): number {
+export function byteAt(bytes: Buffer, position: number): number {
   return bytes[position] ?? 0;
 }

@@ -1,5 +1,5 @@
 import { KafkaError } from "../errors/kafka-error.ts";
-import { batchBaseTimestamp, batchRecordCount } from "./batch.ts";
+import { batchBaseTimestamp, batchRecordCount, reject } from "./batch.ts";
 import { RecordCursor } from "./varint.ts";
 
 /** The constraints that a topic's config places on each produced record. */
@@ -187,8 +187,4 @@ function skipHeaders(cursor: FastCursor, count: number, end: number): void {
 
 function rejectRecord(index: number, problem: string): never {
   reject(`Record ${index} ${problem}`);
-}
-
-function reject(message: string): never {
-  throw new KafkaError("INVALID_RECORD", message);
 }

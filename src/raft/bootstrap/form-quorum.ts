@@ -1,3 +1,4 @@
+import { ignore } from "../../base/ignore.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import { type Disk, DiskError } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -122,8 +123,8 @@ class FormationDriver {
   readonly #options: FormQuorumOptions;
   readonly #formation: Formation;
   readonly #formed: Promise<readonly ReplicaKey[]>;
-  #resolve: (voters: readonly ReplicaKey[]) => void = unset;
-  #reject: (reason: unknown) => void = unset;
+  #resolve: (voters: readonly ReplicaKey[]) => void = ignore;
+  #reject: (reason: unknown) => void = ignore;
   #timer: Timer | null = null;
   #intervalCount = 0;
   #isDone = false;
@@ -252,8 +253,4 @@ class FormationDriver {
     if ((await readQuorumState(disk, directory)) !== null) return;
     await writeQuorumState(disk, directory, NEW_VOTER);
   }
-}
-
-function unset(): void {
-  // Placeholder that the constructor replaces.
 }

@@ -1,3 +1,4 @@
+import { ignore } from "../../base/ignore.ts";
 import { type Disk, DiskError, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
@@ -237,8 +238,4 @@ async function removeUnlessMissing(disk: Disk, path: string): Promise<void> {
   } catch (error) {
     if (!(error instanceof DiskError && isNotFound(error))) throw error;
   }
-}
-
-function ignore(): void {
-  // The snapshot is read only to validate it.
 }

@@ -1,3 +1,4 @@
+import { ignore } from "../../base/ignore.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { RaftAppend, RaftClient } from "../../raft/raft-client.ts";
 import type { ControllerResult } from "./controller.ts";
@@ -98,8 +99,4 @@ export class ActiveController {
     const { lastOffset, committed } = leadership.lastAppend;
     return { response, lastOffset, committed };
   }
-}
-
-function ignore(): void {
-  // The caller learns of the failure through the last append.
 }

@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, nextPoll } from "../../base/clock.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import { effectiveMinInsyncReplicas } from "../../replica/partition/high-watermark.ts";
 import { type HostedTopic, OfflinePartition, trafficOf } from "../../replica/hosted-topic.ts";
@@ -267,7 +267,7 @@ export class BrokerMetrics {
   }
 
   #yield(): Promise<void> {
-    return new Promise((resolve) => this.#parts.clock.afterPoll(resolve));
+    return nextPoll(this.#parts.clock);
   }
 }
 

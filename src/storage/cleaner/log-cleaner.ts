@@ -10,7 +10,7 @@ import {
   batchProducerId,
   isControl,
 } from "../../protocol/records/batch.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { readFirstHeader } from "../segment/batch-source.ts";
 import { CleanedTransactions } from "./cleaned-transactions.ts";
 import { CleaningAbortedError, CleanerThrottle } from "./throttle.ts";
@@ -393,10 +393,6 @@ async function cleanableSegments(log: Log): Promise<readonly CleanableSegment[]>
     maxTimestampMs: -1,
     isActive: state !== "inactive",
   }));
-}
-
-function isCorruptMessage(error: unknown): boolean {
-  return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
 }
 
 /**

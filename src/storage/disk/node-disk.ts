@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { dirname, resolve } from "node:path";
-import { type Clock, SystemClock } from "../../base/clock.ts";
+import { type Clock, nextPoll, SystemClock } from "../../base/clock.ts";
 import {
   type Disk,
   DiskError,
@@ -237,7 +237,7 @@ class NodeFile implements DiskFile {
         at += writtenBytes;
         // Yield, so that pending input is read between chunks. Using the thread pool would let even
         // more queue up.
-        if (first.length > 0 && rest.length > 0) await afterPoll(this.#clock);
+        if (first.length > 0 && rest.length > 0) await nextPoll(this.#clock);
       }
     } finally {
       this.#leave();
@@ -368,12 +368,6 @@ function prefixWithin(buffers: readonly Uint8Array[], maxBytes: number): readonl
     return index === MAX_VECTORS || bytes > maxBytes;
   });
   return count === -1 ? buffers : buffers.slice(0, count);
-}
-
-function afterPoll(clock: Clock): Promise<void> {
-  return new Promise((settle) => {
-    clock.afterPoll(settle);
-  });
 }
 
 /** The real file system calls for the directory lock protocol. Each one is atomic. */

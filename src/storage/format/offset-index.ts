@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { CorruptFileError } from "./checkpoint.ts";
 import { IndexBytes } from "./index-bytes.ts";
+import { SparseIndex } from "./sparse-index.ts";
 
 const ENTRY_BYTES = 8;
 
@@ -18,15 +19,7 @@ export interface OffsetPosition {
  * entry holds the last offset of a batch and the position at which that batch starts: int32
  * relative offset, int32 position.
  */
-export class OffsetIndex {
-  readonly baseOffset: number;
-  readonly #bytes: IndexBytes;
-
-  private constructor(baseOffset: number, bytes: IndexBytes) {
-    this.baseOffset = baseOffset;
-    this.#bytes = bytes;
-  }
-
+export class OffsetIndex extends SparseIndex<OffsetPosition> {
   static empty(baseOffset: number): OffsetIndex {
     return new OffsetIndex(baseOffset, IndexBytes.empty(ENTRY_BYTES));
   }
@@ -53,25 +46,13 @@ export class OffsetIndex {
     return index;
   }
 
-  get entryCount(): number {
-    return this.#bytes.entryCount;
-  }
-
-  get bytes(): IndexBytes {
-    return this.#bytes;
-  }
-
   entry(index: number): OffsetPosition {
-    const { content } = this.#bytes;
+    const { content } = this.bytes;
     const at = index * ENTRY_BYTES;
     return {
       offset: this.baseOffset + content.readInt32BE(at),
       position: content.readInt32BE(at + 4),
     };
-  }
-
-  last(): OffsetPosition | null {
-    return this.entryCount === 0 ? null : this.entry(this.entryCount - 1);
   }
 
   append(lastOffset: number, position: number): void {
@@ -80,9 +61,9 @@ export class OffsetIndex {
       relativeOffset <= 0x7fffffff,
       "the relative offset of an index entry must fit in an int32",
     );
-    const at = this.#bytes.grow();
-    this.#bytes.content.writeInt32BE(relativeOffset, at);
-    this.#bytes.content.writeInt32BE(position, at + 4);
+    const at = this.bytes.grow();
+    this.bytes.content.writeInt32BE(relativeOffset, at);
+    this.bytes.content.writeInt32BE(position, at + 4);
   }
 
   isFull(maxBytes: number): boolean {
@@ -95,14 +76,7 @@ export class OffsetIndex {
    */
   floor(offset: number): OffsetPosition | null {
     const relativeOffset = offset - this.baseOffset;
-    const { content } = this.#bytes;
-    let low = 0;
-    let high = this.entryCount;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (content.readInt32BE(middle * ENTRY_BYTES) <= relativeOffset) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? null : this.entry(low - 1);
+    const { content } = this.bytes;
+    return this.lastWhere((index) => content.readInt32BE(index * ENTRY_BYTES) <= relativeOffset);
   }
 }

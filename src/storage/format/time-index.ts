@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { int32At, int64At, setInt64 } from "../../base/big-endian.ts";
 import { CorruptFileError } from "./checkpoint.ts";
 import { IndexBytes } from "./index-bytes.ts";
+import { SparseIndex } from "./sparse-index.ts";
 
 const ENTRY_BYTES = 12;
 
@@ -15,15 +16,7 @@ export interface TimestampOffset {
  * A segment's sparse time index (`.timeindex`). An entry holds the max timestamp so far and the
  * last offset of the batch that contains it: int64 timestamp, int32 relative offset.
  */
-export class TimeIndex {
-  readonly baseOffset: number;
-  readonly #bytes: IndexBytes;
-
-  private constructor(baseOffset: number, bytes: IndexBytes) {
-    this.baseOffset = baseOffset;
-    this.#bytes = bytes;
-  }
-
+export class TimeIndex extends SparseIndex<TimestampOffset> {
   static empty(baseOffset: number): TimeIndex {
     return new TimeIndex(baseOffset, IndexBytes.empty(ENTRY_BYTES));
   }
@@ -47,25 +40,13 @@ export class TimeIndex {
     return index;
   }
 
-  get entryCount(): number {
-    return this.#bytes.entryCount;
-  }
-
-  get bytes(): IndexBytes {
-    return this.#bytes;
-  }
-
   entry(index: number): TimestampOffset {
-    const { content } = this.#bytes;
+    const { content } = this.bytes;
     const at = index * ENTRY_BYTES;
     return {
       timestampMs: int64At(content, at),
       offset: this.baseOffset + int32At(content, at + 8),
     };
-  }
-
-  last(): TimestampOffset | null {
-    return this.entryCount === 0 ? null : this.entry(this.entryCount - 1);
   }
 
   /**
@@ -76,9 +57,9 @@ export class TimeIndex {
     const last = this.last();
     if (timestampMs <= (last?.timestampMs ?? -1)) return false;
     assert(last === null || offset > last.offset, "time index offsets must increase");
-    const at = this.#bytes.grow();
-    setInt64(this.#bytes.content, at, timestampMs);
-    this.#bytes.content.writeInt32BE(offset - this.baseOffset, at + 8);
+    const at = this.bytes.grow();
+    setInt64(this.bytes.content, at, timestampMs);
+    this.bytes.content.writeInt32BE(offset - this.baseOffset, at + 8);
     return true;
   }
 
@@ -92,22 +73,11 @@ export class TimeIndex {
 
   /** Returns the last entry with a timestamp below `timestampMs`, or null if there is none. */
   lastBefore(timestampMs: number): TimestampOffset | null {
-    return this.#lastWhere((entry) => entry.timestampMs < timestampMs);
+    return this.lastWhere((index) => this.entry(index).timestampMs < timestampMs);
   }
 
   /** Returns the last entry with an offset below `endOffset`, or null if there is none. */
   lastBelowOffset(endOffset: number): TimestampOffset | null {
-    return this.#lastWhere((entry) => entry.offset < endOffset);
-  }
-
-  #lastWhere(isLow: (entry: TimestampOffset) => boolean): TimestampOffset | null {
-    let low = 0;
-    let high = this.entryCount;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isLow(this.entry(middle))) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? null : this.entry(low - 1);
+    return this.lastWhere((index) => this.entry(index).offset < endOffset);
   }
 }

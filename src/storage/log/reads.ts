@@ -1,7 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { Offload } from "../../base/offload.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { LogReadOptions, SegmentSummary } from "./types.ts";
 import type { LogReadResult } from "../segment/batch-reader.ts";
 import {
@@ -169,8 +169,4 @@ export class LogReads {
       }
     }
   }
-}
-
-function isCorruptMessage(error: unknown): error is KafkaError {
-  return error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
 }
