@@ -5,12 +5,11 @@ import { DiskError } from "../base/disk.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { BATCH_OVERHEAD } from "../protocol/records/batch.ts";
 import type { LogReadOptions, LogReadResult } from "../storage/log/log.ts";
-import { readCommittedBatches } from "./log/committed-batches.ts";
+import { readCommittedBatches, type CommittedBatch } from "./log/committed-batches.ts";
 import type { SnapshotHeader } from "./log/control-records.ts";
 import type { SnapshotId } from "./core/messages.ts";
 import { SnapshotError } from "./log/snapshot-file.ts";
 import type { LeaderAndEpoch, RaftAppend, RaftListener } from "./raft-client.ts";
-import type { CommittedBatch } from "./log/committed-batches.ts";
 
 export interface DeliveryDependencies {
   readonly clock: Clock;

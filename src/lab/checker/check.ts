@@ -3,8 +3,7 @@ import { IndexedHistory } from "./indexed-history.ts";
 import { lagsOf } from "./lag.ts";
 import type { KeyRetention, Operation } from "./operation.ts";
 import { PollOrder } from "./poll-order.ts";
-import { ERROR_TYPES } from "./report.ts";
-import type { Case, ErrorType, Report } from "./report.ts";
+import { ERROR_TYPES, type Case, type ErrorType, type Report } from "./report.ts";
 import { sendErrors } from "./send-order.ts";
 import {
   alteredRecords,

@@ -1,7 +1,6 @@
 import { must } from "../../base/assert.ts";
 import { DIRTY, Dependencies, PROCESS, REALTIME, RW, WR, WW } from "./dependencies.ts";
-import { shortestPath } from "./graph.ts";
-import type { Graph, Hop } from "./graph.ts";
+import { shortestPath, type Graph, type Hop } from "./graph.ts";
 import type { IndexedHistory } from "./indexed-history.ts";
 import type { DataEntry } from "./key-log.ts";
 import type { CycleCase, CycleStep } from "./report.ts";

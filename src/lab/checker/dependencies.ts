@@ -1,8 +1,11 @@
 import { must } from "../../base/assert.ts";
-import { Edges } from "./graph.ts";
-import type { Graph } from "./graph.ts";
-import { isCommittedRead, isDataEntry } from "./indexed-history.ts";
-import type { Entry, IndexedHistory } from "./indexed-history.ts";
+import { Edges, type Graph } from "./graph.ts";
+import {
+  isCommittedRead,
+  isDataEntry,
+  type Entry,
+  type IndexedHistory,
+} from "./indexed-history.ts";
 import type { DataEntry, KeyLog, Observation, Version } from "./key-log.ts";
 import type { DataStep } from "./report.ts";
 

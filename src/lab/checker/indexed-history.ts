@@ -1,14 +1,13 @@
-import { KeyLog } from "./key-log.ts";
-import type { DataEntry, Observation, Step, Version } from "./key-log.ts";
-import { isDataOperation } from "./operation.ts";
-import type {
-  AssignOperation,
-  CrashOperation,
-  DataOperation,
-  KeyRetention,
-  Operation,
-  Poll,
-  Send,
+import { KeyLog, type DataEntry, type Observation, type Step, type Version } from "./key-log.ts";
+import {
+  isDataOperation,
+  type AssignOperation,
+  type CrashOperation,
+  type DataOperation,
+  type KeyRetention,
+  type Operation,
+  type Poll,
+  type Send,
 } from "./operation.ts";
 
 /** An operation that neither sends nor polls. */

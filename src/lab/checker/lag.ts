@@ -1,6 +1,11 @@
 import { must } from "../../base/assert.ts";
-import { isCommittedRead, isDataEntry } from "./indexed-history.ts";
-import type { Entry, IndexedHistory, OtherEntry } from "./indexed-history.ts";
+import {
+  isCommittedRead,
+  isDataEntry,
+  type Entry,
+  type IndexedHistory,
+  type OtherEntry,
+} from "./indexed-history.ts";
 import type { DataEntry } from "./key-log.ts";
 import type { Lag, Report } from "./report.ts";
 import { Series } from "./series.ts";

@@ -1,5 +1,4 @@
-import { isDataEntry } from "./indexed-history.ts";
-import type { Entry, OtherEntry } from "./indexed-history.ts";
+import { isDataEntry, type Entry, type OtherEntry } from "./indexed-history.ts";
 import type { DataEntry, KeyLog, Observation } from "./key-log.ts";
 import type { OrderCase } from "./report.ts";
 

@@ -1,5 +1,4 @@
-import { isDataEntry } from "./indexed-history.ts";
-import type { Entry } from "./indexed-history.ts";
+import { isDataEntry, type Entry } from "./indexed-history.ts";
 import type { DataEntry, Observation, Version } from "./key-log.ts";
 import type { OrderCase } from "./report.ts";
 

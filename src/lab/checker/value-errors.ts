@@ -1,10 +1,13 @@
-import { isCommittedRead } from "./indexed-history.ts";
-import type { IndexedHistory } from "./indexed-history.ts";
-import { atOffset, mustBeVisible } from "./key-log.ts";
-import type { DataEntry, KeyLog, Version } from "./key-log.ts";
+import { isCommittedRead, type IndexedHistory } from "./indexed-history.ts";
+import { atOffset, mustBeVisible, type DataEntry, type KeyLog, type Version } from "./key-log.ts";
 import type { DataOperation } from "./operation.ts";
-import { MAX_SHOWN } from "./report.ts";
-import type { OffsetCase, Point, ProducerCase, ValueCase } from "./report.ts";
+import {
+  MAX_SHOWN,
+  type OffsetCase,
+  type Point,
+  type ProducerCase,
+  type ValueCase,
+} from "./report.ts";
 import { Series } from "./series.ts";
 
 /** Finds `inconsistent-offsets`: different values were observed at the same offset. */

@@ -1,11 +1,11 @@
-import type {
-  RpcAddress,
-  RpcOpening,
-  RpcAdmission,
-  RpcService,
-  RpcStream,
+import {
+  type RpcAddress,
+  type RpcOpening,
+  type RpcAdmission,
+  type RpcService,
+  type RpcStream,
+  addressText,
 } from "../../base/rpc.ts";
-import { addressText } from "../../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";

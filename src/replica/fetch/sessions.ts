@@ -1,5 +1,4 @@
-import type { Random } from "../../base/random.ts";
-import { randomBelow } from "../../base/random.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
 import type { PartitionResponses, FetchTarget } from "./delayed-fetch.ts";

@@ -1,5 +1,4 @@
-import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import { errorCode } from "../../protocol/errors/kafka-error.ts";
+import { type ErrorName, errorCode } from "../../protocol/errors/kafka-error.ts";
 import type {
   DescribeConfigsRequest,
   DescribeConfigsResponse,

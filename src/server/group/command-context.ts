@@ -1,7 +1,6 @@
-import type { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { type KafkaError, type ErrorName, errorCode } from "../../protocol/errors/kafka-error.ts";
 import type { JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
 import type { SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
-import { type ErrorName, errorCode } from "../../protocol/errors/kafka-error.ts";
 import { EMPTY_ASSIGNMENT, type GroupDraft } from "./classic-group.ts";
 import type { HandleContext, CoordinatorResult, Reply, TimerChange } from "../coordinator/core.ts";
 import type { GroupCommand } from "./commands.ts";

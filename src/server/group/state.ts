@@ -1,7 +1,6 @@
 import type { ClassicGroup } from "./classic-group.ts";
 import type { CommittedOffset } from "./records.ts";
-import { TimelineMap } from "../coordinator/timeline.ts";
-import type { Timeline } from "../coordinator/timeline.ts";
+import { TimelineMap, type Timeline } from "../coordinator/timeline.ts";
 
 type PartitionOffsets = TimelineMap<number, CommittedOffset>;
 type TopicOffsetsMap = TimelineMap<string, PartitionOffsets>;

@@ -1,6 +1,5 @@
-import type { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import type { KafkaError, ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
-import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import {
   type ClassicGroup,
   EMPTY_ASSIGNMENT,

@@ -1,6 +1,5 @@
 import { assert, must } from "../../base/assert.ts";
-import type { Clock, Timer } from "../../base/clock.ts";
-import { delay } from "../../base/clock.ts";
+import { type Clock, type Timer, delay } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";

@@ -1,5 +1,4 @@
-import type { RpcAddress, RpcEnd } from "../../base/rpc.ts";
-import { addressText } from "../../base/rpc.ts";
+import { type RpcAddress, type RpcEnd, addressText } from "../../base/rpc.ts";
 import type { Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";

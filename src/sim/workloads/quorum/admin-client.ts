@@ -1,23 +1,17 @@
 import { must } from "../../../base/assert.ts";
 import { ZERO_UUID } from "../../../base/ids.ts";
-import { type Random, randomBelow } from "../../../base/random.ts";
-import { APIS } from "../../../protocol/apis.ts";
+import { randomBelow } from "../../../base/random.ts";
+import { type Api, APIS } from "../../../protocol/apis.ts";
+import type { Encodable, Infer, Message } from "../../../protocol/codec/schema.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import { TOPIC_RESOURCE } from "../../../server/metadata/image.ts";
 import { ConnectionLostError, SimClient } from "../../clients/client.ts";
-import type { SimNet } from "../../runtime/net.ts";
+import { type ClientWorld, ClusterClient } from "../../clients/cluster-client.ts";
 import type { AdminHistory, ExpectedTopic } from "./admin-history.ts";
 
-export interface AdminWorld {
-  readonly net: SimNet;
-  readonly random: Random;
-  readonly history: AdminHistory;
-  /** The client ports of the brokers. */
-  readonly ports: readonly number[];
-  readonly brokerCount: number;
-  readonly sleep: (ms: number) => Promise<void>;
+export interface AdminWorld extends ClientWorld {
+  readonly adminHistory: AdminHistory;
   readonly isOver: () => boolean;
-  readonly nowMs: () => number;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -48,12 +42,15 @@ const DEFINITE_ERRORS = new Set([
 export class AdminClient {
   readonly #world: AdminWorld;
   readonly #name: string;
-  #client: SimClient | null = null;
+  readonly #client: ClusterClient;
+  /** The broker that the last request went to. */
+  #broker: SimClient | null = null;
   #topicCount = 0;
 
   constructor(world: AdminWorld, name: string) {
     this.#world = world;
     this.#name = name;
+    this.#client = new ClusterClient(world, name);
   }
 
   async run(): Promise<void> {
@@ -62,12 +59,12 @@ export class AdminClient {
       await this.#tryOne();
       await sleep(20 + randomBelow(random, 500));
     }
-    this.#client?.close();
+    this.#client.close();
   }
 
   /** Tries to create a new topic until it succeeds. Returns false if the deadline passes first. */
   async createTopicBefore(deadlineMs: number): Promise<boolean> {
-    while (this.#world.nowMs() < deadlineMs) {
+    while (this.#world.clock.nowMs < deadlineMs) {
       const expected = this.#newTopic();
       const outcome = await this.#attempt("create", expected, () => this.#create(expected));
       if (outcome === "done") return true;
@@ -90,8 +87,8 @@ export class AdminClient {
   }
 
   async #tryOne(): Promise<void> {
-    const { random, history } = this.#world;
-    const mine = history.topics.filter(
+    const { random, adminHistory } = this.#world;
+    const mine = adminHistory.topics.filter(
       ({ name, mayExist }) => mayExist && name.startsWith(`${this.#name}-`),
     );
     const expected = mine[randomBelow(random, Math.max(1, mine.length))];
@@ -112,8 +109,8 @@ export class AdminClient {
    * `deleted-topic-stays-deleted`).
    */
   #topicToCreate(): ExpectedTopic {
-    const { random, history } = this.#world;
-    const gone = history.topics.filter(
+    const { random, adminHistory } = this.#world;
+    const gone = adminHistory.topics.filter(
       ({ name, mayExist }) => !mayExist && name.startsWith(`${this.#name}-`),
     );
     const again = gone[randomBelow(random, Math.max(1, gone.length))];
@@ -122,7 +119,7 @@ export class AdminClient {
 
   #newTopic(): ExpectedTopic {
     this.#topicCount += 1;
-    return this.#world.history.newTopic(`${this.#name}-${this.#topicCount}`);
+    return this.#world.adminHistory.newTopic(`${this.#name}-${this.#topicCount}`);
   }
 
   /** Runs one change and records its outcome. If the response is lost, the outcome is unknown. */
@@ -131,32 +128,30 @@ export class AdminClient {
     expected: ExpectedTopic | null,
     change: () => Promise<Outcome>,
   ): Promise<Outcome> {
-    const { history, nowMs } = this.#world;
+    const { adminHistory, clock } = this.#world;
     let outcome: Outcome = "unknown";
-    expected?.events.push(`${Math.round(nowMs())} ms ${what}`);
+    expected?.events.push(`${Math.round(clock.nowMs)} ms ${what}`);
     try {
       outcome = await change();
-      expected?.events.push(`${Math.round(nowMs())} ms ${outcome}`);
+      expected?.events.push(`${Math.round(clock.nowMs)} ms ${outcome}`);
     } catch (error) {
       if (!(error instanceof ConnectionLostError)) throw error;
-      expected?.events.push(`${Math.round(nowMs())} ms connection lost`);
-      this.#client?.close();
-      this.#client = null;
+      expected?.events.push(`${Math.round(clock.nowMs)} ms connection lost`);
     }
     if (outcome === "unknown") {
-      history.unknownCount += 1;
+      adminHistory.unknownCount += 1;
       // Sometimes switch brokers: another one may be able to reach the controller.
-      if (randomBelow(this.#world.random, 2) === 0) this.#client = null;
+      if (randomBelow(this.#world.random, 2) === 0) this.#broker = null;
     }
-    if (outcome === "rejected") history.rejectedCount += 1;
+    if (outcome === "rejected") adminHistory.rejectedCount += 1;
     return outcome;
   }
 
   async #create(expected: ExpectedTopic): Promise<Outcome> {
-    const { random, brokerCount, history } = this.#world;
+    const { random, bootstrapPorts, adminHistory } = this.#world;
     const numPartitions = 1 + randomBelow(random, 2);
-    const replicationFactor = Math.min(brokerCount, randomBelow(random, 4) === 0 ? 1 : 3);
-    const client = await this.#connected();
+    const replicationFactor = Math.min(bootstrapPorts.length, randomBelow(random, 4) === 0 ? 1 : 3);
+    const broker = await this.#pickBroker();
     const wasGone = !expected.mayExist;
     const { pendingChanges } = expected;
     const wasOpen = pendingChanges.create;
@@ -164,15 +159,13 @@ export class AdminClient {
     expected.topicId = null;
     expected.partitionCounts.add(numPartitions);
     pendingChanges.create = true;
-    const { topics } = await this.#withTimeout(
-      client.request(APIS.createTopics, client.version(APIS.createTopics, 7), {
-        topics: [
-          { name: expected.name, numPartitions, replicationFactor, assignments: [], configs: [] },
-        ],
-        timeoutMs: TIMEOUT_MS,
-        validateOnly: false,
-      }),
-    );
+    const { topics } = await this.#request(broker, APIS.createTopics, 7, {
+      topics: [
+        { name: expected.name, numPartitions, replicationFactor, assignments: [], configs: [] },
+      ],
+      timeoutMs: TIMEOUT_MS,
+      validateOnly: false,
+    });
     const result = must(topics[0], "the response has the requested topic");
     const outcome = this.#outcomeOf(result.errorCode);
     if (outcome !== "unknown") pendingChanges.create = wasOpen;
@@ -181,7 +174,7 @@ export class AdminClient {
       if (!wasOpen && !pendingChanges.delete) expected.topicId = result.topicId;
       if (!wasOpen) expected.partitionCounts = new Set([numPartitions]);
       expected.retentions = new Set([null, ...pendingChanges.retentions]);
-      history.onAcked(expected);
+      adminHistory.onAcked(expected);
     } else if (outcome === "rejected" && wasGone && !wasOpen) {
       expected.mayExist = false;
       expected.partitionCounts.clear();
@@ -190,18 +183,16 @@ export class AdminClient {
   }
 
   async #delete(expected: ExpectedTopic): Promise<Outcome> {
-    const { history } = this.#world;
-    const client = await this.#connected();
+    const { adminHistory } = this.#world;
+    const broker = await this.#pickBroker();
     const { pendingChanges } = expected;
     const wasOpen = pendingChanges.delete;
     expected.mayBeGone = true;
     pendingChanges.delete = true;
-    const { responses } = await this.#withTimeout(
-      client.request(APIS.deleteTopics, client.version(APIS.deleteTopics, 6), {
-        topics: [{ name: expected.name, topicId: ZERO_UUID }],
-        timeoutMs: TIMEOUT_MS,
-      }),
-    );
+    const { responses } = await this.#request(broker, APIS.deleteTopics, 6, {
+      topics: [{ name: expected.name, topicId: ZERO_UUID }],
+      timeoutMs: TIMEOUT_MS,
+    });
     const result = must(responses[0], "the response has the requested topic");
     const name = errorName(result.errorCode);
     // An earlier attempt whose response was lost may have deleted the topic.
@@ -210,55 +201,45 @@ export class AdminClient {
     if (outcome !== "unknown") pendingChanges.delete = wasOpen;
     if (outcome !== "done") return outcome;
     expected.mayExist = pendingChanges.create;
-    history.deletedIds.add(result.topicId);
+    adminHistory.deletedIds.add(result.topicId);
     if (!pendingChanges.create) expected.partitionCounts = new Set();
     expected.retentions = new Set([null, ...pendingChanges.retentions]);
     expected.topicId = null;
-    history.onAcked(expected);
+    adminHistory.onAcked(expected);
     return outcome;
   }
 
   async #createPartitions(expected: ExpectedTopic): Promise<Outcome> {
     const count = Math.max(...expected.partitionCounts, 1) + 1;
     if (count > 3) return "rejected";
-    const client = await this.#connected();
+    const broker = await this.#pickBroker();
     expected.partitionCounts.add(count);
-    const { results } = await this.#withTimeout(
-      client.request(APIS.createPartitions, client.version(APIS.createPartitions, 3), {
-        topics: [{ name: expected.name, count, assignments: null }],
-        timeoutMs: TIMEOUT_MS,
-        validateOnly: false,
-      }),
-    );
+    const { results } = await this.#request(broker, APIS.createPartitions, 3, {
+      topics: [{ name: expected.name, count, assignments: null }],
+      timeoutMs: TIMEOUT_MS,
+      validateOnly: false,
+    });
     const outcome = this.#outcomeOf(
       must(results[0], "the response has the requested topic").errorCode,
     );
     if (outcome !== "done") return outcome;
     if (!expected.pendingChanges.create) expected.partitionCounts = new Set([count]);
     expected.mayBeGone = expected.pendingChanges.delete;
-    this.#world.history.onAcked(expected);
+    this.#world.adminHistory.onAcked(expected);
     return outcome;
   }
 
   async #alterConfig(expected: ExpectedTopic): Promise<Outcome> {
     const value = String(1_000_000 + randomBelow(this.#world.random, 1_000_000));
-    const client = await this.#connected();
+    const broker = await this.#pickBroker();
     const { pendingChanges } = expected;
     expected.retentions.add(value);
     pendingChanges.retentions.add(value);
     const config = { name: "retention.ms", configOperation: SET, value };
-    const { responses } = await this.#withTimeout(
-      client.request(
-        APIS.incrementalAlterConfigs,
-        client.version(APIS.incrementalAlterConfigs, 1),
-        {
-          resources: [
-            { resourceType: TOPIC_RESOURCE, resourceName: expected.name, configs: [config] },
-          ],
-          validateOnly: false,
-        },
-      ),
-    );
+    const { responses } = await this.#request(broker, APIS.incrementalAlterConfigs, 1, {
+      resources: [{ resourceType: TOPIC_RESOURCE, resourceName: expected.name, configs: [config] }],
+      validateOnly: false,
+    });
     const outcome = this.#outcomeOf(
       must(responses[0], "the response has the requested resource").errorCode,
     );
@@ -268,73 +249,56 @@ export class AdminClient {
     // A create request with an unknown outcome may still recreate the topic without the override.
     if (pendingChanges.create) expected.retentions.add(null);
     expected.mayBeGone = pendingChanges.delete;
-    this.#world.history.onAcked(expected);
+    this.#world.adminHistory.onAcked(expected);
     return outcome;
   }
 
   /** Requests a preferred leader election for partition 0, which may be a no-op. */
   async #elect({ name }: ExpectedTopic): Promise<Outcome> {
-    const client = await this.#connected();
-    const { errorCode } = await this.#withTimeout(
-      client.request(APIS.electLeaders, client.version(APIS.electLeaders, 2), {
-        electionType: 0,
-        topicPartitions: [{ topic: name, partitions: [0] }],
-        timeoutMs: TIMEOUT_MS,
-      }),
-    );
+    const broker = await this.#pickBroker();
+    const { errorCode } = await this.#request(broker, APIS.electLeaders, 2, {
+      electionType: 0,
+      topicPartitions: [{ topic: name, partitions: [0] }],
+      timeoutMs: TIMEOUT_MS,
+    });
     return this.#outcomeOf(errorCode);
   }
 
   async #producerId(): Promise<Outcome> {
-    const client = await this.#connected();
-    const response = await this.#withTimeout(
-      client.request(APIS.initProducerId, client.version(APIS.initProducerId, 4), {
-        transactionalId: null,
-        transactionTimeoutMs: 60_000,
-        producerId: -1,
-        producerEpoch: -1,
-        enable2Pc: false,
-        keepPreparedTxn: false,
-      }),
-    );
-    if (response.errorCode === 0) this.#world.history.onProducerId(response.producerId);
+    const broker = await this.#pickBroker();
+    const response = await this.#request(broker, APIS.initProducerId, 4, {
+      transactionalId: null,
+      transactionTimeoutMs: 60_000,
+      producerId: -1,
+      producerEpoch: -1,
+      enable2Pc: false,
+      keepPreparedTxn: false,
+    });
+    if (response.errorCode === 0) this.#world.adminHistory.onProducerId(response.producerId);
     return this.#outcomeOf(response.errorCode);
   }
 
-  async #connected(): Promise<SimClient> {
-    const { net, random, ports } = this.#world;
-    if (this.#client?.isOpen === true && randomBelow(random, 10) > 0) return this.#client;
-    this.#client?.close();
-    const port = must(ports[randomBelow(random, ports.length)], "the cluster has a broker");
-    const connecting = SimClient.connect(net, port, this.#name);
-    try {
-      this.#client = await this.#withTimeout(connecting);
-    } catch (error) {
-      // Close the connection if it is established after the timeout.
-      void connecting.then(
-        (client) => client.close(),
-        () => undefined,
-      );
-      throw error;
+  /** Usually keeps the previous broker, as a real client does. Throws ConnectionLostError. */
+  async #pickBroker(): Promise<SimClient> {
+    if (this.#broker?.isOpen !== true || randomBelow(this.#world.random, 10) === 0) {
+      this.#broker = await this.#client.any();
     }
-    return this.#client;
+    return this.#broker;
   }
 
-  /**
-   * Rejects with ConnectionLostError if the promise takes too long, for example because the broker
-   * is paused.
-   */
-  async #withTimeout<T>(promise: Promise<T>): Promise<T> {
-    const late = this.#world.sleep(2 * TIMEOUT_MS).then(() => {
-      throw new ConnectionLostError("The request timed out");
-    });
-    late.catch(() => undefined);
-    return Promise.race([promise, late]);
+  /** Waits longer than the request's own timeout, so that a live broker can report that it expired. */
+  #request<Req extends Message, Res extends Message>(
+    broker: SimClient,
+    api: Api<Req, Res>,
+    version: number,
+    body: Encodable<Req>,
+  ): Promise<Infer<Res>> {
+    return this.#client.request(broker, api, { version, body, timeoutMs: 2 * TIMEOUT_MS });
   }
 
   /** Maps an error code to the outcome of the change. */
   #outcomeOf(errorCode: number): Outcome {
-    this.#world.history.onErrorCode(errorCode);
+    this.#world.adminHistory.onErrorCode(errorCode);
     if (errorCode === 0) return "done";
     return DEFINITE_ERRORS.has(errorName(errorCode)) ? "rejected" : "unknown";
   }

@@ -163,19 +163,9 @@ class QuorumScenario {
   }
 
   #client(name: string): AdminClient {
-    const { net, brokers } = this.#world;
-    const { history } = this;
+    const world = this.#world.clientWorld(name);
     return new AdminClient(
-      {
-        net,
-        history,
-        random: this.#random.fork(name),
-        brokerCount: brokers.length,
-        ports: brokers.map(({ options }) => options.clientPort),
-        sleep: (ms) => this.#world.sleep(ms),
-        isOver: () => this.#isOver,
-        nowMs: () => this.#world.clock.nowMs,
-      },
+      { ...world, adminHistory: this.history, isOver: () => this.#isOver },
       name,
     );
   }
