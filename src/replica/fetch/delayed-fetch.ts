@@ -3,7 +3,7 @@ import type { Uuid } from "../../base/ids.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchResponse } from "../../protocol/messages/01-fetch.ts";
-import type { Deadline, Deadlines, Expirable } from "../partition/delayed.ts";
+import type { Deadlines, Expirable } from "../partition/delayed.ts";
 import type {
   PartitionWatcher,
   ReadableFollower,
@@ -11,6 +11,7 @@ import type {
 } from "../partition/readable-partition.ts";
 import { readRecords } from "./read-records.ts";
 import { toKafkaError } from "../partition/rejection.ts";
+import type { Timer } from "../../base/clock.ts";
 
 /**
  * One partition requested by a Fetch. Immutable, because fetch sessions reuse it across requests.
@@ -155,7 +156,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   readonly #options: FetchOptions;
   readonly #startMs: number;
   #watched: readonly ReadablePartition[] = [];
-  #deadline: Deadline | null = null;
+  #deadline: Timer | null = null;
   #wake: ((reason: WakeReason) => void) | null = null;
   /** Bytes read in the last pass, plus the bytes that have become readable since. */
   #availableBytes = 0;

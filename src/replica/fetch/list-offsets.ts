@@ -1,6 +1,7 @@
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { ReadablePartition } from "../partition/readable-partition.ts";
+import type { TimestampedOffset } from "../../storage/segment/timestamp-search.ts";
 
 /**
  * ListOffsets timestamp that requests the latest offset. Like the constants below, it names a
@@ -16,14 +17,7 @@ export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6n;
 /** The partition offset that bounds what a reader may see. */
 export type ReadEnd = "highWatermark" | "lastStableOffset" | "logEndOffset";
 
-/** The result of a ListOffsets lookup. A field that is unknown or does not apply is -1. */
-export interface FoundOffset {
-  readonly offset: number;
-  readonly timestampMs: number;
-  readonly leaderEpoch: number;
-}
-
-const NOT_FOUND: FoundOffset = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
+const NOT_FOUND: TimestampedOffset = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
 
 /**
  * Looks up the offset for a ListOffsets query. The result never lies beyond `readEnd`: the high
@@ -37,7 +31,7 @@ export async function findOffset(
   partition: ReadablePartition,
   query: { readonly timestamp: bigint; readonly readEnd: ReadEnd },
   offload: Offload,
-): Promise<FoundOffset> {
+): Promise<TimestampedOffset> {
   const endOffset = partition[query.readEnd];
   switch (query.timestamp) {
     case LATEST_TIMESTAMP:

@@ -139,7 +139,7 @@ export class AckGroup implements Expirable {
   readonly #acks: GroupAck[] = [];
   #pendingCount = 0;
   #resolve: (() => void) | null = null;
-  #deadline: Deadline | null = null;
+  #deadline: Timer | null = null;
 
   /** Adds a partition's ack to the group. Must be called before `wait`. */
   add(source: AckSource, endOffset: number, kind: AckKind): PendingAck {
@@ -213,11 +213,6 @@ class GroupAck implements PendingAck {
   }
 }
 
-/** A handle to a deadline registered with Deadlines. */
-export interface Deadline {
-  cancel(): void;
-}
-
 /** The part of a clock or timer queue that Deadlines uses. */
 export interface DeadlineTimers {
   after(delayMs: number, callback: () => void): Timer;
@@ -264,7 +259,7 @@ export class Deadlines {
    * Schedules `parked` to expire after `delayMs`, capped at MAX_PARKED_MS, unless the deadline is
    * cancelled first.
    */
-  add(delayMs: number, parked: Expirable): Deadline {
+  add(delayMs: number, parked: Expirable): Timer {
     const nowMs = this.#clock.nowMs();
     const dueMs = nowMs + Math.min(Math.max(0, delayMs), MAX_PARKED_MS);
     const index = Math.ceil(dueMs / this.#granularityMs);
@@ -291,7 +286,7 @@ export class Deadlines {
  * A node in a bucket's circular doubly linked list. A Set would be slower, because hashing and
  * shrinking call into the V8 runtime.
  */
-class Link implements Deadline {
+class Link implements Timer {
   /** The parked request, or null for the sentinel node that represents the bucket. */
   readonly parked: Expirable | null;
   next: Link = this;

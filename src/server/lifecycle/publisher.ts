@@ -20,6 +20,7 @@ import { findPartition } from "../metadata/image-queries.ts";
 import { replicaDirectory } from "../metadata/replica-directories.ts";
 import { toLogConfig, type TopicConfigs } from "../metadata/topic-configs.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
+import type { FollowerAssignment } from "../../replica/partition/assignments.ts";
 
 /** The part of a topic's config that its replicas need. */
 export interface PublishedConfig {
@@ -48,13 +49,6 @@ export interface PublishedLeadership extends PublishedReplica {
   readonly isElectableElsewhere: boolean;
 }
 
-export interface PublishedFollower extends PublishedReplica {
-  /** Broker id of the leader, or NO_LEADER. */
-  readonly leaderId: number;
-  /** Whether this broker's replica is in the ISR. */
-  readonly isInSync: boolean;
-}
-
 /** The part of ReplicaManager that the metadata publisher calls. `P` is its partition type. */
 export interface ReplicaHost<P> {
   /** Sets the image in which topics are looked up from now on. */
@@ -67,7 +61,7 @@ export interface ReplicaHost<P> {
   maybeLeadDeferred(leadership: PublishedLeadership): boolean;
   /** Creates the deferred partitions that no request has used yet. */
   createDeferred(): Promise<void>;
-  becomeFollower(follower: PublishedFollower): Promise<void>;
+  becomeFollower(follower: FollowerAssignment): Promise<void>;
   /**
    * Removes a replica and deletes its log. Later operations on a partition with the same name wait
    * for the deletion.

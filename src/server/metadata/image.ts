@@ -144,7 +144,7 @@ export function namesWithConfigs(image: MetadataImage, resourceType: number): re
   );
 }
 
-const NO_CONFIG: ConfigImage = new Map();
+export const NO_CONFIG: ConfigImage = new Map();
 
 /**
  * Returns the dynamic config set directly on a resource, without defaults. Empty if there is none.

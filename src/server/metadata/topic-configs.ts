@@ -5,6 +5,7 @@ import {
   clusterOverrides,
   type ConfigImage,
   type MetadataImage,
+  NO_CONFIG,
 } from "./image.ts";
 import {
   isTopicConfigKey,
@@ -64,8 +65,6 @@ interface DynamicConfigs {
   readonly cluster: ConfigImage;
   readonly broker: ConfigImage;
 }
-
-const NO_CONFIG: ConfigImage = new Map();
 
 /**
  * Resolves and validates topic configs. In order of precedence: topic overrides, this broker's

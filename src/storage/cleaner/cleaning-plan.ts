@@ -1,4 +1,5 @@
 import { must } from "../../base/assert.ts";
+import type { SegmentSummary } from "../log/types.ts";
 
 const MAX_RELATIVE_OFFSET = 0x7fffffff;
 /**
@@ -8,17 +9,6 @@ const MAX_RELATIVE_OFFSET = 0x7fffffff;
  */
 const MAX_DIRTY_SEGMENTS = 128;
 const MAX_GROUP_SEGMENTS = 64;
-
-/** The properties of a segment that compaction planning needs. */
-export interface CleanableSegment {
-  readonly baseOffset: number;
-  /** The next segment's base offset. */
-  readonly endOffset: number;
-  readonly sizeBytes: number;
-  /** The max timestamp in the segment, or -1 if no record has one. */
-  readonly maxTimestampMs: number;
-  readonly isActive: boolean;
-}
 
 /** The offsets and times that bound a cleaning round. */
 export interface CleaningLimits {
@@ -43,7 +33,7 @@ export interface CleaningPlan {
   /** Dirty bytes as a fraction of all cleanable bytes. */
   readonly dirtyRatio: number;
   /** All segments that the round rewrites, both clean and dirty. */
-  readonly segments: readonly CleanableSegment[];
+  readonly segments: readonly SegmentSummary[];
 }
 
 /**
@@ -51,7 +41,7 @@ export interface CleaningPlan {
  * LogCleanerManager.cleanableOffsets.
  */
 export function planCleaning(
-  segments: readonly CleanableSegment[],
+  segments: readonly SegmentSummary[],
   limits: CleaningLimits,
 ): CleaningPlan {
   const lastBase = must(segments.at(-1), "a log must have a segment").baseOffset;
@@ -81,7 +71,7 @@ export function planCleaning(
     ({ baseOffset, endOffset }) =>
       baseOffset < firstUncleanableOffset && endOffset <= firstUncleanableOffset,
   );
-  const sizeOf = (some: readonly CleanableSegment[]): number =>
+  const sizeOf = (some: readonly SegmentSummary[]): number =>
     some.reduce((total, { sizeBytes }) => total + sizeBytes, 0);
   const dirty = cleanable.filter((segment) => segment.endOffset > firstDirtyOffset);
   const dirtyBytes = sizeOf(dirty);

@@ -29,11 +29,10 @@ import {
   writeVarlong,
 } from "../../protocol/records/varint.ts";
 import type { CleanedTransactions } from "./cleaned-transactions.ts";
+import { ABORT, COMMIT } from "../format/end-marker.ts";
 
 /** Max decompressed size of a batch. A log that contains a larger one cannot be compacted. */
 const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
-const ABORT = 0;
-const COMMIT = 1;
 
 /** The inputs of one cleaning round that determine which records are retained. */
 export interface CompactionRules {

@@ -14,12 +14,7 @@ import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.
 import { readFirstHeader } from "../segment/batch-source.ts";
 import { CleanedTransactions } from "./cleaned-transactions.ts";
 import { CleaningAbortedError, CleanerThrottle } from "./throttle.ts";
-import {
-  type CleanableSegment,
-  type CleaningPlan,
-  groupSegments,
-  planCleaning,
-} from "./cleaning-plan.ts";
+import { type CleaningPlan, groupSegments, planCleaning } from "./cleaning-plan.ts";
 import type { CompactionRules } from "./compaction.ts";
 import type { Log } from "../log/log.ts";
 import type { LogSegments } from "../log/segments.ts";
@@ -28,6 +23,7 @@ import type { ProducerSnapshotEntry } from "../format/producer-snapshot.ts";
 import type { Segment } from "../segment/segment.ts";
 import { cleanGroup, buildOffsetMap } from "./segment-cleaner.ts";
 import { removeCleaned, swapSegments } from "../segment/swap.ts";
+import type { SegmentSummary } from "../log/types.ts";
 
 export interface LogCleanerDependencies {
   readonly disk: Disk;
@@ -383,7 +379,7 @@ export function isCleaningInterrupted(error: unknown): boolean {
  * Summarizes the log's segments for planning. Timestamps require loading the indexes, so they are
  * fetched only if min.compaction.lag.ms is set.
  */
-async function cleanableSegments(log: Log): Promise<readonly CleanableSegment[]> {
+async function cleanableSegments(log: Log): Promise<readonly SegmentSummary[]> {
   if (log.config.minCompactionLagMs > 0) return await log.segmentSummaries();
   const { list } = log.segments;
   return list.map(({ baseOffset, sizeBytes, state }, index) => ({

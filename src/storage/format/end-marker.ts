@@ -3,8 +3,8 @@ import { batchBaseOffset, batchRecordCount } from "../../protocol/records/batch.
 import { batchBody, iterateRecords, type Record } from "../../protocol/records/record.ts";
 
 /** Values of Kafka's ControlRecordType. */
-const ABORT = 0;
-const COMMIT = 1;
+export const ABORT = 0;
+export const COMMIT = 1;
 
 /**
  * A transaction marker: the control record that commits or aborts a producer's transaction in one

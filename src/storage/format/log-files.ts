@@ -28,7 +28,7 @@ export interface LogFiles {
   readonly strayIndexBases: readonly number[];
 }
 
-const INDEX_SUFFIXES: readonly SegmentSuffix[] = [".index", ".timeindex", ".txnindex"];
+export const INDEX_SUFFIXES: readonly SegmentSuffix[] = [".index", ".timeindex", ".txnindex"];
 
 /**
  * Lists and classifies the files in a partition directory. Returns null if it does not exist.

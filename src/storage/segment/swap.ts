@@ -8,7 +8,7 @@ import {
   SEGMENT_SUFFIXES,
   type SegmentSuffix,
 } from "../format/file-names.ts";
-import { removeFile } from "../format/log-files.ts";
+import { removeFile, INDEX_SUFFIXES } from "../format/log-files.ts";
 
 /** Suffix of a file that the cleaner is writing, or was writing when the process crashed. */
 const CLEANED_SUFFIX = ".cleaned";
@@ -19,8 +19,6 @@ const CLEANED_SUFFIX = ".cleaned";
 const SWAP_SUFFIX = ".swap";
 /** Suffix of a file that is waiting to be deleted. Reads that already have it open can continue. */
 export const DELETED_SUFFIX = ".deleted";
-
-const INDEX_SUFFIXES: readonly SegmentSuffix[] = [".index", ".timeindex", ".txnindex"];
 
 /**
  * Returns the temporary `.cleaned` path of a segment file. The `.log` file and all three indexes

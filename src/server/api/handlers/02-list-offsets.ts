@@ -8,7 +8,6 @@ import {
   EARLIEST_PENDING_UPLOAD_TIMESTAMP,
   EARLIEST_TIMESTAMP,
   findOffset,
-  type FoundOffset,
   type ReadEnd,
   LATEST_TIERED_TIMESTAMP,
   LATEST_TIMESTAMP,
@@ -19,6 +18,7 @@ import type { ReadScope } from "../../../replica/partition/readable-partition.ts
 import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { DEBUGGING_REPLICA_ID } from "../read-replicas.ts";
+import type { TimestampedOffset } from "../../../storage/segment/timestamp-search.ts";
 
 // ListOffsets, versions 1-11: looks up an offset by timestamp, or a special position such as
 // earliest or latest.
@@ -127,7 +127,7 @@ async function lookUpOffset(
   const rejection = partition.rejection(request.currentLeaderEpoch);
   if (rejection !== null) throw new KafkaError(rejection);
   const { readEnd } = query;
-  const found: FoundOffset = await findOffset(partition, { timestamp, readEnd }, offload);
+  const found: TimestampedOffset = await findOffset(partition, { timestamp, readEnd }, offload);
   // Leadership may have been lost during the search, which makes the result stale.
   const end = partition.rejection(-1);
   if (end !== null) throw new KafkaError(end);

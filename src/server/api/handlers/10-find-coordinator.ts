@@ -9,15 +9,10 @@ import type { FindCoordinatorResponse } from "../../../protocol/messages/10-find
 import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { GROUP_METADATA_TOPIC } from "../../metadata/topic-names.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import type { ApiError } from "../../controller/controller.ts";
+import type { BrokerEndPoint } from "../../metadata/image-queries.ts";
 
 type Coordinator = FindCoordinatorResponse["coordinators"][number];
-
-/** A coordinator's advertised address on the listener that the client used. */
-export interface CoordinatorEndpoint {
-  readonly nodeId: number;
-  readonly host: string;
-  readonly port: number;
-}
 
 export interface FindCoordinatorDeps {
   readonly coordinator: GroupCoordinator;
@@ -31,7 +26,7 @@ export interface FindCoordinatorDeps {
     topic: string,
     partitionIndex: number,
     listenerName: string,
-  ) => CoordinatorEndpoint | null;
+  ) => BrokerEndPoint | null;
 }
 
 const GROUP_KEY_TYPE = 0;
@@ -75,11 +70,6 @@ export function findCoordinatorHandler(
   });
 }
 
-interface Rejection {
-  readonly name: ErrorName;
-  readonly message: string;
-}
-
 /**
  * Validates the request and ensures that `__consumer_offsets` exists. Returns an error that applies
  * to every key, or null.
@@ -88,7 +78,7 @@ async function prepare(
   deps: FindCoordinatorDeps,
   keyType: number,
   keys: readonly string[],
-): Promise<Rejection | null> {
+): Promise<ApiError | null> {
   if (keyType === TRANSACTION_KEY_TYPE) {
     return { name: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", message: NO_TRANSACTIONS };
   }

@@ -2,6 +2,7 @@ import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import type { ApiVersionsRequest } from "../../../protocol/messages/18-api-versions.ts";
 import { type ApiHandler, handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import type { FeatureRange } from "../../metadata/image.ts";
 
 // ApiVersions, versions 0-5: lists the supported APIs and the cluster's features. The dispatcher
 // responds to newer versions itself, in version 0.
@@ -9,13 +10,6 @@ import { type ApiHandler, handlerFor, type TypedApiHandler } from "../api-handle
 // - v3: client software name and version (KIP-511), features (KIP-584)
 // - v4: a supported feature's min level may be 0 (KAFKA-17011)
 // - v5: the cluster id and node id that the client expects (KIP-1242)
-
-/** The range of levels that this software supports for one feature. */
-export interface FeatureRange {
-  readonly name: string;
-  readonly minVersion: number;
-  readonly maxVersion: number;
-}
 
 /**
  * The cluster's finalized feature levels. `epoch` is the metadata log offset at which they were

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { type Disk, DiskError } from "../../../base/disk.ts";
+import { type Disk, DiskError, type DiskSpace } from "../../../base/disk.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type {
@@ -31,7 +31,7 @@ export function describeLogDirsHandler(
   const { logs } = dependencies;
   return handlerFor(APIS.describeLogDirs, async (request) => {
     const isWanted = partitionFilter(request);
-    const spaces = new Map<string, Space | null>();
+    const spaces = new Map<string, DiskSpace | null>();
     for (const { path, isOnline } of logs.directories) {
       if (isOnline) spaces.set(path, await spaceOf(dependencies.disk, path));
     }
@@ -58,13 +58,8 @@ function partitionFilter({ topics }: DescribeLogDirsRequest): (log: StoredLog) =
   return ({ topic, partitionIndex }) => wanted.get(topic)?.has(partitionIndex) === true;
 }
 
-interface Space {
-  readonly totalBytes: number;
-  readonly usableBytes: number;
-}
-
 /** Returns the size and free space of a directory's volume, or null if statfs fails. */
-async function spaceOf(disk: Pick<Disk, "statfs">, path: string): Promise<Space | null> {
+async function spaceOf(disk: Pick<Disk, "statfs">, path: string): Promise<DiskSpace | null> {
   try {
     return await disk.statfs(path);
   } catch (error) {
@@ -73,7 +68,7 @@ async function spaceOf(disk: Pick<Disk, "statfs">, path: string): Promise<Space 
   }
 }
 
-function describe(path: string, logs: readonly StoredLog[], space: Space): Directory {
+function describe(path: string, logs: readonly StoredLog[], space: DiskSpace): Directory {
   const topics = new Map<string, Topic>();
   for (const { topic, partitionIndex, sizeBytes, offsetLag, isFuture } of logs) {
     const entry = topics.get(topic) ?? { name: topic, partitions: [] };

@@ -10,7 +10,6 @@ import {
 import { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
 import {
   BrokerMetadataPublisher,
-  type PublishedFollower,
   type PublishedLeadership,
   type PublishedConfig,
 } from "../../../../src/server/lifecycle/publisher.ts";
@@ -18,6 +17,7 @@ import { LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import type { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { DEFAULTS } from "../controller/cluster-image.ts";
 import { CONFIG_RULES } from "../controller/fake-controller.ts";
+import type { FollowerAssignment } from "../../../../src/replica/partition/assignments.ts";
 
 const DIRECTORY_ID = "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid;
 
@@ -80,7 +80,7 @@ export class RecordingHost {
     );
   }
 
-  async becomeFollower(follower: PublishedFollower): Promise<void> {
+  async becomeFollower(follower: FollowerAssignment): Promise<void> {
     const { topic, topicId, partitionIndex, leaderId } = follower;
     await this.#wait();
     this.offline.delete(`${topicId}-${partitionIndex}`);

@@ -2,16 +2,16 @@ import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { CleaningAbortedError, CleanerThrottle } from "../../../../src/storage/cleaner/throttle.ts";
 import {
-  type CleanableSegment,
   type CleaningLimits,
   groupSegments,
   planCleaning,
 } from "../../../../src/storage/cleaner/cleaning-plan.ts";
 import { OffsetMap } from "../../../../src/storage/cleaner/offset-map.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
+import type { SegmentSummary } from "../../../../src/storage/log/types.ts";
 
 /** Builds segments of 100 offsets and 1000 bytes each. The last one is active. */
-function segments(count: number): CleanableSegment[] {
+function segments(count: number): SegmentSummary[] {
   return Array.from({ length: count }, (_, index) => ({
     baseOffset: 100 * index,
     endOffset: 100 * index + 100,
