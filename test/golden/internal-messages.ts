@@ -1,6 +1,6 @@
 import * as consumerGroup from "../../src/protocol/messages/internal/consumer-group.ts";
 import * as consumerProtocol from "../../src/protocol/messages/internal/consumer-protocol.ts";
-import * as controlRecords from "../../src/protocol/messages/internal/control-records.ts";
+import * as controlRecords from "./schemas/control-records.ts";
 import * as groupMetadata from "../../src/protocol/messages/internal/group-metadata.ts";
 import * as groupOffsets from "../../src/protocol/messages/internal/group-offsets.ts";
 import * as headers from "../../src/protocol/messages/internal/headers.ts";

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, message } from "../../codec/schema.ts";
+import { type Infer, int16, int32, message } from "../../../src/protocol/codec/schema.ts";
 
 /** Kafka's ControlRecordTypeSchema. */
 export const controlRecordTypeSchema = message(

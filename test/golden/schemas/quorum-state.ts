@@ -1,4 +1,12 @@
-import { array, type Infer, int32, int64, message, string, uuid } from "../../codec/schema.ts";
+import {
+  array,
+  type Infer,
+  int32,
+  int64,
+  message,
+  string,
+  uuid,
+} from "../../../src/protocol/codec/schema.ts";
 
 /** Kafka's QuorumStateData. */
 export const quorumStateData = message(
