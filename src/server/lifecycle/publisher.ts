@@ -20,7 +20,11 @@ import { findPartition } from "../metadata/image-queries.ts";
 import { replicaDirectory } from "../metadata/replica-directories.ts";
 import { toLogConfig, type TopicConfigs } from "../metadata/topic-configs.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
-import type { FollowerAssignment } from "../../replica/partition/assignments.ts";
+import type {
+  FollowerAssignment,
+  LeaderAssignment,
+  ReplicaAssignment,
+} from "../../replica/partition/assignments.ts";
 
 /** The part of a topic's config that its replicas need. */
 export interface PublishedConfig {
@@ -29,36 +33,16 @@ export interface PublishedConfig {
   readonly isUncleanElectionEnabled: boolean;
 }
 
-/** A replica assigned to this broker, as passed to ReplicaManager. */
-export interface PublishedReplica extends PublishedConfig {
-  readonly topic: string;
-  readonly partitionIndex: number;
-  readonly topicId: Uuid;
-  readonly directoryId: Uuid;
-  readonly leaderEpoch: number;
-}
-
-export interface PublishedLeadership extends PublishedReplica {
-  readonly partitionEpoch: number;
-  readonly replicas: readonly number[];
-  readonly isr: readonly number[];
-  /**
-   * Whether another replica is in the ISR or ELR, so that the controller could elect it without
-   * this broker's involvement (rule `leader-lease`).
-   */
-  readonly isElectableElsewhere: boolean;
-}
-
 /** The part of ReplicaManager that the metadata publisher calls. `P` is its partition type. */
 export interface ReplicaHost<P> {
   /** Sets the image in which topics are looked up from now on. */
   setClusterTopics(image: MetadataImage): void;
-  becomeLeader(leadership: PublishedLeadership): Promise<P>;
+  becomeLeader(leadership: LeaderAssignment): Promise<P>;
   /**
    * Takes leadership of a new partition but defers creating its log until first use. Returns false,
    * having done nothing, if the partition cannot be deferred.
    */
-  maybeLeadDeferred(leadership: PublishedLeadership): boolean;
+  maybeLeadDeferred(leadership: LeaderAssignment): boolean;
   /** Creates the deferred partitions that no request has used yet. */
   createDeferred(): Promise<void>;
   becomeFollower(follower: FollowerAssignment): Promise<void>;
@@ -342,7 +326,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     topic: TopicImage,
     partition: PartitionImage,
     topicConfig: PublishedConfig,
-  ): PublishedLeadership {
+  ): LeaderAssignment {
     const { partitionEpoch, replicas, isr, eligibleLeaderReplicas } = partition;
     const others = replicas.filter((brokerId) => brokerId !== this.#nodeId);
     const isEligible = (brokerId: number): boolean =>
@@ -360,7 +344,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     topic: TopicImage,
     partition: PartitionImage,
     topicConfig: PublishedConfig,
-  ): PublishedReplica {
+  ): ReplicaAssignment {
     const { partitionIndex, leaderEpoch } = partition;
     return {
       topic: topic.name,

@@ -10,14 +10,16 @@ import {
 import { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
 import {
   BrokerMetadataPublisher,
-  type PublishedLeadership,
   type PublishedConfig,
 } from "../../../../src/server/lifecycle/publisher.ts";
 import { LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import type { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { DEFAULTS } from "../controller/cluster-image.ts";
 import { CONFIG_RULES } from "../controller/fake-controller.ts";
-import type { FollowerAssignment } from "../../../../src/replica/partition/assignments.ts";
+import type {
+  FollowerAssignment,
+  LeaderAssignment,
+} from "../../../../src/replica/partition/assignments.ts";
 
 const DIRECTORY_ID = "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid;
 
@@ -27,7 +29,7 @@ const DIRECTORY_ID = "rVOkE_ZvVwdXAkHJFrWK8g" as Uuid;
  */
 export class RecordingHost {
   readonly events: string[] = [];
-  readonly led = new Map<string, PublishedLeadership>();
+  readonly led = new Map<string, LeaderAssignment>();
   /** The last config update of each topic. */
   readonly configs = new Map<string, PublishedConfig>();
   /** The offline partitions, as `topicId-partition`. */
@@ -40,7 +42,7 @@ export class RecordingHost {
     this.#wait = wait;
   }
 
-  async becomeLeader(leadership: PublishedLeadership): Promise<PublishedLeadership> {
+  async becomeLeader(leadership: LeaderAssignment): Promise<LeaderAssignment> {
     await this.#wait();
     const { topicId, partitionIndex } = leadership;
     if (this.openError !== null) {
@@ -55,9 +57,9 @@ export class RecordingHost {
   }
 
   /** The partitions waiting for `makeDeferred`, or null to disable deferral. */
-  deferred: PublishedLeadership[] | null = null;
+  deferred: LeaderAssignment[] | null = null;
 
-  maybeLeadDeferred(leadership: PublishedLeadership): boolean {
+  maybeLeadDeferred(leadership: LeaderAssignment): boolean {
     this.deferred?.push(leadership);
     return this.deferred !== null;
   }
