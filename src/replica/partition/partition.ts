@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { batchBaseSequence, batchProducerId } from "../../protocol/records/batch.ts";
 import type { LogAppendResult, LogConfig } from "../../storage/log/log.ts";
 import {
   isrSizesOf,
@@ -34,6 +35,7 @@ import type {
   LedPartition,
   LedPartitionWatcher,
 } from "../stream/replication-ports.ts";
+import { UnknownProducers } from "./unknown-producers.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
 
@@ -90,6 +92,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   #highWatermark: number;
   /** Keeps appends in arrival order while an earlier batch is being decompressed. */
   readonly #appendQueue = new Mailbox();
+  /** Created on first use, because producers almost always start at sequence number 0. */
+  #unknownProducers: UnknownProducers | null = null;
   readonly #exposed = new ExposedBytes();
   #onRecovered: () => void = () => undefined;
   readonly #acks = new PartitionAcks();
@@ -254,10 +258,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * (invariant `retry-returns-same-offset`).
    *
    * Throws KafkaError and appends nothing on any error from `rejection` or Log.append, or with
-   * NOT_ENOUGH_REPLICAS (rule `strict-min-isr`).
+   * NOT_ENOUGH_REPLICAS (rules `strict-min-isr` and `first-batch-first`).
    */
   append(batch: Buffer, options: AppendOptions): LogAppendResult {
     this.#checkAppendable(options);
+    this.#checkFirstSequence(batch);
     if (this.#leadership.replicas.length > 1) {
       this.#isr.willAppend(this.log.writtenEndOffset, this.#context.nowMs());
     }
@@ -520,11 +525,31 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
   }
 
+  /**
+   * Rejects a batch that may have overtaken its producer's first one (rule `first-batch-first`).
+   * Every client retries NOT_ENOUGH_REPLICAS, which Kafka also uses to make a producer retry
+   * (KIP-890).
+   */
+  #checkFirstSequence(batch: Buffer): void {
+    const producerId = batchProducerId(batch);
+    const sequence = batchBaseSequence(batch);
+    if (producerId < 0 || sequence <= 0 || this.log.hasSeenProducer(producerId)) return;
+    // Without a lease, the earlier batches may be on a newer leader.
+    if (!this.mayAck) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+    this.#unknownProducers ??= new UnknownProducers();
+    if (this.#unknownProducers.admit(batch, this.#context.nowMs())) return;
+    throw new KafkaError(
+      "NOT_ENOUGH_REPLICAS",
+      `Producer ${producerId} is new to this partition but sent sequence number ${sequence}; waiting for its earlier batches. Retry the request.`,
+    );
+  }
+
   #checkAppendable({ requiredAcks }: AppendOptions): void {
     const rejection = this.rejection(-1);
-    if (rejection !== null) throw new KafkaError(rejection);
-    if (requiredAcks === -1 && !hasEnoughInsyncReplicas(this.#isrSizes)) {
-      throw new KafkaError("NOT_ENOUGH_REPLICAS");
+    if (rejection !== null || (requiredAcks === -1 && !hasEnoughInsyncReplicas(this.#isrSizes))) {
+      // The rejected batch may be the one that an unknown producer's later batch is waiting for.
+      this.#unknownProducers = null;
+      throw new KafkaError(rejection ?? "NOT_ENOUGH_REPLICAS");
     }
     const { latestLeaderEpoch } = this.log;
     if (latestLeaderEpoch > this.#leadership.leaderEpoch) {

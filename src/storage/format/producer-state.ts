@@ -20,6 +20,8 @@ import type { ProducerSnapshotEntry } from "./producer-snapshot.ts";
  * requests of an idempotent producer.
  */
 const RETAINED_BATCH_COUNT = 5;
+/** Max number of expired producer ids that a log remembers. */
+export const MAX_EXPIRED_IDS = 1_000;
 const INT32_MAX = 0x7fffffff;
 const NO_SEQUENCE = -1;
 /**
@@ -88,6 +90,8 @@ export interface CompletedTransaction {
  */
 export class ProducerState {
   readonly #producers = new Map<number, Producer>();
+  /** The most recently expired producer ids, oldest first. Snapshots do not include them. */
+  #expiredIds: readonly number[] = [];
   #maxProducerId = -1;
   /**
    * Maps the first offset of each open transaction to its producer id, in ascending offset order.
@@ -108,10 +112,16 @@ export class ProducerState {
     return this.#maxProducerId;
   }
 
+  /** Whether the producer has state here, or is among the most recently expired ones. */
+  hasSeen(producerId: number): boolean {
+    return this.#producers.has(producerId) || this.#expiredIds.includes(producerId);
+  }
+
   /**
    * Validates a batch against its producer's state before it is appended. Returns the original
    * batch if this is a retry of one of the last five, otherwise null. An unknown producer may start
-   * at any sequence, because its state may have expired.
+   * at any sequence, because its state may have expired; the partition leader decides when (rule
+   * `first-batch-first`).
    *
    * Throws KafkaError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER or INVALID_TXN_STATE for
    * a data batch, and INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED for a marker.
@@ -190,11 +200,14 @@ export class ProducerState {
 
   /** Expires the producers that have no open transaction and have not written since `limitMs`. */
   removeSeenBefore(limitMs: number): void {
+    const expiredIds = [...this.#expiredIds];
     for (const [producerId, producer] of this.#producers) {
       if (producer.currentTxnFirstOffset < 0 && producer.seenAtMs < limitMs) {
         this.#producers.delete(producerId);
+        expiredIds.push(producerId);
       }
     }
+    this.#expiredIds = expiredIds.slice(-MAX_EXPIRED_IDS);
   }
 
   /**

@@ -237,6 +237,11 @@ export class Log {
     return this.#state.producers.snapshot();
   }
 
+  /** Whether the log has state for the producer, or has recently expired it. */
+  hasSeenProducer(producerId: number): boolean {
+    return this.#state.producers.hasSeen(producerId);
+  }
+
   /** Sets the log's only listener, replacing any previous one. */
   setListener(listener: LogListener): void {
     this.#listener = listener;

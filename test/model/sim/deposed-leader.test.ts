@@ -18,12 +18,12 @@ const { topic, partitionIndex } = PARTITION;
 type SendRequest = (client: ClusterClient, brokerId: number) => Promise<ErrorName>;
 
 const produce =
-  (baseSequence: number): SendRequest =>
+  (baseSequence: number, producerId = 7): SendRequest =>
   async (client, brokerId) => {
     const records = buildBatch({
       records: [{ key: null, value: null }],
       timestampMs: 0,
-      producerId: 7,
+      producerId,
       producerEpoch: 0,
       baseSequence,
     });
@@ -99,6 +99,7 @@ async function depose(world: ClusterWorld, client: ClusterClient): Promise<numbe
 
 describe.each([
   ["a produce with the next sequence number", produce(2)],
+  ["a produce that continues the sequence of a producer it has not seen", produce(1, 8)],
   ["OffsetForLeaderEpoch for the new leader's epoch", endOfNextEpoch],
   ["a fetch beyond its log end", fetchAfterBoth],
   ["DeleteRecords up to the new leader's log end", deleteBoth],

@@ -191,6 +191,10 @@ export class FakeLog implements PartitionLog {
     return this.batches.reduce((epoch, each) => Math.max(epoch, batchLeaderEpoch(each)), -1);
   }
 
+  hasSeenProducer(producerId: number): boolean {
+    return this.batches.some((each) => batchProducerId(each) === producerId);
+  }
+
   producerEntries(): readonly ProducerSnapshotEntry[] {
     return this.producers;
   }

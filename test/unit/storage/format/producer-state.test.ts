@@ -4,7 +4,7 @@ import {
   decodeProducerSnapshot,
   encodeProducerSnapshot,
 } from "../../../../src/storage/format/producer-snapshot.ts";
-import { ProducerState } from "../../../../src/storage/format/producer-state.ts";
+import { MAX_EXPIRED_IDS, ProducerState } from "../../../../src/storage/format/producer-state.ts";
 import { batchOf } from "../support/log-world.ts";
 
 const PRODUCER = 7;
@@ -182,6 +182,17 @@ test("expires producers by the broker's clock, not by batch timestamps", () => {
   state.update(batchOf(1, 5, { producerId: 2, producerEpoch: 0, baseSequence: 0 }), 0, 400);
   state.removeSeenBefore(450);
   expect(state.snapshot().map(({ producerId }) => producerId)).toEqual([1]);
+});
+
+test("remembers a limited number of expired producer ids", () => {
+  const state = new ProducerState();
+  for (let producerId = 0; producerId <= MAX_EXPIRED_IDS; producerId += 1) {
+    state.update(batchOf(1, 5, { producerId, producerEpoch: 0, baseSequence: 0 }), 0, 0);
+  }
+  expect(state.hasSeen(0)).toBe(true);
+  state.removeSeenBefore(1);
+  const ids = [0, 1, MAX_EXPIRED_IDS, MAX_EXPIRED_IDS + 1];
+  expect(ids.map((id) => state.hasSeen(id))).toEqual([false, true, true, false]);
 });
 
 test("ignores implausibly large producer ids when tracking the max", () => {
