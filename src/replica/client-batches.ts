@@ -1,20 +1,9 @@
 import { type Clock, nextPoll } from "../base/clock.ts";
 import type { CompressionType, Offload } from "../base/offload.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
-import {
-  batchBaseTimestamp,
-  batchCompression,
-  batchMaxTimestamp,
-  stampMaxTimestamp,
-  withBody,
-} from "../protocol/records/batch.ts";
+import { batchCompression, stampMaxTimestamp, withBody } from "../protocol/records/batch.ts";
 import { batchBody } from "../protocol/records/record.ts";
-import {
-  isTimestampInWindow,
-  timestampErrorMessage,
-  type RecordRules,
-  validateRecords,
-} from "../protocol/records/validate-records.ts";
+import { type RecordRules, validateRecords } from "../protocol/records/validate-records.ts";
 import { Limiter } from "../base/limiter.ts";
 import type { LogConfig } from "../storage/segment/log-config.ts";
 
@@ -31,9 +20,8 @@ const MAX_CONCURRENT_DECOMPRESSIONS = 4;
  * Validates produced batches against their topic's config and recompresses them if needed, like
  * Kafka's LogValidator (decision 0005).
  *
- * The records of an uncompressed batch are always validated. A compressed batch is decompressed
- * only if the config requires it (a different codec, mandatory keys, a limit on timestamp age) or
- * if its header has no max timestamp.
+ * Every record is validated, so a compressed batch is always decompressed. Retention and timestamp
+ * lookups rely on the max timestamp in the batch header, and some clients set it wrongly.
  */
 export class ClientBatches {
   readonly #clock: Clock;
@@ -60,11 +48,7 @@ export class ClientBatches {
       const { body } = batchBody(batch, 0);
       return this.#validate(batch, body, config);
     }
-    if (from !== to || needsRecordValidation(batch, config)) {
-      return this.#decompressions.run(() => this.#validateAndRecompress(batch, config, to));
-    }
-    this.#checkHeader(batch, config);
-    return batch;
+    return this.#decompressions.run(() => this.#validateAndRecompress(batch, config, to));
   }
 
   async #validateAndRecompress(
@@ -110,19 +94,6 @@ export class ClientBatches {
     return batch;
   }
 
-  /**
-   * Validates the timestamps of a batch that stays compressed, using the base and max timestamps in
-   * its header.
-   */
-  #checkHeader(batch: Buffer, config: LogConfig): void {
-    const { timestamps } = this.#rulesOf(config);
-    if (timestamps === null) return;
-    for (const timestamp of [batchMaxTimestamp(batch), batchBaseTimestamp(batch)]) {
-      if (isTimestampInWindow(timestamp, timestamps)) continue;
-      throw new KafkaError("INVALID_TIMESTAMP", timestampErrorMessage(timestamp, timestamps));
-    }
-  }
-
   #rulesOf(config: LogConfig): RecordRules {
     return {
       needsKey: config.cleanupPolicy.compacts,
@@ -141,13 +112,4 @@ export class ClientBatches {
 function targetCompression({ compressionType }: LogConfig, from: CompressionType): CompressionType {
   if (compressionType === "producer") return from;
   return compressionType === "uncompressed" ? "none" : compressionType;
-}
-
-function needsRecordValidation(batch: Buffer, config: LogConfig): boolean {
-  if (config.cleanupPolicy.compacts) return true;
-  if (config.timestampType !== "CreateTime") return false;
-  // Older Sarama versions leave the max timestamp at -1, which would make retention delete the
-  // records too early.
-  const hasMaxTimestamp = batchMaxTimestamp(batch) >= batchBaseTimestamp(batch);
-  return !hasMaxTimestamp || config.timestampBeforeMaxMs < Infinity;
 }

@@ -89,14 +89,14 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
 }
 
 /** Whether a record timestamp is within the allowed window. NO_TIMESTAMP always is. */
-export function isTimestampInWindow(timestamp: number, window: TimestampWindow): boolean {
+function isTimestampInWindow(timestamp: number, window: TimestampWindow): boolean {
   if (timestamp === NO_TIMESTAMP) return true;
   const ageMs = window.nowMs - timestamp;
   return ageMs <= window.beforeMaxMs && -ageMs <= window.afterMaxMs;
 }
 
 /** Returns the error message for a timestamp outside the allowed window. */
-export function timestampErrorMessage(timestamp: number, window: TimestampWindow): string {
+function timestampErrorMessage(timestamp: number, window: TimestampWindow): string {
   const from = window.nowMs - window.beforeMaxMs;
   const to = window.nowMs + window.afterMaxMs;
   return `Timestamp ${timestamp} is out of range; it must be within [${from}, ${to}]`;

@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import type { CompressionType, Offload } from "../../../src/base/offload.ts";
 import {
+  BATCH_OVERHEAD,
   batchCompression,
   batchMaxTimestamp,
   isBatchCrcValid,
@@ -74,23 +75,40 @@ async function rejection(batch: Buffer, config: Partial<LogConfig>): Promise<unk
 }
 
 describe("ClientBatches without recompression", () => {
-  test.each(CODECS)("returns the same buffer synchronously: %s", (compression) => {
+  test("returns an uncompressed batch synchronously", () => {
+    const batch = sent("none");
+    expect(prepare(batch, {})).toBe(batch);
+  });
+
+  test.each(CODECS)("returns the same buffer unchanged: %s", async (compression) => {
     const batch = sent(compression);
     const before = Buffer.from(batch);
-    expect(prepare(batch, {})).toBe(batch);
+    expect(await prepare(batch, {})).toBe(batch);
     expect(batch.equals(before)).toBe(true);
   });
 
-  test.each(COMPRESSED)("does not decompress with LogAppendTime: %s", (compression) => {
+  test.each(COMPRESSED)("ignores timestamp limits with LogAppendTime: %s", async (compression) => {
     const batch = sent(compression);
-    expect(prepare(batch, { timestampType: "LogAppendTime", timestampBeforeMaxMs: 1 })).toBe(batch);
+    const config = { timestampType: "LogAppendTime", timestampBeforeMaxMs: 1 } as const;
+    expect(await prepare(batch, config)).toBe(batch);
   });
 
   test.each(COMPRESSED)(
-    "rejects a header timestamp too far in the future: %s",
+    "rejects a future timestamp that the header does not show: %s",
     async (compression) => {
-      const error = await rejection(sent(compression), { timestampAfterMaxMs: 6 });
+      const batch = withMaxTimestamp(sent(compression), NOW_MS);
+      const error = await rejection(batch, { timestampAfterMaxMs: 6 });
       expect(error).toMatchObject({ errorName: "INVALID_TIMESTAMP" });
+    },
+  );
+
+  test.each(["CreateTime", "LogAppendTime"] as const)(
+    "rejects a compressed batch with fewer records than its header declares: %s",
+    async (timestampType) => {
+      const one = sent("gzip", { records: [{ key: null, value: null }] });
+      const batch = withBody(sent("gzip"), "gzip", one.subarray(BATCH_OVERHEAD));
+      const error = await rejection(batch, { timestampType });
+      expect(error).toMatchObject({ errorName: "INVALID_RECORD" });
     },
   );
 });
@@ -108,7 +126,7 @@ describe.each(CODECS)("ClientBatches with %s input", (from) => {
     expect(prepared.subarray(23, 61).equals(batch.subarray(23, 61))).toBe(true);
   });
 
-  test("validates each record when the topic config requires it", async () => {
+  test("validates each record against the topic config", async () => {
     const old = { timestampBeforeMaxMs: 4 };
     expect(await rejection(sent(from), old)).toMatchObject({
       errorName: "INVALID_TIMESTAMP",
@@ -123,23 +141,17 @@ describe.each(CODECS)("ClientBatches with %s input", (from) => {
     });
   });
 
-  test("corrects a false max timestamp in the header", async () => {
-    const batch = withMaxTimestamp(sent(from), NOW_MS + 1_000);
-    const compacted = { cleanupPolicy: { compacts: true, deletes: true } };
-    const prepared = await prepare(batch, compacted);
+  test.each([
+    ["missing", -1],
+    ["that of the first record", NOW_MS - 5],
+    ["that of the last record", NOW_MS - 1],
+    ["too high", NOW_MS + 1_000],
+  ])("corrects a max timestamp that is %s", async (_what, maxTimestampMs) => {
+    const prepared = await prepare(withMaxTimestamp(sent(from), maxTimestampMs), {});
     expect(batchMaxTimestamp(prepared)).toBe(NOW_MS + 7);
     expect(isBatchCrcValid(prepared)).toBe(true);
   });
 });
-
-test.each(COMPRESSED)(
-  "fills in a missing max timestamp of a compressed batch: %s",
-  async (compression) => {
-    const prepared = await prepare(withMaxTimestamp(sent(compression), -1), {});
-    expect(batchMaxTimestamp(prepared)).toBe(NOW_MS + 7);
-    expect(isBatchCrcValid(prepared)).toBe(true);
-  },
-);
 
 describe("ClientBatches with recompression", () => {
   test("rejects a batch that becomes too large, as Kafka does", async () => {

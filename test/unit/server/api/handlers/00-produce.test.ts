@@ -10,10 +10,11 @@ import { must } from "../../../../../src/base/assert.ts";
 import { crc32c } from "../../../../../src/base/crc32c.ts";
 import type { Offload } from "../../../../../src/base/offload.ts";
 import { batchCompression } from "../../../../../src/protocol/records/batch.ts";
-import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
+import { compressSync } from "../../../../../src/protocol/records/compression.ts";
 import { ClientBatches } from "../../../../../src/replica/client-batches.ts";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { produceHandler } from "../../../../../src/server/api/handlers/00-produce.ts";
+import { InlineOffload } from "../../../../../src/server/process/offload.ts";
 import { settle } from "../../../../support/manual-clock.ts";
 import {
   assignmentOf,
@@ -257,12 +258,14 @@ describe("Produce", () => {
   });
 
   test("rejects zstd below v7", async () => {
-    await loadCodec("zstd");
     const node = await lead();
+    const offload = await InlineOffload.open();
+    Object.assign(node, { clientBatches: new ClientBatches({ clock: node.clock, offload }) });
     const records = (): Buffer => batch(1, { compression: "zstd" });
     const rejection = await errorOf(send(node, [["t", 0, records()]], { version: 6 }));
     expect(rejection).toBe("UNSUPPORTED_COMPRESSION_TYPE");
     const sent = send(node, [["t", 0, records()]], { version: 7 });
+    await settle();
     node.log().makeSafe();
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
   });
