@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
 /**
- * Vitest global setup that installs the clients used only by the compat suite: aiokafka and
- * franz-go. Idempotent.
+ * Vitest global setup that installs the clients used only by the compat suite: aiokafka,
+ * franz-go and kafka-go. Idempotent.
  */
 export function setup(): void {
   const script = fileURLToPath(new URL("../compat/install.sh", import.meta.url));

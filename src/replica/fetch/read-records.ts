@@ -1,17 +1,18 @@
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { BATCH_OVERHEAD, batchRecordCount } from "../../protocol/records/batch.ts";
+import { BATCH_OVERHEAD, batchRecordCount, batchSizeBytes } from "../../protocol/records/batch.ts";
 import type { LogReadOptions, LogReadResult } from "../../storage/log/log.ts";
 import type { PartitionLog } from "../partition/partition-log.ts";
 
 type ReadableLog = Pick<PartitionLog, "read">;
 
 /**
- * Reads the log for a consumer, skipping past batches that compaction has emptied. Empty batches
- * are returned only if no records can be read after them yet.
+ * Reads the log for a consumer, leaving out the batches that compaction has emptied. An empty batch
+ * is returned only at the end of what can be read, so that the consumer's position gets there.
  *
- * A compacted log may hold many empty batches in a row, one per segment. librdkafka treats a
- * response without records as a sign that its fetch size is too small, and reports
- * MSG_SIZE_TOO_LARGE to the application after ten such responses.
+ * Compaction keeps more empty batches than Kafka's does: each producer's last five, from which
+ * followers and recovery rebuild the producer state, and each segment's last. Clients do not expect
+ * that. kafka-go panics on consecutive empty batches. librdkafka treats a response without records
+ * as a sign that its fetch size is too small, and reports MSG_SIZE_TOO_LARGE after ten of them.
  */
 export async function readRecords(
   log: ReadableLog,
@@ -24,7 +25,30 @@ export async function readRecords(
     found.release?.();
     found = next;
   }
-  return found;
+  const keepsLast = found.nextOffset >= options.endOffset || !hasRecord(found.records);
+  return withoutEmptyBatches(found, keepsLast);
+}
+
+/**
+ * Removes the empty batches from a read, except for its last batch if `keepsLast` is set. Copies
+ * the records only if there is a batch to remove.
+ */
+function withoutEmptyBatches(found: LogReadResult, keepsLast: boolean): LogReadResult {
+  const { records, nextOffset } = found;
+  const kept: Buffer[] = [];
+  let keptStart = 0;
+  for (let position = 0; position < records.length;) {
+    const end = position + batchSizeBytes(records, position);
+    if (batchRecordCount(records, position) === 0 && !(keepsLast && end === records.length)) {
+      if (keptStart < position) kept.push(records.subarray(keptStart, position));
+      keptStart = end;
+    }
+    position = end;
+  }
+  if (keptStart === 0) return found;
+  const copy = Buffer.concat([...kept, records.subarray(keptStart)]);
+  found.release?.();
+  return { records: copy, nextOffset };
 }
 
 /**

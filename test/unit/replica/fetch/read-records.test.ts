@@ -45,16 +45,28 @@ test("skips empty batches and releases their buffers", async () => {
   expect(lent.now).toBe(1);
 });
 
-test("keeps empty batches that precede a non-empty one in the same read", async () => {
-  const mixed = Buffer.concat([emptied(0), full]);
-  const { log } = logOf([mixed, full]);
-  expect(await readRecords(log, FROM_START)).toMatchObject({ records: mixed, nextOffset: 10 });
+// In a layout, "R" is a batch with a record and "-" is an empty batch.
+test.each([
+  ["----R", 1000, "R"],
+  ["R--R-R", 1000, "RRR"],
+  ["R--", 1000, "R"],
+  ["R--", 10, "R-"],
+  ["---", 10, "-"],
+  ["---", 1000, "-"],
+])("reads %s, with the readable log ending at %i, as %s", async (stored, endOffset, expected) => {
+  const bytesOf = (layout: string) =>
+    Buffer.concat(layout.split("").map((kind) => (kind === "R" ? full : emptied(0))));
+  const { lent, log } = logOf([bytesOf(stored)]);
+  const found = await readRecords(log, { ...FROM_START, endOffset });
+  expect(found).toMatchObject({ records: bytesOf(expected), nextOffset: 10 });
+  found.release?.();
+  expect(lent.now).toBe(0);
 });
 
-test("returns empty batches when nothing follows, so that the consumer advances", async () => {
-  const { lent, log } = logOf([emptied(0), emptied(10)]);
-  expect(await readRecords(log, FROM_START)).toMatchObject({ nextOffset: 20 });
-  expect(lent.now).toBe(1);
+test("returns the last empty batch when nothing follows, so that the consumer advances", async () => {
+  const { lent, log } = logOf([emptied(0), Buffer.concat([emptied(10), emptied(19)])]);
+  expect(await readRecords(log, FROM_START)).toEqual({ records: emptied(19), nextOffset: 20 });
+  expect(lent.now).toBe(0);
 });
 
 test("defers an error after empty batches until the consumer fetches that offset", async () => {
@@ -94,4 +106,21 @@ test("returns no empty responses from an almost fully compacted log", async () =
   const plain = await recordCounts(world, log, (options) => log.read(options));
   expect(plain.filter((count) => count === 0).length).toBeGreaterThan(10);
   expect(await recordCounts(world, log, (options) => readRecords(log, options))).toEqual([1]);
+});
+
+test("hides a producer's emptied batches from consumers but keeps them for followers", async () => {
+  const world = new CompactionWorld(1);
+  await world.start();
+  const log = await world.open("topic", { ...COMPACTED, segmentBytes: 10_000 });
+  for (let baseSequence = 0; baseSequence < 8; baseSequence += 1) {
+    const records = [{ key: Buffer.from("key"), value: Buffer.from("value") }];
+    const producer = { producerId: 1, producerEpoch: 0, baseSequence };
+    log.append(batch(1, { records, ...producer }), { leaderEpoch: 0, origin: "client" });
+  }
+  log.rollSegment();
+  while ((await world.cleanedOffset("topic")) < 8) await world.advance(20);
+  const { batches } = await world.read(log);
+  expect(batches.map((each) => batchRecordCount(each))).toEqual([0, 0, 0, 0, 1]);
+  const found = await world.run(readRecords(log, { ...FROM_START, endOffset: 8 }));
+  expect(found.records).toEqual(batches.at(-1));
 });
