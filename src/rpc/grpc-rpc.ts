@@ -36,7 +36,7 @@ export interface GrpcRpcOptions {
   readonly maxMessageBytes?: number;
 }
 
-/** Larger than any batch that a broker accepts: socket.request.max.bytes defaults to 100 MiB. */
+/** Larger than a request of the default socket.request.max.bytes, which is 100 MiB. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
 const CLIENT_OPTIONS: ChannelOptions = {

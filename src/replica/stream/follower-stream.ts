@@ -3,6 +3,7 @@ import type { RpcStream } from "../../base/rpc.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LogReadResult } from "../../storage/log/log.ts";
+import { DirectoryWindow, RESERVE_BYTES } from "./directory-window.ts";
 import { decodeFollowerMessage, encodeLeaderMessage } from "./replication-codec.ts";
 import {
   CREDIT_BYTES,
@@ -14,7 +15,7 @@ import {
   type FetchPosition,
 } from "./replication-messages.ts";
 import type { Follower, FollowerSession, LedPartitions } from "./replication-ports.ts";
-import { type DirectoryShare, OutboundSession } from "./outbound-session.ts";
+import { OutboundSession } from "./outbound-session.ts";
 import type { Throttle } from "./throttle.ts";
 
 /** The broker services and options that a FollowerStream uses. */
@@ -30,10 +31,12 @@ export interface FollowerStreamDependencies {
 /** Target size of one log read and of one message, in bytes. A single batch may exceed it. */
 const READ_BYTES = 256 * 1024;
 /**
- * The last part of the flow control credit. It is reserved for caught-up partitions and spent in
- * reads of RESERVE_READ_BYTES.
+ * A batch above this size is sent in partial frames of READ_BYTES, so that other partitions can send
+ * in between and no message exceeds the transport's limit. Smaller ones are sent whole, which saves
+ * the follower a copy.
  */
-const RESERVE_BYTES = 2 * 1024 * 1024;
+const MAX_FRAME_BYTES = 2 * 1024 * 1024;
+/** Target size of a read that uses a window's reserve. */
 const RESERVE_READ_BYTES = 16 * 1024;
 /**
  * Backpressure: stop sending once this many bytes are queued for the network. New data then stays
@@ -44,6 +47,8 @@ const MAX_QUEUED_BYTES = 1024 * 1024;
 const MAX_ENTRIES = 1_000;
 /** Max partitions on one stream. No broker hosts this many. */
 const MAX_SLOTS = 200_000;
+/** Max flow control windows on one stream. Further log directories share them. */
+const MAX_WINDOWS = 64;
 
 /**
  * The leader's end of the replication stream to one follower (decision 0012). It reads new records
@@ -58,22 +63,19 @@ export class FollowerStream {
   readonly #follower: Follower;
   readonly #stream: RpcStream;
   readonly #slots = new Map<number, OutboundSession>();
-  /** Credit in use per log directory of the follower, keyed by the follower's directory number. */
-  readonly #shares = new Map<number, DirectoryShare>();
+  /** The flow control windows, keyed by the follower's directory number. */
+  readonly #windows = new Map<number, DirectoryWindow<OutboundSession>>();
+  /**
+   * Whether the follower uses flow control version 0. It then accepts only whole batches, and
+   * CREDIT_BYTES for the whole stream.
+   */
+  #hasStreamCredit = true;
   /** The highest session number received so far. */
   #lastSession = 0;
   #sentBytes = 0;
   #consumedBytes = 0;
-  #readyBytes = 0;
   /** Sessions whose partition may have new records or watermarks. */
   readonly #updated = new Set<OutboundSession>();
-  /** Sessions with records to read, in the order in which they are served. */
-  readonly #unread = new Set<OutboundSession>();
-  /**
-   * The sessions in `#unread` that have been sent all committed records. The high watermark may be
-   * waiting for them, so they can use the reserve credit.
-   */
-  readonly #caughtUp = new Set<OutboundSession>();
   /**
    * Sessions with a read in progress. A read on a stalled disk holds credit only until its session
    * ends.
@@ -109,6 +111,7 @@ export class FollowerStream {
       if (!(error instanceof ProtobufError)) throw error;
       return `sent a malformed message: ${error.message}`;
     }
+    if (message.flowControlVersion !== undefined) this.#hasStreamCredit = false;
     this.#wake();
     return (
       this.#consumed(message.consumedBytes) ??
@@ -156,7 +159,10 @@ export class FollowerStream {
     const before = this.#slots.get(slot);
     if (before !== undefined) this.#finish(before);
     else if (this.#slots.size === MAX_SLOTS) return `requested more than ${MAX_SLOTS} partitions`;
-    const outbound = new OutboundSession(position, this.#shareOf(position.directory));
+    const outbound = new OutboundSession(
+      position,
+      this.#windowOf(position.directory % MAX_WINDOWS),
+    );
     this.#slots.set(slot, outbound);
     const outcome = this.#follow(outbound, position);
     if ("kind" in outcome) {
@@ -168,10 +174,10 @@ export class FollowerStream {
     return null;
   }
 
-  #shareOf(directory: number): DirectoryShare {
-    const share = this.#shares.get(directory) ?? { usedBytes: 0 };
-    this.#shares.set(directory, share);
-    return share;
+  #windowOf(directory: number): DirectoryWindow<OutboundSession> {
+    const window = this.#windows.get(directory) ?? new DirectoryWindow();
+    this.#windows.set(directory, window);
+    return window;
   }
 
   #follow(outbound: OutboundSession, position: FetchPosition): FollowerSession | SessionEndReason {
@@ -227,16 +233,9 @@ export class FollowerStream {
   }
 
   #finish(outbound: OutboundSession): void {
-    this.#readyBytes -= outbound.readyBytes;
     outbound.end()?.release?.();
-    const sets = [
-      this.#updated,
-      this.#unread,
-      this.#caughtUp,
-      this.#reading,
-      this.#ready,
-      this.#watermarkUpdates,
-    ];
+    outbound.window.dequeue(outbound);
+    const sets = [this.#updated, this.#reading, this.#ready, this.#watermarkUpdates];
     for (const set of sets) set.delete(outbound);
   }
 
@@ -251,7 +250,7 @@ export class FollowerStream {
   }
 
   #hasWork(): boolean {
-    const sessionCount = this.#updated.size + this.#unread.size + this.#ready.size;
+    const sessionCount = this.#updated.size + this.#queuedCount("unread") + this.#ready.size;
     const areWatermarksDue = this.#watermarkUpdates.size > 0 && this.#lingerTimer === null;
     return sessionCount > 0 || this.#sessionEnds.length > 0 || areWatermarksDue;
   }
@@ -264,14 +263,10 @@ export class FollowerStream {
     return this.#isEnded || this.#stream.queuedBytes >= MAX_QUEUED_BYTES;
   }
 
-  #inFlightBytes(): number {
-    return this.#sentBytes - this.#consumedBytes;
-  }
-
-  #freeBytes(): number {
-    let readingBytes = 0;
-    for (const outbound of this.#reading) readingBytes += outbound.readingBytes;
-    return CREDIT_BYTES - this.#inFlightBytes() - this.#readyBytes - readingBytes;
+  #queuedCount(queue: "unread" | "caughtUp"): number {
+    let count = 0;
+    for (const window of this.#windows.values()) count += window[queue].size;
+    return count;
   }
 
   #process(): void {
@@ -280,67 +275,44 @@ export class FollowerStream {
       this.#updated.delete(outbound);
       this.#maybeQueueRead(outbound);
     }
-    this.#startReads();
+    for (const window of this.#windows.values()) this.#startReads(window);
     for (const outbound of updated) if (!outbound.isReading) this.#queueWatermarks(outbound);
     this.#send();
   }
 
   #maybeQueueRead(outbound: OutboundSession): boolean {
     if (!outbound.isUnread) return false;
-    this.#unread.add(outbound);
-    if (!outbound.isCatchingUp) this.#caughtUp.add(outbound);
+    outbound.window.unread.add(outbound);
+    if (!outbound.isCatchingUp) outbound.window.caughtUp.add(outbound);
     return true;
   }
 
   /**
-   * Starts log reads for waiting sessions, as far as the credit allows.
+   * Starts log reads for the sessions that wait for a window, as far as its credit allows.
    *
-   * One stalled disk on the follower must not block the other partitions. Therefore no partition
-   * (or log directory, if the follower has several) may use more credit than remains free. Many
-   * partitions can share the stalled disk, so the reserve is spent in small reads, and only on
-   * sessions with nothing in flight.
-   *
-   * A batch is not read until there is credit to send it. It would otherwise block all other
-   * sessions, waiting for credit that a stalled disk may never return.
+   * A partition whose writes have stalled must not block the others in its log directory. Therefore
+   * no partition may use more credit than remains free, and the reserve is spent in small reads,
+   * only on sessions with nothing in flight.
    */
-  #startReads(): void {
-    for (const outbound of this.#unread) {
-      const freeBytes = this.#freeBytes();
-      if (freeBytes < RESERVE_BYTES) break;
-      if (this.#creditUsedBy(outbound) > freeBytes || this.#isThrottled(outbound)) continue;
-      // Stop here and let credit accumulate for this large batch. Other sessions that are catching
-      // up would otherwise starve it.
-      if (creditNeededFor(outbound) > freeBytes) break;
-      this.#beginRead(outbound, READ_BYTES);
+  #startReads(window: DirectoryWindow<OutboundSession>): void {
+    for (const outbound of window.unread) {
+      if (window.freeBytes < RESERVE_BYTES) break;
+      if (outbound.inFlightBytes <= window.freeBytes) this.#tryRead(outbound, READ_BYTES);
     }
-    for (const outbound of this.#caughtUp) {
+    for (const outbound of window.caughtUp) {
       // Require a full read's credit even for a small read, because one batch may exceed the limit.
-      const freeBytes = this.#freeBytes();
-      if (freeBytes < READ_BYTES) return;
-      const isInShare = this.#creditUsedBy(outbound) <= freeBytes + RESERVE_BYTES;
-      if (!isInShare || outbound.inFlightBytes > 0 || creditNeededFor(outbound) > freeBytes)
-        continue;
-      if (!this.#isThrottled(outbound)) this.#beginRead(outbound, RESERVE_READ_BYTES);
+      if (window.freeBytes < READ_BYTES) return;
+      if (outbound.inFlightBytes === 0) this.#tryRead(outbound, RESERVE_READ_BYTES);
     }
   }
 
-  #creditUsedBy(outbound: OutboundSession): number {
-    return this.#shares.size > 1 ? outbound.share.usedBytes : outbound.inFlightBytes;
-  }
-
-  /**
-   * Whether a read returned more bytes than were reserved for it and would put its log directory
-   * over its share of the credit.
-   */
-  #isBeyondShare(outbound: OutboundSession, sizeBytes: number): boolean {
-    const moreBytes = sizeBytes - outbound.readingBytes;
-    const isShared = this.#shares.size > 1;
-    return isShared && moreBytes > 0 && outbound.share.usedBytes > this.#freeBytes() - moreBytes;
-  }
-
-  #beginRead(outbound: OutboundSession, maxBytes: number): void {
-    this.#unread.delete(outbound);
-    this.#caughtUp.delete(outbound);
+  /** Starts a read, unless the session must wait for the throttle or for credit for a large batch. */
+  #tryRead(outbound: OutboundSession, maxBytes: number): void {
+    if (outbound.isOverflowing || this.#isThrottled(outbound)) return;
+    const { deferredBatchBytes } = outbound;
+    if (deferredBatchBytes <= READ_BYTES) outbound.reserveForRead(READ_BYTES);
+    else if (!outbound.maybeReserveForBatch(deferredBatchBytes)) return;
+    outbound.window.dequeue(outbound);
     void this.#read(outbound, maxBytes);
   }
 
@@ -357,7 +329,6 @@ export class FollowerStream {
   }
 
   async #read(outbound: OutboundSession, maxBytes: number): Promise<void> {
-    outbound.reserveForRead(Math.max(READ_BYTES, outbound.deferredBatchBytes));
     this.#reading.add(outbound);
     try {
       this.#onRead(outbound, await outbound.read(maxBytes));
@@ -370,7 +341,7 @@ export class FollowerStream {
     }
     // Defer sending if other reads may finish in this tick or more can start, so that they share
     // one message.
-    const hasMoreReads = this.#reading.size > 0 || this.#caughtUp.size > 0;
+    const hasMoreReads = this.#reading.size > 0 || this.#queuedCount("caughtUp") > 0;
     if (hasMoreReads || this.#updated.has(outbound)) this.#wake();
     else this.#send();
   }
@@ -379,9 +350,11 @@ export class FollowerStream {
     if (outbound.isEnded || result.records.length === 0) {
       result.release?.();
       this.#queueWatermarks(outbound);
+      // Another session may be waiting for the credit that was reserved for this read.
+      if (outbound.window.unread.size > 0) this.#wake();
       return;
     }
-    if (this.#isBeyondShare(outbound, result.records.length)) {
+    if (!outbound.maybeReserveForBatch(result.records.length)) {
       // Drop the result, and read the batch again when there is credit for all of it.
       outbound.deferredBatchBytes = result.records.length;
       result.release?.();
@@ -389,7 +362,6 @@ export class FollowerStream {
       return;
     }
     outbound.setReady(result);
-    this.#readyBytes += result.records.length;
     this.#ready.add(outbound);
   }
 
@@ -430,20 +402,30 @@ export class FollowerStream {
     const releases: (() => void)[] = [];
     let messageBytes = 0;
     for (const outbound of this.#ready) {
-      const { readyBytes } = outbound;
-      if (messageBytes > 0 && messageBytes + readyBytes > READ_BYTES) break;
-      if (this.#inFlightBytes() > 0 && this.#inFlightBytes() + readyBytes > CREDIT_BYTES) break;
+      const sizeBytes = this.#nextFrameBytes(outbound);
+      if (messageBytes > 0 && messageBytes + sizeBytes > READ_BYTES) break;
+      if (this.#exceedsStreamCredit(sizeBytes)) break;
       this.#ready.delete(outbound);
-      this.#readyBytes -= readyBytes;
-      this.#sentBytes += readyBytes;
-      messageBytes += readyBytes;
-      if (outbound.isCatchingUp) this.#dependencies.throttle?.record(outbound, readyBytes);
-      const { frame, release } = outbound.takeRecords();
+      this.#sentBytes += sizeBytes;
+      messageBytes += sizeBytes;
+      if (outbound.isCatchingUp) this.#dependencies.throttle?.record(outbound, sizeBytes);
+      const { frame, release } = outbound.takeRecords(sizeBytes);
       frames.push(frame);
       if (release !== undefined) releases.push(release);
-      if (this.#maybeQueueRead(outbound)) this.#wake();
+      // The rest of a large batch goes to the back of the queue.
+      if (frame.isPartial === true) this.#ready.add(outbound);
+      else if (this.#maybeQueueRead(outbound)) this.#wake();
     }
     return releases;
+  }
+
+  #nextFrameBytes({ readyBytes }: OutboundSession): number {
+    return readyBytes > MAX_FRAME_BYTES && !this.#hasStreamCredit ? READ_BYTES : readyBytes;
+  }
+
+  #exceedsStreamCredit(sizeBytes: number): boolean {
+    const inFlightBytes = this.#sentBytes - this.#consumedBytes;
+    return this.#hasStreamCredit && inFlightBytes > 0 && inFlightBytes + sizeBytes > CREDIT_BYTES;
   }
 }
 
@@ -453,14 +435,6 @@ function firstViolation<T>(items: readonly T[], check: (item: T) => string | nul
     if (violation !== null) return violation;
   }
   return null;
-}
-
-/**
- * Returns the free credit needed to retry a session's oversized batch. It is capped at half the
- * total, because more is rarely free.
- */
-function creditNeededFor({ deferredBatchBytes }: OutboundSession): number {
-  return Math.min(deferredBatchBytes, CREDIT_BYTES / 2);
 }
 
 function endReasonOf(outbound: OutboundSession, { errorName }: KafkaError): SessionEndReason {

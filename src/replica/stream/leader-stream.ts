@@ -11,6 +11,7 @@ import {
 } from "./replication-codec.ts";
 import {
   CREDIT_BYTES,
+  FLOW_CONTROL_VERSION,
   type SessionEndReason,
   type Frame,
   type SessionEnd,
@@ -57,6 +58,9 @@ interface Followed {
    * credit.
    */
   readonly inFlight: SizesByOffset;
+  /** The records of the partial frames received since the last complete one, and their size. */
+  parts: Buffer[];
+  partsBytes: number;
   /** Number of frames that did not match the log since records were last appended. */
   mismatchCount: number;
   backoffMs: number;
@@ -74,6 +78,8 @@ const MAX_ENTRIES = 1_000;
  * separate message.
  */
 const MIN_CREDIT_BYTES = CREDIT_BYTES / 4;
+/** The max size of a record batch: it must fit a Produce request, whose length is an int32. */
+const MAX_BATCH_BYTES = 2 ** 31 - 1;
 
 /**
  * The follower's end of the replication stream to one leader (decision 0012). It connects on
@@ -141,6 +147,8 @@ export class LeaderStream {
       session: 0,
       reported: { receivedOffset: 0, safeOffset: 0, logStartOffset: 0, isThrottled: false },
       inFlight: new SizesByOffset(),
+      parts: [],
+      partsBytes: 0,
       mismatchCount: 0,
       backoffMs: 0,
       retry: null,
@@ -243,19 +251,20 @@ export class LeaderStream {
       return;
     }
     for (const frame of message.frames) {
-      const inFlightBytes = this.#receivedBytes - this.#consumedBytes;
-      if (inFlightBytes > 0 && inFlightBytes + frame.records.length > CREDIT_BYTES) {
+      const followed = this.#current(frame);
+      if (followed !== undefined && exceedsCredit(followed, frame)) {
         link.reject("The leader exceeded its flow control credit");
         return;
       }
-      this.#receivedBytes += frame.records.length;
-      this.#onFrame(frame);
+      const whole = followed === undefined ? frame : reassemble(followed, frame);
+      if (whole !== null) this.#onFrame(whole);
     }
     for (const end of message.sessionEnds) this.#onSessionEnd(end);
   }
 
   #onFrame(frame: Frame): void {
     const sizeBytes = frame.records.length;
+    this.#receivedBytes += sizeBytes;
     const followed = this.#current(frame);
     const outcome = followed?.log.appendFrame(frame);
     // Check again: if the append failed the log, its owner may have stopped or moved it during the
@@ -372,6 +381,8 @@ export class LeaderStream {
     followed.retry?.cancel();
     followed.retry = null;
     this.#pausedLogs.forget(followed.log);
+    followed.parts = [];
+    followed.partsBytes = 0;
     this.#consume(followed.inFlight.clear());
   }
 
@@ -416,8 +427,13 @@ export class LeaderStream {
     if (this.#droppedSlots.length + this.#pending.size + this.#progressed.size > 0) this.#wake();
     if (entryCount === 0 && consumedBytes === this.#reportedConsumedBytes) return;
     this.#reportedConsumedBytes = consumedBytes;
+    const message = { droppedSlots, fetchPositions, progress, consumedBytes };
     this.#link.send(
-      encodeFollowerMessage({ droppedSlots, fetchPositions, progress, consumedBytes }),
+      encodeFollowerMessage(
+        fetchPositions.length > 0
+          ? { flowControlVersion: FLOW_CONTROL_VERSION, ...message }
+          : message,
+      ),
     );
   }
 
@@ -476,6 +492,27 @@ export class LeaderStream {
     const hold = isThrottled ? { isThrottled } : {};
     return [{ slot, session, receivedOffset, safeOffset, ...start, ...hold }];
   }
+}
+
+/** Whether a frame puts more than CREDIT_BYTES in flight for a partition, other than in one batch. */
+function exceedsCredit({ inFlight, partsBytes }: Followed, { records }: Frame): boolean {
+  if (records.length === 0) return false;
+  const maxBytes = inFlight.totalBytes > 0 ? CREDIT_BYTES - inFlight.totalBytes : MAX_BATCH_BYTES;
+  return partsBytes + records.length > maxBytes;
+}
+
+/**
+ * Collects partial frames and returns null for them. Returns any other frame, with the collected
+ * records put in front of its own. A watermark update may arrive between the parts.
+ */
+function reassemble(followed: Followed, frame: Frame): Frame | null {
+  const { records, isPartial = false } = frame;
+  if (records.length === 0 || (!isPartial && followed.parts.length === 0)) return frame;
+  followed.parts.push(records);
+  followed.partsBytes += records.length;
+  if (isPartial) return null;
+  followed.partsBytes = 0;
+  return { ...frame, records: Buffer.concat(followed.parts.splice(0)) };
 }
 
 /** Removes and yields up to MAX_ENTRIES items from the set. */

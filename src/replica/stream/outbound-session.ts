@@ -1,18 +1,12 @@
 import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { LogReadResult } from "../../storage/log/log.ts";
+import type { DirectoryWindow } from "./directory-window.ts";
 import type { Frame, Progress, FetchPosition } from "./replication-messages.ts";
 import type { FollowerSession } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";
 
 const NO_RECORDS = Buffer.alloc(0);
-
-/**
- * The flow control credit used by all sessions that write to one of the follower's log directories.
- */
-export interface DirectoryShare {
-  usedBytes: number;
-}
 
 /**
  * The leader's send state for one partition on a follower's stream: what is being read, ready to
@@ -23,7 +17,7 @@ export class OutboundSession {
   readonly session: number;
   readonly topicId: Uuid;
   readonly partitionIndex: number;
-  readonly share: DirectoryShare;
+  readonly window: DirectoryWindow<OutboundSession>;
   /** Whether the follower has asked to pause this partition. Honored only while `isCatchingUp`. */
   isThrottled = false;
   /**
@@ -39,19 +33,22 @@ export class OutboundSession {
   #session: FollowerSession | null = null;
   /** Records that have been read but not sent yet. */
   #ready: LogReadResult | null = null;
+  /** Bytes at the start of `#ready` that have already been sent as partial frames. */
+  #partialBytes = 0;
   /** Credit reserved for the read in progress, or 0 if there is none. */
   #readingBytes = 0;
-  /** This session's contribution to `share.usedBytes`. */
+  /** This session's contribution to `window.usedBytes`. */
   #usedBytes = 0;
+  #isOverflowing = false;
   #progress = { receivedOffset: 0, safeOffset: 0 };
   /** Sizes of the frames that have been sent but that the follower has not yet written. */
   readonly #inFlight = new SizesByOffset();
 
   constructor(
     { slot, session, topicId, partitionIndex, fetchOffset }: FetchPosition,
-    share: DirectoryShare,
+    window: DirectoryWindow<OutboundSession>,
   ) {
-    this.share = share;
+    this.window = window;
     this.slot = slot;
     this.session = session;
     this.topicId = topicId;
@@ -71,13 +68,17 @@ export class OutboundSession {
     return this.#inFlight.totalBytes;
   }
 
+  /** Size of the records that have been read but not sent. */
   get readyBytes(): number {
-    return this.#ready?.records.length ?? 0;
+    return (this.#ready?.records.length ?? 0) - this.#partialBytes;
   }
 
-  /** Credit reserved for the read in progress, or 0 if there is none. */
-  get readingBytes(): number {
-    return this.#readingBytes;
+  /**
+   * Whether an overflow batch is being read, sent or written. The session sends nothing else until
+   * the follower has written it.
+   */
+  get isOverflowing(): boolean {
+    return this.#isOverflowing;
   }
 
   /** Whether the log may have unsent records, and no read is in progress or waiting to be sent. */
@@ -125,13 +126,29 @@ export class OutboundSession {
     this.#session?.end();
     this.#session = null;
     this.#ready = null;
-    this.#updateShare();
+    this.#partialBytes = 0;
+    this.#updateWindow();
     return ready;
   }
 
   reserveForRead(maxBytes: number): void {
     this.#readingBytes = maxBytes;
-    this.#updateShare();
+    this.#updateWindow();
+  }
+
+  /**
+   * Raises the credit reserved for a read to `sizeBytes`, from the window or else as an overflow
+   * batch. Returns false if neither is available.
+   */
+  maybeReserveForBatch(sizeBytes: number): boolean {
+    if (sizeBytes <= this.#readingBytes || this.#isOverflowing) return true;
+    if (!this.window.fits(sizeBytes - this.#readingBytes)) {
+      if (this.inFlightBytes > 0 || !this.window.canOverflow) return false;
+      this.#isOverflowing = true;
+      this.window.overflowCount += 1;
+    }
+    this.reserveForRead(sizeBytes);
+    return true;
   }
 
   read(maxBytes: number): Promise<LogReadResult> {
@@ -143,20 +160,29 @@ export class OutboundSession {
   /** Stores the result of a read. No further read starts until it has been sent. */
   setReady(result: LogReadResult): void {
     this.#ready = result;
-    this.#updateShare();
+    this.#updateWindow();
   }
 
   /**
-   * Returns a frame with the ready records and counts them as sent. Call `release` once the frame
-   * is encoded.
+   * Returns a frame with the next `sizeBytes` of the ready records and counts them as sent. Call
+   * `release` once the frame is encoded.
    */
-  takeRecords(): { readonly frame: Frame; readonly release: (() => void) | undefined } {
+  takeRecords(sizeBytes: number): {
+    readonly frame: Frame;
+    readonly release: (() => void) | undefined;
+  } {
     const { records, nextOffset, release } = must(this.#ready, "records are ready to send");
+    const frame = this.#frame(records.subarray(this.#partialBytes, this.#partialBytes + sizeBytes));
+    this.#partialBytes += sizeBytes;
+    if (this.#partialBytes < records.length) {
+      return { frame: { isPartial: true, ...frame }, release: undefined };
+    }
     this.#ready = null;
+    this.#partialBytes = 0;
     this.#sentOffset = nextOffset;
     this.#inFlight.add(nextOffset, records.length);
     this.deferredBatchBytes = Math.min(this.deferredBatchBytes, records.length);
-    return { frame: this.#frame(records), release };
+    return { frame, release };
   }
 
   /** Returns a frame without records and counts the current watermarks as sent. */
@@ -183,7 +209,7 @@ export class OutboundSession {
     this.#progress = { receivedOffset, safeOffset };
     this.isThrottled = isThrottled;
     this.#inFlight.takeUpTo(receivedOffset);
-    this.#updateShare();
+    this.#updateWindow();
     this.#session?.reportProgress(receivedOffset, safeOffset, logStartOffset);
     return null;
   }
@@ -193,9 +219,15 @@ export class OutboundSession {
     return { logStartOffset, logEndOffset };
   }
 
-  #updateShare(): void {
-    const usedBytes = this.isEnded ? 0 : this.#readingBytes + this.readyBytes + this.inFlightBytes;
-    this.share.usedBytes += usedBytes - this.#usedBytes;
+  #updateWindow(): void {
+    const readBytes = this.#readingBytes + (this.#ready?.records.length ?? 0);
+    const heldBytes = this.isEnded ? 0 : readBytes + this.inFlightBytes;
+    if (this.#isOverflowing && heldBytes === 0) {
+      this.#isOverflowing = false;
+      this.window.overflowCount -= 1;
+    }
+    const usedBytes = this.#isOverflowing ? 0 : heldBytes;
+    this.window.usedBytes += usedBytes - this.#usedBytes;
     this.#usedBytes = usedBytes;
   }
 

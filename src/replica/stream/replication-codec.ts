@@ -3,6 +3,7 @@ import { errorNamed } from "../../protocol/errors/kafka-error.ts";
 import { absentIfNone, ProtobufError, uuidField } from "../../rpc/protobuf.ts";
 import type {
   FollowerMessage,
+  Frame,
   SessionEnd,
   LeaderMessage,
   Progress,
@@ -20,17 +21,20 @@ export function encodeFollowerMessage(message: FollowerMessage): Buffer {
     fetchPositions: message.fetchPositions.map(fetchPositionToWire),
     progress: message.progress.map(progressToWire),
     consumedBytes: message.consumedBytes,
+    flowControlVersion: message.flowControlVersion ?? null,
   });
 }
 
 /** Decodes a message from a follower. Throws ProtobufError. */
 export function decodeFollowerMessage(bytes: Buffer): FollowerMessage {
   const message = wire.FollowerMessage.decode(bytes);
+  const flowControlVersion = message.flowControlVersion ?? 0;
   return {
     droppedSlots: message.droppedSlots,
     fetchPositions: message.fetchPositions.map(fetchPositionFromWire),
     progress: message.progress.map(progressFromWire),
     consumedBytes: message.consumedBytes,
+    ...(flowControlVersion === 0 ? {} : { flowControlVersion }),
   };
 }
 
@@ -43,7 +47,16 @@ export function encodeLeaderMessage(message: LeaderMessage): Buffer {
 /** Decodes a message from the leader. The records share memory with the input. Throws ProtobufError. */
 export function decodeLeaderMessage(bytes: Buffer): LeaderMessage {
   const message = wire.LeaderMessage.decode(bytes);
-  return { frames: message.frames, sessionEnds: message.sessionEnds.map(sessionEndFromWire) };
+  return {
+    frames: message.frames.map(frameFromWire),
+    sessionEnds: message.sessionEnds.map(sessionEndFromWire),
+  };
+}
+
+function frameFromWire(message: wire.Frame): Frame {
+  const { slot, session, leaderEpoch, highWatermark, logStartOffset, records } = message;
+  const frame = { slot, session, leaderEpoch, highWatermark, logStartOffset, records };
+  return message.isPartial === true ? { isPartial: true, ...frame } : frame;
 }
 
 function fetchPositionToWire(position: FetchPosition): wire.FetchPosition {

@@ -5,10 +5,16 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 // format.
 
 /**
- * The flow control window: max record bytes that a leader may have in flight to one follower. A
- * single batch may exceed it.
+ * The flow control window: max record bytes that a leader may have in flight to one log directory of
+ * a follower, apart from overflow batches (see DirectoryWindow).
  */
 export const CREDIT_BYTES = 8 * 1024 * 1024;
+
+/**
+ * The flow control scheme of this version's followers: one window per log directory, and partial
+ * frames. In version 0, the whole stream had one window and every frame held whole batches.
+ */
+export const FLOW_CONTROL_VERSION = 1;
 
 /**
  * The state of a follower's log that the leader needs in order to check for divergence and start
@@ -77,10 +83,12 @@ export interface FollowerMessage {
   /** Progress reports. They may refer to sessions that the leader has already ended. */
   readonly progress: readonly Progress[];
   /**
-   * Total record bytes written or discarded since the stream opened. This returns flow control
-   * credit to the leader.
+   * Total record bytes written or discarded since the stream opened. This returns credit to a leader
+   * that uses flow control version 0. In version 1, `progress` returns it.
    */
   readonly consumedBytes: number;
+  /** The follower's flow control version, sent along with fetch positions. Absent for version 0. */
+  readonly flowControlVersion?: number;
 }
 
 /**
@@ -93,8 +101,12 @@ export interface Frame {
   readonly leaderEpoch: number;
   readonly highWatermark: number;
   readonly logStartOffset: number;
-  /** Complete record batches. Empty if the frame only updates the watermarks. */
+  /**
+   * Record batches, or one part of a large batch. Empty if the frame only updates the watermarks.
+   */
   readonly records: Buffer;
+  /** Set if the records continue in the session's next frame that has any. */
+  readonly isPartial?: boolean;
 }
 
 /** The reason the leader ended, or did not start, a replication session. */

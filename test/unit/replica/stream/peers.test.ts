@@ -220,6 +220,20 @@ describe("a leader with a scripted follower", () => {
       expect([each.sessions.size, each.unreleasedCount]).toEqual([0, 0]);
   });
 
+  test("sends a large batch whole and alone to a follower with flow control version 0", async () => {
+    led.append({ sizeBytes: 2 * CREDIT_BYTES });
+    const follower = connect();
+    follower.send({ fetchPositions: [fetchPosition(0, 1)] });
+    await world.nodes.runFor(100);
+    follower.send({ progress: [progress(0, 1, 10)] });
+    await world.nodes.runFor(100);
+    expect(leader.wire.recordBytes).toBe(1_000);
+    follower.send({ consumedBytes: 1_000 });
+    await world.nodes.runFor(1_000);
+    const sizes = leader.wire.frames.map(({ records }) => records.length);
+    expect(sizes).toEqual([1_000, 2 * CREDIT_BYTES]);
+  });
+
   test("counts records that are read but not yet sent against the credit", async () => {
     const all = Array.from({ length: 100 }, (_, topic) => {
       const each = new TestLeaderPartition();
@@ -319,7 +333,9 @@ describe("a follower with a scripted leader", () => {
     const log = await followed();
     const fetchPositions = [fetchPosition(0, 1)];
     const reports = [progress(0, 1, 0)];
-    expect(leader.received).toEqual([{ ...NOTHING, fetchPositions, progress: reports }]);
+    expect(leader.received).toEqual([
+      { ...NOTHING, fetchPositions, progress: reports, flowControlVersion: 1 },
+    ]);
     expect(log.problems).toEqual([]);
   });
 
@@ -390,6 +406,23 @@ describe("a follower with a scripted leader", () => {
     await world.nodes.runFor(20);
     expect(log.log.logEndOffset).toBe(2);
     expect(leader.received.at(-1)!.consumedBytes).toBe(500);
+  });
+
+  test("joins partial frames around a watermark update, and discards those of an older session", async () => {
+    const log = await followed();
+    const { bytes } = testBatch(0, 0);
+    const part = (session: number): Frame =>
+      frame(session, 0, { records: bytes.subarray(0, 40), isPartial: true });
+    leader.send({ frames: [part(1)] });
+    await world.nodes.runFor(20);
+    follower.streams.follow(1, log);
+    await world.nodes.runFor(20);
+    leader.send({ frames: [part(2), frame(2, 0, { records: Buffer.alloc(0) })] });
+    await world.nodes.runFor(20);
+    expect(log.log.batches).toEqual([]);
+    leader.send({ frames: [frame(2, 0, { records: bytes.subarray(40) })] });
+    await world.nodes.runFor(20);
+    expect(log.log.batches.map((batch) => batch.bytes)).toEqual([bytes]);
   });
 
   test("ignores a session end for an older session or an unknown slot", async () => {

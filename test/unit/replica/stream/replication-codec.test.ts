@@ -71,10 +71,14 @@ const followerMessage: fc.Arbitrary<FollowerMessage> = fc.record({
   consumedBytes: large,
 });
 
-const frame: fc.Arbitrary<Frame> = fc.record({
+const frameFields = {
   ...{ slot: small, session: large, leaderEpoch: small },
   ...{ highWatermark: large, logStartOffset: large, records: bytes },
-});
+};
+const frame: fc.Arbitrary<Frame> = fc.oneof(
+  fc.record(frameFields),
+  fc.record({ ...frameFields, isPartial: fc.constant(true) }),
+);
 const sessionKey = { slot: small, session: large };
 const sessionEnd: fc.Arbitrary<SessionEnd> = fc.oneof(
   fc.record({

@@ -55,13 +55,14 @@ describe("replication streams", () => {
     leaderPartitions: readonly TestLeaderPartition[],
     all: readonly TestFollowerLog[],
     rounds: number,
+    maxInFlightBytes = CREDIT_BYTES,
   ): Promise<void> {
     for (let round = 0; round < rounds; round += 1) {
       for (const followed of all) followed.writeAll();
       await world.nodes.runFor(20);
     }
     for (const [index, led] of leaderPartitions.entries()) expectEqual(led, all[index]!);
-    expect(leader.wire.maxInFlightBytes).toBeLessThanOrEqual(CREDIT_BYTES);
+    expect(leader.wire.maxInFlightBytes).toBeLessThanOrEqual(maxInFlightBytes);
   }
 
   test("replicates existing and new records in order, with the high watermark", async () => {
@@ -216,7 +217,8 @@ describe("replication streams", () => {
       led.setHighWatermark(led.log.logEndOffset);
       await world.nodes.runFor(1_000);
       expectEqual(led, followed);
-      await expectWritten(stuck, waiting, 50);
+      // One window for each directory, and two overflow batches.
+      await expectWritten(stuck, waiting, 50, 2 * CREDIT_BYTES + 2 * sizeBytes);
     },
   );
 
@@ -236,19 +238,83 @@ describe("replication streams", () => {
     }
     await world.nodes.runFor(100);
     expectEqual(small, healthy[1]!);
-    await expectWritten([...stuck, large], [...waiting, healthy[0]!], 20);
+    await expectWritten([...stuck, large], [...waiting, healthy[0]!], 20, 2 * CREDIT_BYTES);
   });
 
-  test("sends a batch larger than the whole credit on its own", async () => {
+  test.each([
+    { count: 1, sizeBytes: 5 * MIB, directory: "/healthy" },
+    { count: 1, sizeBytes: 9 * MIB, directory: "/healthy" },
+    { count: 1, sizeBytes: 9 * MIB, directory: "/stuck" },
+    { count: 3, sizeBytes: 3 * MIB, directory: "/healthy" },
+    { count: 700, sizeBytes: 15_000, directory: "/healthy" },
+  ])(
+    "$count stalled partitions with batches of $sizeBytes bytes block neither small nor large batches in $directory",
+    async ({ count, sizeBytes, directory }) => {
+      const stuck = Array.from({ length: count }, (_, index) => {
+        const led = new TestLeaderPartition();
+        for (let i = 0; i < 2; i += 1) led.append({ sizeBytes });
+        return lead(2 + index, led);
+      });
+      const waiting = stuck.map((_, index) =>
+        follow(2 + index, { writeMs: Infinity, directory: "/stuck" }),
+      );
+      await world.nodes.runFor(1_000);
+      expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES + 2 * sizeBytes);
+      const [small, large] = [lead(0), lead(1)];
+      const healthy = [follow(0, { directory }), follow(1, { directory })];
+      large.append({ sizeBytes: 9 * MIB });
+      for (let i = 0; i < 20; i += 1) small.append({ sizeBytes: 20_000 });
+      await world.nodes.runFor(1_000);
+      expectEqual(small, healthy[0]!);
+      expectEqual(large, healthy[1]!);
+      await expectWritten(stuck, waiting, 20, 2 * CREDIT_BYTES + 9 * MIB + 2 * sizeBytes);
+      expect([follower.warnings, leader.wire.openedCount]).toEqual([[], 1]);
+    },
+  );
+
+  test("keeps the reserve for small batches while many large ones wait in the same directory", async () => {
+    for (let topic = 1; topic <= 12; topic += 1) {
+      lead(topic).append({ sizeBytes: MIB });
+      follow(topic, { writeMs: Infinity });
+    }
+    await world.nodes.runFor(1_000);
+    const led = lead(0);
+    led.append();
+    const followed = follow(0);
+    await world.nodes.runFor(100);
+    expectEqual(led, followed);
+  });
+
+  test("splits a batch larger than the whole credit, and serves other partitions in between", async () => {
     const [large, small] = [lead(0), lead(1)];
+    const all = [follow(0), follow(1)];
+    await world.nodes.runFor(50);
     large.append({ sizeBytes: CREDIT_BYTES + 2 * MIB });
     large.append();
-    for (let index = 0; index < 60; index += 1) small.append({ sizeBytes: 300_000 });
-    const all = [follow(0), follow(1)];
+    for (let index = 0; index < 5; index += 1) small.append({ sizeBytes: 300_000 });
     await world.nodes.runFor(3_000);
     expectEqual(large, all[0]!);
     expectEqual(small, all[1]!);
-    expect(leader.wire.maxInFlightBytes).toBe(CREDIT_BYTES + 2 * MIB);
+    expect(Math.max(...leader.wire.messageBytes)).toBeLessThan(2.1 * MIB);
+    const { frames } = leader.wire;
+    expect(frames.findLastIndex(({ slot }) => slot === 1)).toBeLessThan(
+      frames.findLastIndex(({ isPartial }) => isPartial === true),
+    );
+    expect(large.unreleasedCount).toBe(0);
+  });
+
+  test("sends a large batch again after the connection breaks in the middle of it", async () => {
+    const led = lead(0);
+    const followed = follow(0);
+    await world.nodes.runFor(50);
+    world.nodes.net.links.delay("node-1", "node-2", 100);
+    led.append({ sizeBytes: CREDIT_BYTES });
+    await world.nodes.runFor(150);
+    expect(leader.wire.frames.at(-1)?.isPartial).toBe(true);
+    world.nodes.net.breakConnections("node-1", "node-2");
+    await world.nodes.runFor(10_000);
+    expectEqual(led, followed);
+    expect(led.unreleasedCount).toBe(0);
   });
 
   test("blocks only its own partition when a read hangs", async () => {

@@ -54,7 +54,9 @@ export function testBatches(records: Buffer): TestBatch[] {
 }
 
 export function topicOf(number: number): Uuid {
-  return uuidFromBytes(Buffer.alloc(16, number + 1));
+  const bytes = Buffer.alloc(16, number + 1);
+  bytes.writeUInt16BE(number + 1);
+  return uuidFromBytes(bytes);
 }
 
 /** An in-memory log, used for both leaders and followers. */
