@@ -185,8 +185,13 @@ export function parseQuorumState(text: string, path: string): StoredQuorumState 
     leaderEpoch,
     leaderId: leaderId === NO_NODE_ID ? null : leaderId,
     voted: votedId === NO_NODE_ID ? null : { nodeId: votedId, directoryId: directoryIdOf(fields) },
-    hasOthers: fields["hasOthers"] === true,
+    hasOthers: hasOtherVoters(fields),
   };
+}
+
+/** Our files say whether there are other voters. Kafka's version 0 lists all voters instead. */
+function hasOtherVoters({ hasOthers, currentVoters }: Readonly<Record<string, unknown>>): boolean {
+  return hasOthers === true || (Array.isArray(currentVoters) && currentVoters.length > 1);
 }
 
 /** Returns the voted directory id, or the zero UUID for a version 0 file, which has none. */

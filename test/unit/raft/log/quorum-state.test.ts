@@ -36,6 +36,13 @@ test("reads Kafka's own files, which have no checksum", () => {
   expect(parseQuorumState(second, PATH)).toEqual({ ...state, leaderId: null, voted: STATE.voted });
 });
 
+test("recognizes a larger quorum by the voter list in Kafka's version 0 file", () => {
+  const text =
+    '{"clusterId":"","leaderId":1,"leaderEpoch":3,"votedId":-1,"appliedOffset":0,' +
+    '"currentVoters":[{"voterId":1},{"voterId":2},{"voterId":3}],"data_version":0}';
+  expect(parseQuorumState(text, PATH).hasOthers).toBe(true);
+});
+
 test("rejects a member of a larger quorum that is started alone, whichever node was the leader", () => {
   const owner = { directory: "/data", isEmpty: false, isSingleNode: true, logger: SILENT_LOGGER };
   const self = { nodeId: 1, directoryId: STATE.voted.directoryId };
