@@ -5,6 +5,7 @@ import {
   DiskError,
   type DiskFile,
   type DiskSpace,
+  isNotFound,
   isResourceExhausted,
   type OpenOptions,
 } from "../../base/disk.ts";
@@ -113,7 +114,15 @@ export class VolatileRoot {
       this.#dependencies.owner.onDirty();
     }
     if (node.kind === "directory") throw new DiskError("EISDIR", path, "open");
-    const file = await this.#acquire(node, path);
+    let file: CachedFile;
+    try {
+      file = await this.#acquire(node, path);
+    } catch (error) {
+      // A rename replaced the file meanwhile. That is atomic, so the name was never missing.
+      const isReplaced = !node.isLinked && entriesOf(parent).has(name);
+      if (isNotFound(error) && isReplaced) return await this.open(path, names, options);
+      throw error;
+    }
     if (options.truncate === true && file.layers.length > 0) this.#truncate(file, 0);
     return this.#handle(node, file, path);
   }

@@ -50,6 +50,20 @@ describe("VolatileDisk", () => {
     expect(await textOf(volatile(), "/data/logs/a")).toBe("durable");
   });
 
+  test("opens the new file if a rename replaces the old one during the call", async () => {
+    const { inner, volatile } = await mounted();
+    await write(await inner.open("/data/logs/a", { create: true }), "old");
+    const disk = volatile();
+    await write(await disk.open("/data/logs/b", { create: true }), "new");
+    const open = inner.open.bind(inner);
+    inner.open = async (...args) => {
+      inner.open = open;
+      await disk.rename("/data/logs/b", "/data/logs/a");
+      return await open(...args);
+    };
+    expect(await textOf(disk, "/data/logs/a")).toBe("new");
+  });
+
   test("reports a full disk at the write, not at the fsync (fsync-failure-is-final)", async () => {
     const inner = new MemoryDisk();
     const MIB = 1024 * 1024;
