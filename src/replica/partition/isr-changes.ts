@@ -105,7 +105,7 @@ export class IsrChanges {
       const proposedIsr = proposal.members.map(({ brokerId }) => brokerId);
       const hasNew = proposedIsr.some((brokerId) => !isr.includes(brokerId));
       const action = hasNew ? "expand" : proposedIsr.length < isr.length ? "shrink" : "keep";
-      logger.info({ topic, partitionIndex, isr, proposedIsr }, `Proposing to ${action} the ISR`);
+      logger.debug({ topic, partitionIndex, isr, proposedIsr }, `Proposing to ${action} the ISR`);
       proposals.push({ partition, change: { topicId, partitionIndex, proposal } });
     }
     return proposals;
@@ -115,6 +115,13 @@ export class IsrChanges {
     proposals: readonly { readonly partition: Partition; readonly change: IsrChange }[],
   ): Promise<void> {
     const outcomes = await this.#outcomesOf(proposals.map(({ change }) => change));
+    const errors = outcomes?.filter((error) => error !== null) ?? [];
+    if (errors.length > 0) {
+      this.#dependencies.logger.info(
+        { partitionCount: errors.length, errors: [...new Set(errors)] },
+        "The controller did not confirm some ISR changes; retrying",
+      );
+    }
     for (const [index, { partition, change }] of proposals.entries()) {
       const error = outcomes === null ? "NETWORK_EXCEPTION" : (outcomes[index] ?? null);
       const outcome = outcomes === null ? "unknown" : classifyError(error);
@@ -138,7 +145,7 @@ export class IsrChanges {
 
   #retryLater(partition: Partition, error: ErrorName | null): void {
     const { topic, partitionIndex } = partition;
-    this.#dependencies.logger.info(
+    this.#dependencies.logger.debug(
       { topic, partitionIndex, error },
       "ISR change was not confirmed; retrying",
     );

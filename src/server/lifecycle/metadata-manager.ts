@@ -28,6 +28,7 @@ import { imageRecords } from "../controller/image-records.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 import { MetadataLoader } from "./metadata-loader.ts";
 import type { MetadataPublisher } from "./publisher.ts";
+import { logStateChanges } from "./state-change-log.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
@@ -128,6 +129,7 @@ export class MetadataManager {
       isActive: () => controller.image !== null,
     });
     this.#loader = new MetadataLoader({ nodeId });
+    this.#loader.subscribe((_image, delta) => logStateChanges(this.#logger, delta));
     const { sessions } = context;
     const { topicConfigs } = defaults;
     this.#periodicTasks = new PeriodicTasks(
@@ -308,7 +310,8 @@ export class MetadataManager {
     if (this.image.topicsByName.has(name)) return;
     const errors = await this.ensureTopics([name], { timeoutMs: INTERNAL_TOPIC_TIMEOUT_MS });
     const error = errors.get(name);
-    if (error === undefined) return;
+    // Brokers race to create the topic when the first consumers connect to several of them.
+    if (error === undefined || error.name === "TOPIC_ALREADY_EXISTS") return;
     this.#logger.warn(
       { topic: name, error: error.name },
       `Failed to create an internal topic: ${error.message}`,
