@@ -88,7 +88,8 @@ export interface BrokerHost {
   /**
    * Called when the metadata log of a node in a multi-node cluster has failed permanently. The
    * process must exit without a clean shutdown: with stale metadata it would keep acting as leader
-   * of partitions that have moved (rule `fsync-failure-is-final`).
+   * of partitions that have moved (rule `fsync-failure-is-final`). Without this callback, as in an
+   * embedded broker, the node closes itself.
    */
   readonly onMetadataLost?: (error: DiskError) => void;
   readonly testHooks?: BrokerTestHooks;
@@ -369,9 +370,7 @@ class NodeBroker implements Broker {
         timers,
         signal: this.#stop.signal,
         watchRaft: this.#host.testHooks?.watchRaft ?? ((raft) => raft),
-        onMetadataLost: (error) => {
-          if (this.#closing === null) this.#host.onMetadataLost?.(error);
-        },
+        onMetadataLost: (error) => this.#onMetadataLost(error),
         onClose: (close) => this.#onClose(close),
       },
       nodeMetadataOptionsOf(this.#config, rules, logs.clusterId),
@@ -381,6 +380,22 @@ class NodeBroker implements Broker {
     this.#metadata = metadata;
     metadata.subscribe((_image, delta) => this.#uncleanElections.observe(delta));
     return node;
+  }
+
+  #onMetadataLost(error: DiskError): void {
+    if (this.#closing !== null) return;
+    if (this.#host.onMetadataLost !== undefined) {
+      this.#host.onMetadataLost(error);
+      return;
+    }
+    const { logger } = this.#ports;
+    logger.fatal(
+      { error },
+      "Closing the broker: the log directory that holds the metadata log has failed. Check the disk, then restart the broker.",
+    );
+    this.close().catch((failure: unknown) => {
+      logger.error({ error: failure }, "Failed to close the broker");
+    });
   }
 
   #openReplicas(logs: LogManager, { peers, ...node }: NodeMetadata): ReplicaManager {
