@@ -36,7 +36,12 @@ import { type AlterIsr, IsrChanges } from "./partition/isr-changes.ts";
 import { type LeaderContext, Partition } from "./partition/partition.ts";
 import { LogStarts } from "./partition/log-starts.ts";
 import type { LogStore, PartitionLog } from "./partition/partition-log.ts";
-import { type TopicIdPartition, type LogEnd, logEndOf } from "./partition/log-ends.ts";
+import {
+  type TopicIdPartition,
+  type LogEnd,
+  logEndOf,
+  offlineLogEnd,
+} from "./partition/log-ends.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
 import { isStorageError } from "./partition/rejection.ts";
@@ -297,13 +302,14 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /**
-   * Returns the log end of each requested partition whose log is open here (rule
+   * Returns the log end of each requested partition whose log is open or offline here (rule
    * `best-log-election`).
    */
   logEnds(requested: readonly TopicIdPartition[]): LogEnd[] {
     return requested.flatMap((log) => {
-      const replica = this.replica(log.topicId, log.partitionIndex);
-      return replica === undefined ? [] : [logEndOf(log, replica.log)];
+      const hosted = this.#hosted(log);
+      if (hosted === undefined) return [];
+      return [hosted.log === null ? offlineLogEnd(log) : logEndOf(log, hosted.log)];
     });
   }
 

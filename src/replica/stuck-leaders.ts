@@ -6,6 +6,7 @@ import type { Leadership } from "./partition/assignments.ts";
 import { FollowedPartition } from "./partition/followed-partition.ts";
 import { type HostedPartition, OfflinePartition } from "./hosted-topic.ts";
 import type { IsrChange } from "./partition/isr-changes.ts";
+import type { TopicIdPartition } from "./partition/log-ends.ts";
 import type { ReplicaManager, Replication } from "./manager.ts";
 import { Partition } from "./partition/partition.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
@@ -19,6 +20,11 @@ export interface StuckLeadersDependencies {
    * longer learns of leadership changes.
    */
   readonly hasMetadataLogFailed: () => boolean;
+  /**
+   * Whether the partition's only other live candidates are in its last known ELR. They can take over
+   * only through a best-log election.
+   */
+  readonly needsBestLogElection: (partition: TopicIdPartition) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -65,6 +71,9 @@ const MAX_CHANGES = 1_000;
  *   partitions resign.
  * - It has lost records already sent to followers. It keeps asking until a new leader epoch begins
  *   (see `Partition.hasLostRecords`).
+ *
+ * A leader that cannot open its log and has no successor in the ISR or ELR reports its records as
+ * lost. That moves it to the last known ELR and starts a best-log election.
  */
 export class StuckLeaders {
   readonly #dependencies: StuckLeadersDependencies;
@@ -114,7 +123,7 @@ export class StuckLeaders {
 
   #isStuck(partition: AssignedLeader): boolean {
     const { log, hasLostRecords } = partition;
-    if (log === null) return this.#mayResign(this.#stallOf(partition, 0));
+    if (log === null) return this.#isOfflineStuck(partition);
     const { failure, safeEndOffset, logEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
     const hasMetadataLogFailed = this.#dependencies.hasMetadataLogFailed();
@@ -130,6 +139,12 @@ export class StuckLeaders {
     return failure === null
       ? hasMetadataLogFailed || stall.checkCount > MAX_STALLED_CHECKS
       : isResourceExhausted(failure);
+  }
+
+  /** A best-log election never returns leadership to an offline log, so it needs no backoff. */
+  #isOfflineStuck(partition: OfflinePartition): boolean {
+    const stall = this.#stallOf(partition, 0);
+    return this.#mayResign(stall) || this.#dependencies.needsBestLogElection(partition);
   }
 
   #stallOf(log: PartitionLog | OfflinePartition, safeEndOffset: number): Stall {
@@ -172,12 +187,10 @@ export class StuckLeaders {
     }
   }
 
-  #isrWithoutSelf({
-    topicId,
-    partitionIndex,
-    leadership,
-    hasLostRecords,
-  }: AssignedLeader): IsrChange {
+  #isrWithoutSelf(partition: AssignedLeader): IsrChange {
+    const { topicId, partitionIndex, leadership, log } = partition;
+    const hasLostRecords =
+      log === null ? this.#dependencies.needsBestLogElection(partition) : partition.hasLostRecords;
     const { leaderEpoch, partitionEpoch, isr } = leadership;
     const { brokers } = this.#dependencies.replication;
     const members = isr.flatMap((brokerId) => {

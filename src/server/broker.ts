@@ -1,5 +1,6 @@
 import { must } from "../base/assert.ts";
 import type { DiskError } from "../base/disk.ts";
+import type { Uuid } from "../base/ids.ts";
 import type { Ports } from "../base/ports.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
 import { ReplicaManager } from "../replica/manager.ts";
@@ -105,6 +106,9 @@ const CONTROLLED_SHUTDOWN_MS = 5_000;
  * unavailable meanwhile. The timeout leaves time for one controller failover.
  */
 const MOVE_TIMEOUT_MS = 3_000;
+
+/** Interval between attempts to open the logs that have failed to open. */
+const OPEN_RETRY_MS = 15_000;
 
 /** No-op metadata targets for a controller-only node, which hosts no replicas. */
 const CONTROLLER_ONLY_TARGETS = {
@@ -267,7 +271,7 @@ class NodeBroker implements Broker {
     await this.#listeners.bindFreePorts();
     this.#onClose(() => this.#listeners.stop());
     const parts = { ...node, logs, replicas, coordinator };
-    await this.#register(parts);
+    await this.#register(parts, timers);
     await moves.resume();
     await this.#serve(parts, moves);
     this.#onClose(() =>
@@ -427,7 +431,7 @@ class NodeBroker implements Broker {
   /**
    * Registers with the controller, and waits until the partitions assigned to this broker are open.
    */
-  async #register(parts: Parts): Promise<void> {
+  async #register(parts: Parts, timers: TimerQueue): Promise<void> {
     const { logs, metadata, lifecycle, replicas, coordinator, peers } = parts;
     const clientEndPoints = this.#listeners.bound;
     const address = peers?.hello().address ?? null;
@@ -470,6 +474,7 @@ class NodeBroker implements Broker {
     const overridden = overriddenConfigNotice(this.#live.layers);
     if (overridden !== null) this.#ports.logger.warn({}, overridden);
     logs.setRecoveryListener(() => void publisher.retry());
+    scheduleOpenRetry(timers, logs, publisher);
     logs.finishStart();
   }
 
@@ -496,6 +501,22 @@ interface Parts extends NodeMetadata {
   readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly coordinator: GroupCoordinator;
+}
+
+/**
+ * Keeps retrying the logs that failed to open although their log directory is online, until `timers`
+ * is closed. The cause, such as wrong file permissions, can be fixed while the broker runs.
+ */
+function scheduleOpenRetry(
+  timers: TimerQueue,
+  logs: LogManager,
+  publisher: BrokerMetadataPublisher<Partition>,
+): void {
+  const isOnlineDirectory = (id: Uuid): boolean =>
+    logs.directories.some(({ directoryId, isOnline }) => isOnline && directoryId === id);
+  timers.after(OPEN_RETRY_MS, () => {
+    void publisher.retry(isOnlineDirectory).then(() => scheduleOpenRetry(timers, logs, publisher));
+  });
 }
 
 function partitionCountOf(image: MetadataImage, topic: string): number | null {

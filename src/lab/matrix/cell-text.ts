@@ -48,7 +48,13 @@ export function cellText(row: Row, kind: FaultKind): string {
       extraLosses.set(loss, [...(extraLosses.get(loss) ?? []), variant]);
     }
   }
-  const conditions = [...extraLosses].map(([loss, when]) => `${loss} if ${conditionText(when)}`);
+  const clean = { ...row, configs: row.configs.filter((each) => !each.isUncleanElectionEnabled) };
+  const conditions = [...extraLosses].map(([loss, when]) => {
+    const isUncleanOnly =
+      clean.configs.length > 0 &&
+      when.every((variant) => !expectationOf(clean, kind, variant).allowed.includes(loss));
+    return `${loss} if ${isUncleanOnly ? "unclean=on and " : ""}${conditionText(when)}`;
+  });
   return [outcomeText(usual, isStopped), ...conditions].join("; ");
 }
 

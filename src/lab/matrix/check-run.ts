@@ -1,4 +1,5 @@
 import {
+  FIRST_TO_RETURN,
   type DurabilityConfig,
   type Fault,
   type FaultKind,
@@ -156,12 +157,15 @@ function violationOf(
 }
 
 /**
- * Returns the offset below which fsynced records must survive. If all replicas return, the most
- * complete log is elected (rule `best-log-election`); otherwise only the new leader's log counts.
+ * Returns the offset below which fsynced records must survive. After a full outage the most
+ * complete log is elected (rule `best-log-election`), unless an unclean election comes first.
+ * Otherwise only the new leader's log counts.
  */
 function survivingSyncedEndOffset(observation: PartitionObservation): number {
-  const { syncedEndOffsets, fault, successor } = observation;
+  const { syncedEndOffsets, config, fault, successor } = observation;
   if (syncedEndOffsets === undefined) return 0;
-  if (fault.variant === "all nodes return") return Math.max(...Object.values(syncedEndOffsets));
+  const isAwaited = fault.variant in FIRST_TO_RETURN && !config.isUncleanElectionEnabled;
+  if (fault.variant === "all nodes return" || isAwaited)
+    return Math.max(...Object.values(syncedEndOffsets));
   return syncedEndOffsets[successor ?? "L"];
 }

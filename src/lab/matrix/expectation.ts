@@ -221,14 +221,14 @@ function canAckAlone({ config, startIsr }: State): boolean {
 
 /**
  * Predicts the outcome when all nodes stop at once. If all return, the most complete log is elected
- * (rule `best-log-election`). If one follower returns long before the others, it is elected if it
- * is eligible or unclean election is enabled.
+ * (rule `best-log-election`). If one follower returns long before the others, it is elected only
+ * if unclean election is enabled.
  */
 function afterFullOutage(state: State, { kind, variant }: Fault): Expectation {
   const { config, holders, eligible } = state;
   const isPower = kind === "power-loss-all";
   const lacking = REPLICAS.filter((replica) => replica === FIRST_TO_RETURN[variant])
-    .filter((first) => config.isUncleanElectionEnabled || eligible.includes(first))
+    .filter(() => config.isUncleanElectionEnabled)
     .flatMap((first) => lossIfElected(state, first));
   const others = config.isUncleanElectionEnabled ? REPLICAS : eligible;
   const byBestLog: readonly Rule[] = others.every((one) => holders.includes(one))

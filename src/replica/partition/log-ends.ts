@@ -22,6 +22,8 @@ export interface LogEnd extends TopicIdPartition {
   readonly endOffset: number;
   /** Whether the log has failed or contains corrupt batches (rule `repair-from-replica`). */
   readonly isCorrupt: boolean;
+  /** Whether the log cannot be opened or has failed, so that its end is unknown. */
+  readonly isOffline: boolean;
 }
 
 /** Describes the end of a local log for a LogEnds response. */
@@ -32,10 +34,16 @@ export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: Par
     lastEpoch: log.latestLeaderEpoch,
     endOffset: log.logEndOffset,
     isCorrupt: log.failure !== null || log.corruptRanges.length > 0,
+    isOffline: log.failure !== null,
   };
 }
 
-/** A broker's LogEnds response. Partitions whose logs are not open on the broker are omitted. */
+/** Describes a log that cannot be opened for a LogEnds response. */
+export function offlineLogEnd({ topicId, partitionIndex }: TopicIdPartition): LogEnd {
+  return { topicId, partitionIndex, lastEpoch: -1, endOffset: 0, isCorrupt: true, isOffline: true };
+}
+
+/** A broker's LogEnds response. Partitions whose logs the broker has yet to open are omitted. */
 export interface LogEnds {
   /** The broker epoch of the responding broker. */
   readonly brokerEpoch: number;
@@ -59,6 +67,7 @@ export function encodeLogEnds({ brokerEpoch, ends }: LogEnds): Buffer {
       lastEpoch: absentIfNone(end.lastEpoch),
       endOffset: end.endOffset,
       isCorrupt: end.isCorrupt,
+      isOffline: end.isOffline,
     })),
   });
 }
@@ -71,6 +80,7 @@ export function decodeLogEnds(bytes: Buffer): LogEnds {
     lastEpoch: end.lastEpoch ?? -1,
     endOffset: end.endOffset,
     isCorrupt: end.isCorrupt,
+    isOffline: end.isOffline,
   }));
   return { brokerEpoch: response.brokerEpoch, ends };
 }

@@ -12,7 +12,7 @@ export interface OutOfRange { readonly logStartOffset: number; readonly logEndOf
 export interface LogEndsRequest { readonly partitions: readonly TopicIdPartition[]; }
 export interface TopicIdPartition { readonly topicId: Buffer; readonly partitionIndex: number; }
 export interface LogEndsResponse { readonly brokerEpoch: number; readonly ends: readonly LogEnd[]; }
-export interface LogEnd { readonly topicId: Buffer; readonly partitionIndex: number; readonly lastEpoch?: number | null; readonly endOffset: number; readonly isCorrupt: boolean; }
+export interface LogEnd { readonly topicId: Buffer; readonly partitionIndex: number; readonly lastEpoch?: number | null; readonly endOffset: number; readonly isCorrupt: boolean; readonly isOffline: boolean; }
 export interface MissingBatchesRequest { readonly topicId: Buffer; readonly partitionIndex: number; readonly offset: number; readonly endOffset: number; readonly anchorOffset: number; readonly anchorEpoch?: number | null; }
 export interface MissingBatchesResponse { readonly isAvailable: boolean; readonly records: Buffer; }
 
@@ -28,7 +28,7 @@ const codec = codecFactory({ nested: {
   LogEndsRequest: {"fields":{"partitions":{"rule":"repeated","type":"TopicIdPartition","id":1}}},
   TopicIdPartition: {"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2}}},
   LogEndsResponse: {"fields":{"brokerEpoch":{"type":"uint64","id":1},"ends":{"rule":"repeated","type":"LogEnd","id":2}}},
-  LogEnd: {"oneofs":{"_lastEpoch":{"oneof":["lastEpoch"]}},"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2},"lastEpoch":{"type":"uint32","id":3,"options":{"proto3_optional":true}},"endOffset":{"type":"uint64","id":4},"isCorrupt":{"type":"bool","id":5}}},
+  LogEnd: {"oneofs":{"_lastEpoch":{"oneof":["lastEpoch"]}},"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2},"lastEpoch":{"type":"uint32","id":3,"options":{"proto3_optional":true}},"endOffset":{"type":"uint64","id":4},"isCorrupt":{"type":"bool","id":5},"isOffline":{"type":"bool","id":6}}},
   MissingBatchesRequest: {"oneofs":{"_anchorEpoch":{"oneof":["anchorEpoch"]}},"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2},"offset":{"type":"uint64","id":3},"endOffset":{"type":"uint64","id":4},"anchorOffset":{"type":"uint64","id":5},"anchorEpoch":{"type":"uint32","id":6,"options":{"proto3_optional":true}}}},
   MissingBatchesResponse: {"fields":{"isAvailable":{"type":"bool","id":1},"records":{"type":"bytes","id":2}}},
 } });

@@ -50,7 +50,8 @@ export const QUORUM_KEYS = {
     30000,
     { min: -1 },
     "After every in-sync replica of a partition has crashed, how long the controller waits for all of them to return before it " +
-      "elects the one with the most complete log among those available. Use -1 to wait indefinitely.",
+      "elects the one with the most complete log among those available. Applies only to topics with " +
+      "unclean.leader.election.enable=true; all others wait indefinitely, as does the value -1.",
   ),
   // In Kafka these three are dynamic-only, and DescribeConfigs lists them only when they are set.
   "leader.replication.throttled.rate": throttle(

@@ -1,3 +1,4 @@
+import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -5,12 +6,14 @@ import type { TopicIdPartition, LogEnds } from "../../replica/partition/log-ends
 import type { ActiveController } from "./active-controller.ts";
 import {
   type AwaitedPartition,
+  bestLogOptions,
   chooseBestLeader,
   electBestLog,
   type ReportedLogEnd,
   partitionsAwaitingBestLog,
 } from "./best-log.ts";
-import type { MetadataImage } from "../metadata/image.ts";
+import { partitionRules } from "./partition-change.ts";
+import { type MetadataImage, NO_LEADER } from "../metadata/image.ts";
 import { type ActiveBroker, activeBrokers } from "../metadata/image-queries.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
@@ -30,31 +33,58 @@ export interface BestLogElectionsDependencies {
   readonly logger: Logger;
   readonly topicConfigs: TopicConfigs;
   /**
-   * Returns holdfast.recovery.wait.ms: how long to wait for all candidates to respond. Infinity
-   * means no limit.
+   * Returns holdfast.recovery.wait.ms: how long a topic that allows unclean elections waits for all
+   * candidates. Infinity means no limit.
    */
   readonly waitMs: () => number;
 }
 
 interface PendingElection {
   readonly sinceMs: number;
+  /** The partition's leader epoch. Logs can have grown if it changes, so the reports are void. */
+  readonly leaderEpoch: number;
   /** The log ends reported so far, by broker id. */
   readonly logEnds: Map<number, ReportedLogEnd>;
 }
 
+/** The leaderless partitions of one version of the image's topics. */
+interface OfflinePartitions {
+  readonly topics: unknown;
+  /** The partitions that need a best-log election. */
+  readonly awaited: readonly AwaitedPartition[];
+  /** The partitions that wait for a member of their ISR or ELR instead. */
+  readonly eligible: readonly AwaitedPartition[];
+}
+
+/** An offline partition, and the brokers whose replicas it is waiting for. */
+interface Wait extends AwaitedPartition {
+  readonly brokerIds: readonly number[];
+}
+
 /** Max partitions in one request for log ends. */
 const MAX_PARTITIONS_PER_REQUEST = 10_000;
+/** How long a partition is offline before the first warning. Restarts usually take less. */
+const WARN_AFTER_MS = 5_000;
+/** Interval between repetitions of an unchanged warning. */
+const WARN_INTERVAL_MS = 60_000;
+/** Max partitions listed in one warning. */
+const MAX_LOGGED_PARTITIONS = 20;
 
 /**
  * Recovers partitions whose ISR and ELR are both empty. It asks the last known ELR members for
- * their log ends and elects the replica with the most complete log, once all have responded or
- * holdfast.recovery.wait.ms has passed (rule `best-log-election`).
+ * their log ends and elects the replica with the most complete log, once all have responded (rule
+ * `best-log-election`). Only a topic that allows unclean elections stops waiting, after
+ * holdfast.recovery.wait.ms. It also logs which replicas the offline partitions are waiting for.
  */
 export class BestLogElections {
   readonly #dependencies: BestLogElectionsDependencies;
   /** Elections in progress, keyed by topic id and partition index. */
   #pending = new Map<string, PendingElection>();
-  #cache: { readonly topics: unknown; readonly awaited: readonly AwaitedPartition[] } | null = null;
+  #cache: OfflinePartitions | null = null;
+  /** When each offline partition was first seen without a leader, keyed like `#pending`. */
+  #offlineSinceMs = new Map<string, number>();
+  /** When the warning for each set of awaited brokers was last logged. */
+  #warnedMs = new Map<string, number>();
   readonly #brokersInFlight = new Set<number>();
 
   constructor(dependencies: BestLogElectionsDependencies) {
@@ -65,6 +95,20 @@ export class BestLogElections {
   reset(): void {
     this.#pending.clear();
     this.#cache = null;
+    this.#offlineSinceMs.clear();
+    this.#warnedMs.clear();
+  }
+
+  /**
+   * Returns the available replica with the most complete log, for an unclean election that an
+   * operator has requested. Returns null if no replica has reported its log end.
+   */
+  bestAvailable(image: MetadataImage, each: AwaitedPartition): number | null {
+    const pending = this.#pending.get(keyOf(each));
+    if (pending === undefined) return null;
+    const options = { copyCount: 1, isUnclean: true };
+    const best = chooseBestLeader(image, each.partition, pending.logEnds, options);
+    return best.kind === "elect" ? best.brokerId : null;
   }
 
   /**
@@ -75,16 +119,15 @@ export class BestLogElections {
     const { controller, clock } = this.#dependencies;
     const { image } = controller;
     if (image === null) return;
-    const awaited = this.#awaitedOf(image);
+    const { awaited, eligible } = this.#offlineOf(image);
     const nowMs = clock.nowMs();
     // Drop the state of partitions that have a leader again: their logs can grow, so a later
     // election must start over.
     this.#pending = new Map(
-      awaited.map(keyOf).map((key) => {
-        return [key, this.#pending.get(key) ?? { sinceMs: nowMs, logEnds: new Map() }];
-      }),
+      awaited.map((each) => [keyOf(each), this.#pendingOf(each, nowMs)] as const),
     );
-    this.#elect(image, awaited, nowMs);
+    const waits = this.#elect(image, awaited, nowMs);
+    this.#warn([...waits, ...eligible.map(waitForEligible)], nowMs);
     for (const broker of activeBrokers(image)) {
       const requested = awaited
         .filter((each) => this.#needsLogEnd(each, broker))
@@ -94,18 +137,32 @@ export class BestLogElections {
     }
   }
 
-  #awaitedOf(image: MetadataImage): readonly AwaitedPartition[] {
+  #offlineOf(image: MetadataImage): OfflinePartitions {
     if (this.#cache?.topics !== image.topicsById) {
-      this.#cache = { topics: image.topicsById, awaited: partitionsAwaitingBestLog(image) };
+      this.#cache = {
+        topics: image.topicsById,
+        awaited: partitionsAwaitingBestLog(image),
+        eligible: partitionsAwaitingEligible(image),
+      };
     }
-    return this.#cache.awaited;
+    return this.#cache;
+  }
+
+  #pendingOf(each: AwaitedPartition, nowMs: number): PendingElection {
+    const known = this.#pending.get(keyOf(each));
+    const { leaderEpoch } = each.partition;
+    if (known?.leaderEpoch === leaderEpoch) return known;
+    return { sinceMs: known?.sinceMs ?? nowMs, leaderEpoch, logEnds: new Map() };
   }
 
   #needsLogEnd(each: AwaitedPartition, { brokerId, brokerEpoch }: ActiveBroker): boolean {
     if (!each.partition.lastKnownElr.includes(brokerId)) return false;
     const pending = this.#pending.get(keyOf(each));
     // No entry means that this poll has just elected a leader.
-    return pending !== undefined && pending.logEnds.get(brokerId)?.brokerEpoch !== brokerEpoch;
+    if (pending === undefined) return false;
+    const known = pending.logEnds.get(brokerId);
+    // An offline log can come back without a restart of its broker.
+    return known?.brokerEpoch !== brokerEpoch || known.isOffline;
   }
 
   async #requestLogEnds(broker: ActiveBroker, awaited: readonly AwaitedPartition[]): Promise<void> {
@@ -115,11 +172,13 @@ export class BestLogElections {
       topicId,
       partitionIndex,
     }));
+    // A late response must not count toward an election that has started over since.
+    const elections = this.#pending;
     this.#brokersInFlight.add(brokerId);
     try {
       const { brokerEpoch, ends } = await fetchLogEnds(broker, requested);
       for (const { topicId, partitionIndex, ...end } of ends) {
-        const pending = this.#pending.get(`${topicId}-${partitionIndex}`);
+        const pending = elections.get(`${topicId}-${partitionIndex}`);
         pending?.logEnds.set(brokerId, { brokerEpoch, ...end });
       }
     } catch (error) {
@@ -132,13 +191,16 @@ export class BestLogElections {
     } finally {
       this.#brokersInFlight.delete(brokerId);
     }
-    // A response omits logs that are not open. If it added nothing, leave the retry to the next
-    // poll: a controller that asks itself again immediately would never yield to the event loop.
+    // If the response added nothing that is final, leave the retry to the next poll: a controller
+    // that asks itself again immediately would never yield to the event loop.
     if (awaited.some((each) => !this.#needsLogEnd(each, broker))) this.poll();
   }
 
-  #elect(image: MetadataImage, awaited: readonly AwaitedPartition[], nowMs: number): void {
+  /** Elects a leader wherever possible, and returns the partitions that have to wait. */
+  #elect(image: MetadataImage, awaited: readonly AwaitedPartition[], nowMs: number): Wait[] {
     const { controller, topicConfigs, logger, waitMs } = this.#dependencies;
+    const rulesOf = partitionRules(image, topicConfigs);
+    const waits: Wait[] = [];
     for (const { topic, partition } of awaited) {
       const key = keyOf({ topic, partition });
       const pending = this.#pending.get(key);
@@ -146,8 +208,12 @@ export class BestLogElections {
       const { logEnds, sinceMs } = pending;
       const isDeadlinePassed = nowMs - sinceMs >= waitMs();
       const { partitionIndex, partitionEpoch } = partition;
-      const best = chooseBestLeader(image, partition, logEnds, isDeadlinePassed);
-      if (best.kind === "wait") continue;
+      const options = bestLogOptions(partition, rulesOf(topic), isDeadlinePassed);
+      const best = chooseBestLeader(image, partition, logEnds, options);
+      if (best.kind === "wait") {
+        waits.push({ topic, partition, brokerIds: best.awaited });
+        continue;
+      }
       const command = { topicId: topic.topicId, partitionIndex, partitionEpoch };
       try {
         const { response } = controller.run((current) =>
@@ -156,7 +222,7 @@ export class BestLogElections {
         if (response !== null) continue;
         this.#pending.delete(key);
       } catch (error) {
-        if (error instanceof KafkaError) return;
+        if (error instanceof KafkaError) return waits;
         throw error;
       }
       const mayLoseData = best.kind !== "elect" || best.mayLoseData;
@@ -166,7 +232,69 @@ export class BestLogElections {
       if (mayLoseData) logger.warn(fields, `${message}; acknowledged records may have been lost`);
       else logger.info(fields, message);
     }
+    return waits;
   }
+
+  /** Logs one warning for each set of brokers that offline partitions are waiting for. */
+  #warn(waits: readonly Wait[], nowMs: number): void {
+    const offlineSinceMs = new Map<string, number>();
+    const groups = new Map<string, Wait[]>();
+    for (const wait of waits) {
+      const sinceMs = this.#offlineSinceMs.get(keyOf(wait)) ?? nowMs;
+      offlineSinceMs.set(keyOf(wait), sinceMs);
+      if (nowMs - sinceMs < WARN_AFTER_MS) continue;
+      const brokers = wait.brokerIds.toSorted((a, b) => a - b).join(", ");
+      const group = groups.get(brokers) ?? [];
+      groups.set(brokers, group);
+      group.push(wait);
+    }
+    this.#offlineSinceMs = offlineSinceMs;
+    this.#warnedMs = new Map(
+      [...this.#warnedMs].filter(([key, ms]) => groups.has(key) && nowMs - ms < WARN_INTERVAL_MS),
+    );
+    for (const [brokers, group] of groups) {
+      if (this.#warnedMs.has(brokers)) continue;
+      this.#warnedMs.set(brokers, nowMs);
+      logWait(this.#dependencies.logger, brokers, group);
+    }
+  }
+}
+
+function logWait(logger: Logger, brokers: string, group: readonly Wait[]): void {
+  const { topic, partition, brokerIds } = must(group[0], "a group must have a partition");
+  const { partitionIndex } = partition;
+  const partitions = group
+    .slice(0, MAX_LOGGED_PARTITIONS)
+    .map((each) => `${each.topic.name}-${each.partition.partitionIndex}`);
+  const others = group.length > 1 ? ` (and ${group.length - 1} more)` : "";
+  logger.warn(
+    {
+      topic: topic.name,
+      partitionIndex,
+      awaitedReplicas: brokerIds,
+      partitions,
+      partitionCount: group.length,
+    },
+    `Partition ${topic.name}-${partitionIndex}${others} is offline, waiting for replicas that may ` +
+      `have committed records that no other replica has: ${brokers}. Bring those brokers and their ` +
+      "logs back. To elect another replica and risk losing the records, run " +
+      "kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean " +
+      `--topic ${topic.name} --partition ${partitionIndex}`,
+  );
+}
+
+/** Lists the replicated partitions that have no leader although their ISR or ELR has a member. */
+function partitionsAwaitingEligible(image: MetadataImage): AwaitedPartition[] {
+  return [...image.topicsById.values()].flatMap((topic) =>
+    topic.partitions
+      .filter(({ leader, replicas }) => leader === NO_LEADER && replicas.length > 1)
+      .filter(({ isr, eligibleLeaderReplicas }) => isr.length + eligibleLeaderReplicas.length > 0)
+      .map((partition) => ({ topic, partition })),
+  );
+}
+
+function waitForEligible({ topic, partition }: AwaitedPartition): Wait {
+  return { topic, partition, brokerIds: [...partition.isr, ...partition.eligibleLeaderReplicas] };
 }
 
 function keyOf({ topic, partition }: AwaitedPartition): string {

@@ -6,7 +6,8 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.ts";
-import { canLeadIn, partitionRules } from "./partition-change.ts";
+import { canLeadIn, type PartitionRules, partitionRules } from "./partition-change.ts";
+import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { Uuid } from "../../base/ids.ts";
 
@@ -19,38 +20,54 @@ export interface ReportedLogEnd {
   readonly endOffset: number;
   /** Whether part of the log is corrupt and cannot be read. */
   readonly isCorrupt: boolean;
+  /** Whether the log cannot be opened or has failed, so that its end is unknown. */
+  readonly isOffline: boolean;
 }
 
 /** The outcome of comparing the candidates' logs in a best-log election. */
 export type BestLog =
-  /** Some candidates have not responded, and the deadline has not passed. */
-  | { readonly kind: "wait" }
-  /** No candidate that responded can lead. */
+  /** The awaited candidates may have committed records that the others lack. */
+  | { readonly kind: "wait"; readonly awaited: readonly number[] }
+  /** The election may not wait, and no candidate that responded can lead. */
   | { readonly kind: "noCandidate" }
-  /**
-   * Elect this broker. `mayLoseData` is true if a candidate did not respond or has a corrupt log.
-   */
+  /** Elect this broker. `mayLoseData` is true unless all candidates reported an intact log. */
   | { readonly kind: "elect"; readonly brokerId: number; readonly mayLoseData: boolean };
+
+export interface BestLogOptions {
+  /** The number of candidates that are known to have received every committed record. */
+  readonly copyCount: number;
+  /** Whether to elect from the available logs even if that can lose committed records. */
+  readonly isUnclean: boolean;
+}
 
 /**
  * Chooses the last known ELR member with the most complete log, ordered by last epoch and then end
- * offset (rule `best-log-election`). Waits for all members to respond until the deadline has
- * passed. Corrupt logs are considered only if all logs are corrupt. Ties go to the first member.
+ * offset (rule `best-log-election`). Ties go to an intact log, and then to the first member.
+ *
+ * - Every member must respond.
+ * - Corrupt and offline logs are left out if there are fewer than `copyCount` of them, because one
+ *   of the intact logs then has every committed record.
+ * - Otherwise they may be the only copies. Offline logs are awaited, and a corrupt log can win: it
+ *   is repaired from the other replicas, whereas electing a shorter log would truncate it.
  */
 export function chooseBestLog(
   lastKnown: readonly number[],
   logEnds: ReadonlyMap<number, ReportedLogEnd>,
-  isDeadlinePassed: boolean,
+  { copyCount, isUnclean }: BestLogOptions,
 ): BestLog {
   const responded = lastKnown.flatMap((brokerId) => {
     const logEnd = logEnds.get(brokerId);
     return logEnd === undefined ? [] : [{ brokerId, ...logEnd }];
   });
-  if (responded.length < lastKnown.length && !isDeadlinePassed) return { kind: "wait" };
-  const intact = responded.filter(({ isCorrupt }) => !isCorrupt);
-  // If every copy is corrupt, still elect one: its intact records can be served, and the other
-  // replicas may have the rest.
-  const [first, ...others] = intact.length > 0 ? intact : responded;
+  const online = responded.filter(({ isOffline }) => !isOffline);
+  const intact = online.filter(({ isCorrupt }) => !isCorrupt);
+  const hasIntactCopy = intact.length > 0 && lastKnown.length - intact.length < copyCount;
+  const isTolerated = intact.length > 0 && responded.length - intact.length < copyCount;
+  const settled = isTolerated ? responded : online;
+  const awaited = lastKnown.filter((id) => !settled.some(({ brokerId }) => brokerId === id));
+  if (awaited.length > 0 && !isUnclean) return { kind: "wait", awaited };
+  const corrupt = hasIntactCopy ? [] : online.filter(({ isCorrupt }) => isCorrupt);
+  const [first, ...others] = [...intact, ...corrupt];
   if (first === undefined) return { kind: "noCandidate" };
   const best = others.reduce((known, other) => (isGreater(other, known) ? other : known), first);
   const mayLoseData = intact.length < lastKnown.length;
@@ -58,20 +75,42 @@ export function chooseBestLog(
 }
 
 /**
- * Runs `chooseBestLog` on the reports of brokers that can lead now and have not restarted since
- * they reported.
+ * Runs `chooseBestLog` on the reports of active brokers that have not restarted since they
+ * reported. A replica in a failed log directory counts as offline.
  */
 export function chooseBestLeader(
   image: MetadataImage,
   partition: PartitionImage,
   logEnds: ReadonlyMap<number, ReportedLogEnd>,
-  isDeadlinePassed: boolean,
+  options: BestLogOptions,
 ): BestLog {
   const canLead = canLeadIn(image, partition);
-  const counting = [...logEnds].filter(([brokerId, { brokerEpoch }]) => {
-    return image.brokers.get(brokerId)?.brokerEpoch === brokerEpoch && canLead(brokerId);
-  });
-  return chooseBestLog(partition.lastKnownElr, new Map(counting), isDeadlinePassed);
+  const counting = new Map<number, ReportedLogEnd>();
+  for (const [brokerId, logEnd] of logEnds) {
+    const broker = image.brokers.get(brokerId);
+    if (broker?.brokerEpoch !== logEnd.brokerEpoch || broker.isFenced) continue;
+    if (canLead(brokerId)) counting.set(brokerId, logEnd);
+    else if (!isReplicaDirectoryOnline(broker, partition))
+      counting.set(brokerId, { ...logEnd, isOffline: true });
+  }
+  return chooseBestLog(partition.lastKnownElr, counting, options);
+}
+
+/**
+ * Returns the options of a partition's best-log election. The deadline counts only if the topic
+ * allows unclean elections (invariant `unclean-election-opt-in`).
+ */
+export function bestLogOptions(
+  { replicas }: PartitionImage,
+  { minInsyncReplicas, isElrEnabled, isUncleanElectionEnabled }: PartitionRules,
+  isDeadlinePassed: boolean,
+): BestLogOptions {
+  return {
+    // Records are committed on at least min ISR replicas (rule `strict-min-isr`). Only the ELR
+    // keeps track of those that left the ISR afterwards.
+    copyCount: isElrEnabled ? Math.min(minInsyncReplicas, replicas.length) : 1,
+    isUnclean: isDeadlinePassed && isUncleanElectionEnabled,
+  };
 }
 
 function isGreater(a: ReportedLogEnd, b: ReportedLogEnd): boolean {
@@ -130,11 +169,10 @@ export function electBestLog(
     return errorResult("UNKNOWN_TOPIC_OR_PARTITION");
   if (partition.partitionEpoch !== partitionEpoch) return errorResult("INVALID_UPDATE_VERSION");
   if (!isAwaiting(partition)) return errorResult("ELECTION_NOT_NEEDED");
-  const best = chooseBestLeader(image, partition, command.logEnds, isDeadlinePassed);
   const rules = partitionRules(image, topicConfigs)(topic);
-  const isUnclean =
-    best.kind === "noCandidate" && isDeadlinePassed && rules.isUncleanElectionEnabled;
-  if (best.kind !== "elect" && !isUnclean) return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+  const options = bestLogOptions(partition, rules, isDeadlinePassed);
+  const best = chooseBestLeader(image, partition, command.logEnds, options);
+  if (best.kind === "wait") return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
   const record = electionRecord(
     image,
     topic,

@@ -14,7 +14,12 @@ import { type ApiError, apiError, type ControllerResult, errorFields } from "./c
 import { createPartitions, createPartitionsError } from "./create-partitions.ts";
 import { createTopics, type CreateTopicsDefaults, createTopicError } from "./create-topics.ts";
 import { deleteTopics, deleteTopicError } from "./delete-topics.ts";
-import { electLeaders, type ElectionType, electionErrors } from "./elect-leaders.ts";
+import {
+  type BestAvailable,
+  electLeaders,
+  type ElectionType,
+  electionErrors,
+} from "./elect-leaders.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { updateFeatures, type UpgradeType } from "./update-features.ts";
 
@@ -35,6 +40,7 @@ export interface ControllerContext {
   readonly wallMs: () => number;
   /** Returns the current state of the Raft quorum that replicates the metadata log. */
   readonly quorum: () => QuorumDescription;
+  readonly bestAvailable: BestAvailable;
 }
 
 /**
@@ -149,14 +155,15 @@ const ELECTION_TYPES: readonly ElectionType[] = ["preferred", "unclean"];
 
 export const ELECT_LEADERS = command(APIS.electLeaders, {
   decide:
-    ({ electionType: id, topicPartitions }, { defaults: { topicConfigs } }) =>
+    ({ electionType: id, topicPartitions }, { bestAvailable, defaults: { topicConfigs } }) =>
     (image) => {
       const electionType = ELECTION_TYPES[id];
       if (electionType === undefined) {
         const error = apiError("INVALID_REQUEST", `Unknown election type ${id}`);
         return { records: [], response: elections(electionErrors(topicPartitions, error), error) };
       }
-      const decided = electLeaders(image, { electionType, topicPartitions }, topicConfigs);
+      const requested = { electionType, topicPartitions, bestAvailable };
+      const decided = electLeaders(image, requested, topicConfigs);
       return withResponse(decided, elections(decided.response));
     },
   errorResponse: ({ topicPartitions }, _response, error) =>

@@ -33,7 +33,15 @@ export interface ElectLeadersCommand {
    * that needed no election.
    */
   readonly topicPartitions: readonly TopicPartitions[] | null;
+  /** Chooses the winner of an unclean election. By default, no log ends are known. */
+  readonly bestAvailable?: BestAvailable;
 }
+
+/** Returns the live replica with the most complete log, or null if that is not known. */
+export type BestAvailable = (
+  image: MetadataImage,
+  offline: { readonly topic: TopicImage; readonly partition: PartitionImage },
+) => number | null;
 
 interface Outcome {
   readonly record: Buffer | null;
@@ -46,13 +54,14 @@ interface Outcome {
  */
 export function electLeaders(
   image: MetadataImage,
-  { electionType, topicPartitions }: ElectLeadersCommand,
+  command: ElectLeadersCommand,
   topicConfigs: TopicConfigs,
 ): ControllerResult<ElectionResults> {
+  const { topicPartitions } = command;
   const rulesOf = partitionRules(image, topicConfigs);
   const records: Buffer[] = [];
   const elect = (topic: string, partitionId: number): PartitionResult => {
-    const { record, error } = electLeader(image, topic, partitionId, electionType, rulesOf);
+    const { record, error } = electLeader(image, topic, partitionId, command, rulesOf);
     if (record !== null) records.push(record);
     return { partitionId, ...errorFields(error) };
   };
@@ -85,7 +94,7 @@ function electLeader(
   image: MetadataImage,
   name: string,
   partitionIndex: number,
-  electionType: ElectionType,
+  { electionType, bestAvailable }: ElectLeadersCommand,
   rulesOf: RulesOf,
 ): Outcome {
   const topic = image.topicsByName.get(name);
@@ -97,7 +106,11 @@ function electLeader(
       ? partition.leader === partition.replicas[0]
       : partition.leader !== NO_LEADER;
   if (isNotNeeded) return errorOutcome("ELECTION_NOT_NEEDED");
-  const record = electionRecord(image, topic, partition, rulesOf(topic), { kind: electionType });
+  const election: Election =
+    electionType === "preferred"
+      ? { kind: "preferred" }
+      : { kind: "unclean", best: bestAvailable?.(image, { topic, partition }) ?? null };
+  const record = electionRecord(image, topic, partition, rulesOf(topic), election);
   if (record !== null) return { record, error: null };
   return errorOutcome(
     electionType === "preferred"

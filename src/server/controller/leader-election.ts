@@ -18,8 +18,11 @@ export type Election =
   | { readonly kind: "online" }
   /** Elects the preferred (first) replica if it has all committed records. */
   | { readonly kind: "preferred" }
-  /** Elects any live replica if no clean candidate exists, even if that loses records. */
-  | { readonly kind: "unclean" }
+  /**
+   * Elects any live replica if no clean candidate exists, even if that loses records. `best` is the
+   * replica with the most complete log, if that is known.
+   */
+  | { readonly kind: "unclean"; readonly best?: number | null }
   /** Like `online`, but never falls back to an unclean election, whatever the topic's config. */
   | { readonly kind: "clean" }
   /**
@@ -114,7 +117,8 @@ function electUnclean(
     // The config alone does not allow an unclean election while a best-log election is pending.
     (isUncleanElectionEnabled && election.kind === "online" && !isAwaited);
   if (!isAllowed) return null;
-  const leader = [...lastKnownElr, ...replicas].find(canLead);
+  const best = election.kind === "unclean" ? (election.best ?? []) : [];
+  const leader = [best, lastKnownElr, replicas].flat().find(canLead);
   if (leader === undefined) return null;
   return {
     isr: [leader],

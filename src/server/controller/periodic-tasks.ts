@@ -14,6 +14,7 @@ import { balanceLeaders, electLeaderlessPartitions } from "./leader-balance.ts";
 import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
+import type { AwaitedPartition } from "./best-log.ts";
 import { type FetchLogEnds, BestLogElections } from "./best-log-elections.ts";
 
 export interface PeriodicTasksDependencies {
@@ -36,8 +37,8 @@ export interface ElectionConfig {
   /** The value of unclean.leader.election.interval.ms. */
   readonly electionIntervalMs: number;
   /**
-   * The value of holdfast.recovery.wait.ms: how long a best-log election waits for all candidates.
-   * Infinity means no limit.
+   * The value of holdfast.recovery.wait.ms: how long a best-log election waits for all candidates
+   * if the topic allows unclean elections. Infinity means no limit.
    */
   readonly recoveryWaitMs: number;
 }
@@ -106,6 +107,11 @@ export class PeriodicTasks {
    */
   brokerGone(incarnation: BrokerIncarnation): void {
     this.#fence(incarnation, "its process has exited");
+  }
+
+  /** See `BestLogElections.bestAvailable`. */
+  bestAvailable(image: MetadataImage, partition: AwaitedPartition): number | null {
+    return this.#bestLogs?.bestAvailable(image, partition) ?? null;
   }
 
   #schedule(): void {

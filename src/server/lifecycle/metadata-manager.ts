@@ -21,7 +21,7 @@ import {
   type ControllerResponse,
 } from "../controller/apis.ts";
 import { type ControllerChannel, ControllerClient } from "./controller-client.ts";
-import { type ControllerCommand, CREATE_TOPICS } from "../controller/commands.ts";
+import { type ControllerCommand, type ControllerContext, CREATE_TOPICS } from "../controller/commands.ts";
 import type { CreatableTopic, CreateTopicsDefaults } from "../controller/create-topics.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { imageRecords } from "../controller/image-records.ts";
@@ -111,7 +111,7 @@ export class MetadataManager {
     const controller = new ActiveController(dependencies.raft);
     this.#controller = controller;
     const { nodeId, defaults, configRules } = options;
-    const context = {
+    const context: ControllerContext = {
       nodeId,
       random: dependencies.random,
       defaults,
@@ -120,6 +120,7 @@ export class MetadataManager {
       nowMs: () => dependencies.clock.nowMs(),
       wallMs: () => dependencies.clock.wallMs(),
       quorum: () => dependencies.raft.quorum,
+      bestAvailable: (image, offline) => this.#periodicTasks.bestAvailable(image, offline),
     };
     const apis = new ControllerApis(controller, context);
     this.#apis = apis;

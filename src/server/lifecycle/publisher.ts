@@ -147,13 +147,15 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     return this.#replicas.createDeferred();
   }
 
-  /** Retries opening all offline replicas. Called when disk space is available again. */
-  async retry(): Promise<void> {
+  /** Retries opening the offline replicas whose log directory `isSelected` accepts, by default all. */
+  async retry(isSelected: (directoryId: Uuid) => boolean = () => true): Promise<void> {
     const tasks: Task[] = [];
     for (const { topicId, partitions } of this.#image.topicsById.values()) {
-      for (const { partitionIndex } of partitions) {
+      for (const partition of partitions) {
+        const { partitionIndex } = partition;
         const isOffline = this.#replicas.isOffline(topicId, partitionIndex);
-        if (isOffline) tasks.push(() => this.#retry(topicId, partitionIndex));
+        if (isOffline && isSelected(this.#directoryOf(partition)))
+          tasks.push(() => this.#retry(topicId, partitionIndex));
       }
     }
     await this.#run(tasks);

@@ -93,7 +93,6 @@ export class NodeReplication {
    */
   serve(replicas: ReplicaManager): void {
     const { peers, metadata, lifecycle, clock, logger } = this.#parts;
-    const isDeaf = (): boolean => metadata.hasFailed;
     this.#followers = new FollowerStreams(
       { clock, logger },
       {
@@ -115,7 +114,20 @@ export class NodeReplication {
     const { replication } = this;
     const { nodeId } = this.#options;
     this.#stuckLeaders = new StuckLeaders(
-      { replicas, replication, hasMetadataLogFailed: isDeaf, clock, logger },
+      {
+        replicas,
+        replication,
+        clock,
+        logger,
+        hasMetadataLogFailed: () => metadata.hasFailed,
+        needsBestLogElection: (id) => {
+          const partition = findPartition(metadata.pendingImage, id);
+          if (partition === undefined) return false;
+          const { isr, eligibleLeaderReplicas, lastKnownElr } = partition;
+          const isAlone = isr.length === 1 && eligibleLeaderReplicas.length === 0;
+          return isAlone && lastKnownElr.some((brokerId) => replication.brokers.isActive(brokerId));
+        },
+      },
       nodeId,
     );
     lifecycle.onConfirmed = () => replicas.onLeaseRenewed();

@@ -53,7 +53,7 @@ export async function sustainFault(
     const first = NODE_OF[replica];
     cluster.nodes.setBlockedLinks([]);
     await cluster.start([CONTROLLER, first]);
-    // If this replica is not eligible, the partitions stay offline until L returns.
+    // Without unclean election, the partitions stay offline until the other replicas return.
     await cluster.within(ALONE_MS, (partitions) =>
       partitions.every(({ leaderId }) => leaderId === first),
     );

@@ -48,8 +48,13 @@ describe("BestLogElections", () => {
   let requests: (readonly [brokerId: number, logs: readonly TopicIdPartition[]])[];
   /** The end offset that each responsive broker reports. Null means that its log is not open. */
   let ends: Map<number, number | null>;
+  /** The brokers that report their log as offline. */
+  let offline: Set<number>;
+  let warnings: string[];
 
   beforeEach(() => {
+    offline = new Set();
+    warnings = [];
     image = LEADERLESS;
     clock = new ManualClock();
     requests = [];
@@ -77,19 +82,79 @@ describe("BestLogElections", () => {
         ends.delete(brokerId);
         return Promise.resolve({ brokerEpoch, ends: [] });
       }
-      const end = { lastEpoch: 0, endOffset, isCorrupt: false };
+      const end = { lastEpoch: 0, endOffset, isCorrupt: false, isOffline: offline.has(brokerId) };
       const response: LogEnds = { brokerEpoch, ends: logs.map((each) => ({ ...each, ...end })) };
       return Promise.resolve(response);
     };
     return new BestLogElections({
       controller: controller as ActiveController,
-      ...{ fetchLogEnds: askLogEnds, clock, logger: SILENT_LOGGER },
+      ...{ fetchLogEnds: askLogEnds, clock },
+      logger: { ...SILENT_LOGGER, warn: (_fields, message) => void warnings.push(message) },
       topicConfigs: DEFAULTS.topicConfigs,
       waitMs: () => WAIT_MS,
     });
   }
 
   const partition = () => image.topicsById.get(topicId)!.partitions[0]!;
+
+  function enableUncleanElections(): void {
+    const config = { name: "unclean.leader.election.enable", value: "true" };
+    image = apply(image, [
+      metadataRecord("config", { resourceType: 2, resourceName: "x", ...config }),
+    ]);
+  }
+
+  async function pollAfter(bestLogs: BestLogElections, ms: number): Promise<void> {
+    clock.advanceSync(ms);
+    bestLogs.poll();
+    await settle();
+  }
+
+  test("waits indefinitely for a missing replica, and logs it and the command that forces an election", async () => {
+    ends = new Map([[2, 5]]);
+    const bestLogs = elections();
+    for (const ms of [0, 10_000, 10_000]) await pollAfter(bestLogs, ms);
+    expect(warnings).toHaveLength(1);
+    expect(warnings[0]).toMatch(
+      /x-0 is offline.*: 3\. .*--election-type unclean --topic x --partition 0$/,
+    );
+    await pollAfter(bestLogs, 3_600_000);
+    expect([partition().leader, warnings.length]).toEqual([-1, 2]);
+    ends.set(3, 9);
+    await pollAfter(bestLogs, 0);
+    expect(partition()).toMatchObject({ leader: 3, leaderRecoveryState: 0 });
+  });
+
+  test("logs the ELR members that a partition is waiting for", async () => {
+    const fields = { topicId, partitionId: 0, eligibleLeaderReplicas: [1] };
+    image = apply(image, [metadataRecord("partitionChange", fields)]);
+    const bestLogs = elections();
+    for (const ms of [0, 10_000]) await pollAfter(bestLogs, ms);
+    expect(warnings).toEqual([expect.stringMatching(/x-0 is offline.*: 1\. /)]);
+  });
+
+  test("requests the end of an offline log again until it has been opened", async () => {
+    ends.set(2, 5).set(3, 9);
+    offline.add(3);
+    const bestLogs = elections();
+    for (const ms of [0, WAIT_MS]) await pollAfter(bestLogs, ms);
+    expect(partition().leader).toBe(-1);
+    offline.clear();
+    await pollAfter(bestLogs, 0);
+    expect(partition().leader).toBe(3);
+  });
+
+  test("discards the reports if the partition had a leader between two polls", async () => {
+    ends.set(2, 5);
+    const bestLogs = elections();
+    await pollAfter(bestLogs, 0);
+    const lead = (leader: number) =>
+      metadataRecord("partitionChange", { topicId, partitionId: 0, leader });
+    image = apply(image, [lead(2), lead(-1)]);
+    ends.set(2, 20).set(3, 9);
+    await pollAfter(bestLogs, 0);
+    expect(partition().leader).toBe(2);
+  });
 
   test("elects the most complete log once all last known ELR members have responded", async () => {
     ends = new Map([
@@ -102,7 +167,8 @@ describe("BestLogElections", () => {
     expect(partition()).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 0 });
   });
 
-  test("retries unresponsive brokers, and elects from the others when the wait expires", async () => {
+  test("retries unresponsive brokers, and elects uncleanly when the wait expires", async () => {
+    enableUncleanElections();
     ends = new Map([[2, 5]]);
     const bestLogs = elections();
     bestLogs.poll();
@@ -132,6 +198,7 @@ describe("BestLogElections", () => {
   });
 
   test("starts over for a partition that had a leader in between, while another election is pending", async () => {
+    enableUncleanElections();
     image = withTopics(
       image,
       topic("y", { assignments: [{ partitionIndex: 0, brokerIds: [1, 2, 3] }] }),

@@ -20,18 +20,56 @@ const log = (
   endOffset: number,
   over: Partial<ReportedLogEnd> = {},
 ): ReportedLogEnd => ({
-  ...{ brokerEpoch: 1, lastEpoch, endOffset, isCorrupt: false },
+  ...{ brokerEpoch: 1, lastEpoch, endOffset, isCorrupt: false, isOffline: false },
   ...over,
 });
 
+const CLEAN = { copyCount: 2, isUnclean: false };
+const UNCLEAN = { copyCount: 2, isUnclean: true };
+
 describe("chooseBestLog", () => {
-  test("waits until all candidates have responded or the deadline has passed", () => {
+  test("waits for all candidates unless the election may be unclean", () => {
     const logEnds = new Map([[1, log(3, 10)]]);
-    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({ kind: "wait" });
-    expect(chooseBestLog([1, 2], logEnds, true)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({ kind: "wait", awaited: [2] });
+    expect(chooseBestLog([1, 2], logEnds, UNCLEAN)).toEqual({
       ...{ kind: "elect", brokerId: 1, mayLoseData: true },
     });
-    expect(chooseBestLog([1, 2], new Map(), true)).toEqual({ kind: "noCandidate" });
+    expect(chooseBestLog([1, 2], new Map(), UNCLEAN)).toEqual({ kind: "noCandidate" });
+  });
+
+  const offline = log(-1, 0, { isCorrupt: true, isOffline: true });
+  const corrupt = log(3, 10, { isCorrupt: true });
+  test.each<[string, ReportedLogEnd[], number, object]>([
+    ["skips one offline copy of two", [offline, log(3, 10), log(3, 5)], 2, { brokerId: 2 }],
+    ["awaits two offline copies of two", [offline, offline, log(3, 5)], 2, { awaited: [1, 2] }],
+    ["awaits the only copy if it is offline", [offline, log(3, 5), log(3, 5)], 1, { awaited: [1] }],
+    [
+      "awaits an offline copy if the other is corrupt",
+      [offline, corrupt, log(3, 5)],
+      2,
+      { awaited: [1] },
+    ],
+    [
+      "elects a corrupt copy if both are corrupt",
+      [log(3, 5), corrupt, corrupt],
+      2,
+      { brokerId: 2 },
+    ],
+    [
+      "elects the only copy although it is corrupt",
+      [log(3, 5), corrupt, log(3, 5)],
+      1,
+      { brokerId: 2 },
+    ],
+    [
+      "prefers an intact log of the same length",
+      [corrupt, log(3, 10), log(3, 5)],
+      1,
+      { brokerId: 2 },
+    ],
+  ])("%s", (_name, logs, copyCount, expected) => {
+    const logEnds = new Map(logs.map((each, index) => [index + 1, each]));
+    expect(chooseBestLog([1, 2, 3], logEnds, { ...CLEAN, copyCount })).toMatchObject(expected);
   });
 
   test.each<[string, ReportedLogEnd, ReportedLogEnd, number]>([
@@ -43,7 +81,7 @@ describe("chooseBestLog", () => {
       [1, one],
       [2, two],
     ]);
-    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({
       ...{ kind: "elect", brokerId, mayLoseData: false },
     });
   });
@@ -53,7 +91,7 @@ describe("chooseBestLog", () => {
       [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 5)],
     ]);
-    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({
       ...{ kind: "elect", brokerId: 2, mayLoseData: true },
     });
   });
@@ -63,7 +101,7 @@ describe("chooseBestLog", () => {
       [1, log(3, 10, { isCorrupt: true })],
       [2, log(3, 15, { isCorrupt: true })],
     ]);
-    expect(chooseBestLog([1, 2], logEnds, false)).toEqual({
+    expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({
       ...{ kind: "elect", brokerId: 2, mayLoseData: true },
     });
   });
@@ -116,10 +154,11 @@ describe("electBestLog", () => {
     });
   });
 
-  test("elects the best reported log after the deadline, and marks the leader as recovering", () => {
-    const { partition } = elect(leaderless, reported(leaderless, [2, 5]), {
-      isDeadlinePassed: true,
-    });
+  test("elects the best reported log after the deadline only if unclean elections are enabled", () => {
+    const late = { isDeadlinePassed: true };
+    const logEnds = reported(leaderless, [2, 5]);
+    expect(elect(leaderless, logEnds, late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+    const { partition } = elect(withUncleanElections(leaderless), logEnds, late);
     expect(partition).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
   });
 
@@ -150,7 +189,7 @@ describe("electBestLog", () => {
     expect(elect(enabled, new Map(), late).partition.leaderRecoveryState).toBe(1);
   });
 
-  test("waits until the deadline for a candidate whose directory has failed", () => {
+  test("waits for a candidate whose directory has failed if it may have the only copy", () => {
     const { brokers } = leaderless;
     const second = { ...brokers.get(2)!, logDirs: [uuid()] };
     const image = { ...leaderless, brokers: new Map([...brokers, [2, second]]) };
@@ -158,7 +197,8 @@ describe("electBestLog", () => {
     const logEnds = new Map([[2, failed], ...reported(image, [3, 5])]);
     expect(elect(image, logEnds).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
     const late = { isDeadlinePassed: true };
-    expect(elect(image, logEnds, late).partition).toMatchObject({
+    expect(elect(image, logEnds, late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+    expect(elect(withUncleanElections(image), logEnds, late).partition).toMatchObject({
       ...{ leader: 3, leaderRecoveryState: 1 },
     });
     const alone = new Map([[2, failed]]);

@@ -29,6 +29,7 @@ const QUORUM: QuorumDescription = {
 
 /** The context of a single active controller. */
 export const CONTEXT: ControllerContext = {
+  bestAvailable: () => null,
   ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES },
   random: new SeededRandom("deciding"),
   sessions: new BrokerSessions({ sessionTimeoutMs: 9000 }),

@@ -1,0 +1,135 @@
+import { describe, expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { Partition } from "../../../src/replica/partition/partition.ts";
+import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
+import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import { batch } from "../../unit/replica/support.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
+
+const { topic, partitionIndex } = PARTITION;
+const UNCLEAN_ELECTION = 1;
+
+/** Runs a script on brokers 1 to 3 and controller 4, with the durable configuration. */
+async function run(name: string, script: (world: ClusterWorld) => Promise<void>): Promise<void> {
+  const random = new SeededRandom(name);
+  const config = { "min.insync.replicas": "2", "flush.messages": "1" };
+  const world = await threeNodes(random, {
+    nodes: [1, 2, 3, 4].map((nodeId) => ({
+      nodeId,
+      isBroker: nodeId < 4,
+      isController: nodeId === 4,
+    })),
+    topics: [{ name: topic, partitionCount: 1, replicationFactor: 3, config, replicas: [1, 2, 3] }],
+    config: {},
+    isElrEnabled: true,
+    hasSecondDisk: false,
+  });
+  await runScript(world, random, () => script(world));
+}
+
+function openLeader(world: ClusterWorld): Partition | null {
+  const node = world.partitionLeader(PARTITION);
+  const replica = node && world.replica(node, PARTITION);
+  return replica instanceof Partition ? replica : null;
+}
+
+async function append(world: ClusterWorld): Promise<void> {
+  const leader = must(openLeader(world), "the partition has a leader");
+  await leader.appendAsLeader(batch(), { requiredAcks: -1, origin: "client" }).acked;
+}
+
+/** Waits for a leader with an open log, and returns its log end offset. */
+async function electedEndOffset(world: ClusterWorld): Promise<number | undefined> {
+  await until(world, () => openLeader(world) !== null, "the partition has a leader");
+  return openLeader(world)?.logEndOffset;
+}
+
+function startWithUnopenableLog(world: ClusterWorld, node: ClusterNode): void {
+  world.start(node);
+  const path = `${node.options.logDirectory}/${topic}-${partitionIndex}/*.log`;
+  const fault = { kind: "error", code: "EUCLEAN" } as const;
+  node.process!.faults.setRules([{ path, times: Infinity, fault }]);
+}
+
+/**
+ * Leaves all brokers down and in the last known ELR, broker 3 first. Brokers 1 and 2 have two
+ * committed records, and broker 3 only the first.
+ */
+async function crashAll(world: ClusterWorld): Promise<void> {
+  const state = () => world.partition(PARTITION)!;
+  await append(world);
+  world.node(3).kill();
+  await append(world);
+  const others = [world.node(1), world.node(2)];
+  for (const node of others) node.kill();
+  for (const node of others) {
+    await node.start();
+    node.kill();
+  }
+  expect(state()).toMatchObject({ leader: -1, eligibleLeaderReplicas: [] });
+  expect(state().lastKnownElr).toEqual([3, 1, 2]);
+}
+
+describe("after all replicas have crashed", { timeout: 60_000 }, () => {
+  test("the partition stays offline until the replicas with the committed records return", () =>
+    run("stale replica", async (world) => {
+      await crashAll(world);
+      world.start(world.node(3));
+      await world.sleep(45_000);
+      expect(world.partitionLeader(PARTITION)).toBeNull();
+      for (const id of [1, 2]) world.start(world.node(id));
+      expect(await electedEndOffset(world)).toBe(2);
+    }));
+
+  test("an operator's unclean election picks the most complete log that is available", () =>
+    run("forced election", async (world) => {
+      await crashAll(world);
+      await Promise.all([2, 3].map((id) => world.node(id).start()));
+      await world.sleep(2_000);
+      const client = new ClusterClient(world.clientWorld("operator"), "operator");
+      await client.refresh([topic]);
+      const topicPartitions = [{ topic, partitions: [partitionIndex] }];
+      await client.request(await client.broker(3), APIS.electLeaders, {
+        version: 2,
+        body: { electionType: UNCLEAN_ELECTION, topicPartitions, timeoutMs: 5_000 },
+      });
+      client.close();
+      expect(await electedEndOffset(world)).toBe(2);
+    }));
+
+  test("the partition waits while no log with the committed records can be opened", () =>
+    run("two unopenable logs", async (world) => {
+      await crashAll(world);
+      world.start(world.node(3));
+      for (const id of [1, 2]) startWithUnopenableLog(world, world.node(id));
+      await world.sleep(45_000);
+      expect(world.partitionLeader(PARTITION)).toBeNull();
+      world.node(2).process!.faults.setRules([]);
+      expect(await electedEndOffset(world)).toBe(2);
+    }));
+});
+
+test(
+  "a leader that cannot open its log yields to a crashed replica, and rejoins once it can",
+  { timeout: 60_000 },
+  () =>
+    run("unopenable leader", async (world) => {
+      const [first, second, third] = [world.node(1), world.node(2), world.node(3)];
+      await append(world);
+      for (const node of [third, first]) await node.stop();
+      second.kill();
+      startWithUnopenableLog(world, first);
+      // Keep broker 2 down until broker 1 has been elected from the ELR.
+      await until(world, () => world.partition(PARTITION)!.leader === 1, "broker 1 is elected");
+      for (const node of [second, third]) world.start(node);
+      expect(await electedEndOffset(world)).toBe(1);
+      await until(world, () => world.partition(PARTITION)!.isr.length === 2, "broker 3 is in sync");
+      await append(world);
+      first.process!.faults.setRules([]);
+      await until(world, isInSync, "broker 1 is in sync");
+    }),
+);
