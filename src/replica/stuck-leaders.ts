@@ -20,6 +20,8 @@ export interface StuckLeadersDependencies {
    * longer learns of leadership changes.
    */
   readonly hasMetadataLogFailed: () => boolean;
+  /** Whether this broker is so far behind the metadata log that its leader lease has expired. */
+  readonly isMetadataStale: () => boolean;
   /**
    * Whether the partition's only other live candidates are in its last known ELR. They can take over
    * only through a best-log election.
@@ -67,8 +69,8 @@ const MAX_CHANGES = 1_000;
  *
  * A leader resigns when:
  * - Its disk is full or stalled, or its log cannot be opened.
- * - The metadata log has no disk space. The lease would expire anyway (rule `leader-lease`), so all
- *   partitions resign.
+ * - The metadata log has no disk space, or this broker has fallen far behind it. The lease cannot be
+ *   renewed then (rule `leader-lease`), so all partitions resign.
  * - It has lost records already sent to followers. It keeps asking until a new leader epoch begins
  *   (see `Partition.hasLostRecords`).
  *
@@ -126,8 +128,8 @@ export class StuckLeaders {
     if (log === null) return this.#isOfflineStuck(partition);
     const { failure, safeEndOffset, logEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
-    const hasMetadataLogFailed = this.#dependencies.hasMetadataLogFailed();
-    if (failure === null && safeEndOffset >= logEndOffset && !hasMetadataLogFailed) {
+    const lacksMetadata = this.#lacksMetadata();
+    if (failure === null && safeEndOffset >= logEndOffset && !lacksMetadata) {
       this.#stalls.delete(log);
       return false;
     }
@@ -137,8 +139,12 @@ export class StuckLeaders {
     // Other disk failures are reported in broker heartbeats instead, so that the controller treats
     // unsynced data as lost (rule `fsync-failure-is-final`).
     return failure === null
-      ? hasMetadataLogFailed || stall.checkCount > MAX_STALLED_CHECKS
+      ? lacksMetadata || stall.checkCount > MAX_STALLED_CHECKS
       : isResourceExhausted(failure);
+  }
+
+  #lacksMetadata(): boolean {
+    return this.#dependencies.hasMetadataLogFailed() || this.#dependencies.isMetadataStale();
   }
 
   /** A best-log election never returns leadership to an offline log, so it needs no backoff. */
@@ -178,7 +184,7 @@ export class StuckLeaders {
         if (stall !== undefined) stall.resignedMs = clock.nowMs();
         logger.warn(
           { topic, partitionIndex, leaderEpoch },
-          `Resigned leadership because ${resignationReason(partition, this.#dependencies.hasMetadataLogFailed())}`,
+          `Resigned leadership because ${resignationReason(partition, this.#dependencies)}`,
         );
       }
     } catch (error) {
@@ -209,10 +215,12 @@ function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {
 
 function resignationReason(
   { log, hasLostRecords }: AssignedLeader,
-  hasMetadataLogFailed: boolean,
+  { hasMetadataLogFailed, isMetadataStale }: StuckLeadersDependencies,
 ): string {
   if (log === null) return "the log cannot be opened";
   if (hasLostRecords) return "a full disk lost records that followers may have";
-  const isFull = hasMetadataLogFailed || log.failure !== null;
-  return `the disk ${isFull ? "is full" : "has stalled"}`;
+  if (hasMetadataLogFailed() || log.failure !== null) return "the disk is full";
+  return isMetadataStale()
+    ? "the broker has fallen behind the metadata log"
+    : "the disk has stalled";
 }

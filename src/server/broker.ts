@@ -146,6 +146,7 @@ class NodeBroker implements Broker {
   #clusterId: string | null = null;
   #logs: LogManager | null = null;
   #metadata: MetadataManager | null = null;
+  #lifecycle: NodeMetadata["lifecycle"] | null = null;
   #isServing = false;
   /** The metrics source; null until the node is serving. */
   #metrics: { text: () => string | Promise<string> } | null = null;
@@ -179,6 +180,7 @@ class NodeBroker implements Broker {
       directories: this.#logs?.directories ?? [],
       image: this.#metadata?.image ?? null,
       controllerId: this.#metadata?.controllerId ?? null,
+      isMetadataStale: this.#lifecycle?.isMetadataStale ?? false,
       nodeId: this.#config["node.id"],
       isBroker: this.#isBroker,
     });
@@ -382,6 +384,7 @@ class NodeBroker implements Broker {
     const { metadata, lifecycle } = node;
     brokerEpoch = () => lifecycle.brokerEpoch ?? logs.previousBrokerEpoch;
     this.#metadata = metadata;
+    this.#lifecycle = lifecycle;
     metadata.subscribe((_image, delta) => this.#uncleanElections.observe(delta));
     return node;
   }

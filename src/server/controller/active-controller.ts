@@ -76,7 +76,9 @@ export class ActiveController {
     if (leadership === null) throw new KafkaError("NOT_CONTROLLER");
     const decided = decide(leadership.image, this.#raft.nextOffset);
     const { records, voterChange, response, respondsImmediately = false } = decided;
-    if (respondsImmediately && records.length === 0) return { response, ...NOTHING_PENDING };
+    if (respondsImmediately && records.length === 0) {
+      return { response, ...NOTHING_PENDING, lastOffset: decided.offsetToApply ?? null };
+    }
     const appended = (append: RaftAppend, values: readonly Buffer[]): void => {
       const builder = new ImageBuilder(leadership.image);
       const { leaderEpoch } = leadership;

@@ -70,7 +70,8 @@ export const BROKER_HEARTBEAT = command(CONTROLLER_APIS.brokerHeartbeat, {
   decide: (heartbeat, { sessions, nowMs, quorum, defaults: { topicConfigs } }) => {
     // This controller may have been paused and replaced. A response from it would renew a lease
     // that has already expired (rule `leader-lease`).
-    if (nowMs() >= quorum().leadsUntilMs) throw new KafkaError("NOT_CONTROLLER");
+    const { leadsUntilMs, highWatermark } = quorum();
+    if (nowMs() >= leadsUntilMs) throw new KafkaError("NOT_CONTROLLER");
     return withErrorResponse(
       (image) => {
         const { records, response } = brokerHeartbeat(image, heartbeat, { sessions, topicConfigs });
@@ -78,6 +79,9 @@ export const BROKER_HEARTBEAT = command(CONTROLLER_APIS.brokerHeartbeat, {
           records,
           response: { throttleTimeMs: 0, errorCode: 0, ...response },
           respondsImmediately: true,
+          // Leadership can move without a fencing, so the broker must also apply everything that is
+          // committed now before this response renews its lease.
+          offsetToApply: highWatermark - 1,
         };
       },
       (error) => heartbeatErrorResponse(error),

@@ -28,6 +28,8 @@ export interface ControllerResult<A> {
    * for reads and heartbeats.
    */
   readonly respondsImmediately?: boolean;
+  /** For an immediate response, the committed offset that the requesting broker has to apply. */
+  readonly offsetToApply?: number;
 }
 
 /** The error name and message for one item of a request, such as one topic (Kafka's ApiError). */

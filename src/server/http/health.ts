@@ -20,6 +20,8 @@ export function healthChecks(parts: {
   readonly image: MetadataImage | null;
   /** The id of the active controller, or null if this node knows of none. */
   readonly controllerId: number | null;
+  /** Whether the broker is too far behind the metadata log to trust `image`. */
+  readonly isMetadataStale: boolean;
   readonly nodeId: number;
   readonly isBroker: boolean;
 }): readonly HealthCheck[] {
@@ -35,7 +37,7 @@ export function healthChecks(parts: {
           ? "The broker is serving requests."
           : "The broker is starting.",
     },
-    parts.isBroker ? registrationCheck(parts.image, parts.nodeId) : quorumCheck(parts.controllerId),
+    parts.isBroker ? registrationCheck(parts) : quorumCheck(parts.controllerId),
     {
       // The node can keep serving as long as one directory is online.
       name: "log-directories",
@@ -48,7 +50,16 @@ export function healthChecks(parts: {
   ];
 }
 
-function registrationCheck(image: MetadataImage | null, nodeId: number): HealthCheck {
+function registrationCheck({
+  image,
+  nodeId,
+  isMetadataStale,
+}: Parameters<typeof healthChecks>[0]): HealthCheck {
+  if (isMetadataStale) {
+    const detail =
+      "The broker has fallen behind the metadata log, and its leader lease has expired.";
+    return { name: "registration", isHealthy: false, detail };
+  }
   const registration = image?.brokers.get(nodeId);
   return {
     name: "registration",

@@ -57,6 +57,13 @@ export interface BrokerRegistration extends Omit<PublicationTarget, "assignDirec
   };
 }
 
+/** A heartbeat that the controller acknowledged as "not fenced". */
+interface Confirmation {
+  readonly sentMs: number;
+  /** The last committed metadata offset when the controller handled the heartbeat. */
+  readonly offset: number;
+}
+
 /**
  * Timeout for one registration attempt (Kafka's initial.broker.registration.timeout.ms). Startup
  * keeps retrying until a controller responds.
@@ -87,11 +94,13 @@ const MAX_LOGGED_REPLICAS = 20;
 export class BrokerLifecycle {
   readonly #dependencies: BrokerLifecycleDependencies;
   readonly #options: BrokerLifecycleOptions;
-  /** Called each time a heartbeat response renews the leader lease (see `confirmedMs`). */
+  /** Called each time the leader lease is renewed (see `confirmedMs`). */
   onConfirmed: () => void = () => undefined;
   #offlineDirectories: () => readonly Uuid[] = () => [];
   #brokerEpoch: number | null = null;
   #confirmedMs = -Infinity;
+  /** The confirmations whose offsets this broker has not applied yet, oldest first. */
+  #unapplied: Confirmation[] = [];
   #timer: Timer | null = null;
   #wantsShutDown = false;
   #isClosed = false;
@@ -110,12 +119,21 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Send time of the last heartbeat that the controller acknowledged as "not fenced". The leader
-   * lease runs from this time (rule `leader-lease`). It does not advance while the local metadata
-   * log has failed.
+   * Send time of the last heartbeat that the controller acknowledged as "not fenced", and whose
+   * metadata this broker has applied. The broker knows of every leadership that it had lost by then,
+   * so the leader lease runs from this time (rule `leader-lease`). It does not advance while the
+   * local metadata log has failed.
    */
   get confirmedMs(): number {
     return this.#confirmedMs;
+  }
+
+  /**
+   * Whether this broker has not applied metadata that was committed a session timeout ago, although
+   * it reaches the controller. Its leader lease has then expired.
+   */
+  get isMetadataStale(): boolean {
+    return this.#isExpired(this.#unapplied[0]);
   }
 
   /**
@@ -145,6 +163,7 @@ export class BrokerLifecycle {
     const isUnfenced = this.#whenUnfenced();
     void this.#runHeartbeat();
     metadata.subscribe((image) => {
+      this.#maybeRenewLease();
       if (this.#isPeerShuttingDown(image)) void this.#runHeartbeat();
     });
     await isUnfenced;
@@ -197,7 +216,7 @@ export class BrokerLifecycle {
       }
       try {
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
-        const response = await this.#sendHeartbeat(Math.min(leftMs, SHUTDOWN_REQUEST_MS));
+        const { response } = await this.#sendHeartbeat(Math.min(leftMs, SHUTDOWN_REQUEST_MS));
         if (response.shouldShutDown) return;
         throwIfError(response);
       } catch (error) {
@@ -311,11 +330,12 @@ export class BrokerLifecycle {
     let nextMs = heartbeatIntervalMs;
     const sentMs = this.#dependencies.clock.nowMs();
     try {
-      const response = await this.#sendHeartbeat(sessionTimeoutMs);
+      const { response, lastOffset } = await this.#sendHeartbeat(sessionTimeoutMs);
       throwIfError(response);
       if (!response.isFenced && !this.#dependencies.metadata.hasFailed) {
-        this.#confirmedMs = sentMs;
-        this.onConfirmed();
+        // A controller of an older version returns no offset.
+        this.#unapplied.push({ sentMs, offset: lastOffset ?? -1 });
+        this.#maybeRenewLease();
       }
       // Retry quickly, so that the broker is unfenced as soon as it has caught up.
       if (response.isFenced) nextMs = Math.min(nextMs, RETRY_MS);
@@ -335,6 +355,23 @@ export class BrokerLifecycle {
     this.#timer = timers.after(nextMs, () => void this.#runHeartbeat());
   }
 
+  /** Renews the leader lease from the confirmations whose offsets this broker has applied. */
+  #maybeRenewLease(): void {
+    const appliedOffset = this.#dependencies.metadata.image.offset;
+    const applied = this.#unapplied.filter(({ offset }) => offset <= appliedOffset);
+    this.#unapplied = this.#unapplied.filter(({ offset }) => offset > appliedOffset);
+    // Expired confirmations cannot renew the lease. Keep only the last, for `isMetadataStale`.
+    while (this.#isExpired(this.#unapplied[1])) this.#unapplied.shift();
+    if (applied.length === 0) return;
+    this.#confirmedMs = Math.max(this.#confirmedMs, ...applied.map(({ sentMs }) => sentMs));
+    this.onConfirmed();
+  }
+
+  #isExpired(confirmation: Confirmation | undefined): boolean {
+    if (confirmation === undefined) return false;
+    return this.#dependencies.clock.nowMs() - confirmation.sentMs >= this.#options.sessionTimeoutMs;
+  }
+
   #sendHeartbeat(timeoutMs: number) {
     const { metadata } = this.#dependencies;
     const request = {
@@ -347,7 +384,7 @@ export class BrokerLifecycle {
       offlineLogDirs: metadata.image.brokers.size > 1 ? [...this.#offlineDirectories()] : [],
       cordonedLogDirs: null,
     };
-    return metadata.submit(BROKER_HEARTBEAT, request, timeoutMs);
+    return metadata.submitWithOffset(BROKER_HEARTBEAT, request, timeoutMs);
   }
 
   #incarnation() {

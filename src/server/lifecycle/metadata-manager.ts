@@ -21,7 +21,11 @@ import {
   type ControllerResponse,
 } from "../controller/apis.ts";
 import { type ControllerChannel, ControllerClient } from "./controller-client.ts";
-import { type ControllerCommand, type ControllerContext, CREATE_TOPICS } from "../controller/commands.ts";
+import {
+  type ControllerCommand,
+  type ControllerContext,
+  CREATE_TOPICS,
+} from "../controller/commands.ts";
 import type { CreatableTopic, CreateTopicsDefaults } from "../controller/create-topics.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { imageRecords } from "../controller/image-records.ts";
@@ -238,9 +242,18 @@ export class MetadataManager {
     request: Infer<Req>,
     timeoutMs: number,
   ): Promise<Infer<Res>> {
-    const { response, committed } = await this.#client.run(command, request, timeoutMs);
+    return (await this.submitWithOffset(command, request, timeoutMs)).response;
+  }
+
+  /** Like `submit`, but also returns the metadata offset on which the response is based. */
+  async submitWithOffset<Req extends Message, Res extends Message>(
+    command: ControllerCommand<Req, Res>,
+    request: Infer<Req>,
+    timeoutMs: number,
+  ): Promise<Omit<AppendedResult<Infer<Res>>, "committed">> {
+    const { committed, ...result } = await this.#client.run(command, request, timeoutMs);
     await this.#withTimeout(timeoutMs, committed);
-    return response;
+    return result;
   }
 
   /**

@@ -120,6 +120,7 @@ export class NodeReplication {
         clock,
         logger,
         hasMetadataLogFailed: () => metadata.hasFailed,
+        isMetadataStale: () => lifecycle.isMetadataStale,
         needsBestLogElection: (id) => {
           const partition = findPartition(metadata.pendingImage, id);
           if (partition === undefined) return false;

@@ -32,6 +32,7 @@ async function startLeader(
       replicas,
       replication,
       hasMetadataLogFailed: () => hasMetadataLogFailed,
+      isMetadataStale: () => false,
       needsBestLogElection: () => false,
       logger: SILENT_LOGGER,
     },

@@ -17,6 +17,7 @@ function unhealthy(parts: Partial<Parameters<typeof healthChecks>[0]>): string[]
     directories: [ONLINE],
     image: null,
     controllerId: 2,
+    isMetadataStale: false,
     nodeId: 1,
     isBroker: true,
     ...parts,
@@ -43,6 +44,12 @@ test("a fenced broker is not ready", () => {
   );
   expect(unhealthy({ image: fenced })).toEqual(["registration: The broker is fenced."]);
   expect(unhealthy({ image: clusterOf(1) })).toEqual([]);
+});
+
+test("a broker with stale metadata is not ready", () => {
+  expect(unhealthy({ image: clusterOf(1), isMetadataStale: true })).toEqual([
+    "registration: The broker has fallen behind the metadata log, and its leader lease has expired.",
+  ]);
 });
 
 test("a controller-only node is ready while it knows the active controller", () => {

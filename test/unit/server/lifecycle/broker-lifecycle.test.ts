@@ -20,13 +20,16 @@ async function registered() {
   const image = clusterOf(1, 2, 3);
   const { brokerEpoch } = image.brokers.get(1)!;
   const listeners: ((image: MetadataImage) => void)[] = [];
-  /** The metadata offset of each heartbeat, and undefined for the registration. */
-  const reportedOffsets: (number | undefined)[] = [];
+  /** The metadata offset of each heartbeat. */
+  const reportedOffsets: number[] = [];
+  const controller = { committedOffset: image.offset };
   const metadata = {
     ...{ image, hasFailed: false },
-    submit: (_command: object, request: { readonly currentMetadataOffset?: number }) => {
+    submit: () => Promise.resolve({ errorCode: 0, brokerEpoch }),
+    submitWithOffset: (_command: object, request: { readonly currentMetadataOffset: number }) => {
       reportedOffsets.push(request.currentMetadataOffset);
-      return Promise.resolve({ errorCode: 0, isFenced: false, brokerEpoch });
+      const response = { errorCode: 0, isFenced: false };
+      return Promise.resolve({ response, lastOffset: controller.committedOffset });
     },
     whenCommitted: () => Promise.resolve(),
     publish: () => Promise.resolve(),
@@ -60,7 +63,7 @@ async function registered() {
     for (const listener of listeners) listener(next);
     return drained();
   };
-  return { clock, metadata, lifecycle, told: reportedOffsets, serve };
+  return { clock, controller, metadata, lifecycle, told: reportedOffsets, serve };
 }
 
 test("heartbeats do not renew the leader lease while the local metadata log has failed", async () => {
@@ -73,6 +76,35 @@ test("heartbeats do not renew the leader lease while the local metadata log has 
   metadata.hasFailed = false;
   await clock.advance(HEARTBEAT_MS);
   expect(lifecycle.confirmedMs).toBe(5 * HEARTBEAT_MS);
+});
+
+test("a heartbeat renews the leader lease only once its committed metadata has been applied", async () => {
+  const { clock, controller, metadata, lifecycle, serve } = await registered();
+  const { offset } = metadata.image;
+  for (let count = 1; count <= 3; count += 1) {
+    controller.committedOffset = offset + count;
+    await clock.advance(HEARTBEAT_MS);
+  }
+  expect(lifecycle.confirmedMs).toBe(0);
+  // A broker that stays slightly behind a growing log still renews its lease.
+  await serve({ ...metadata.image, offset: offset + 2 });
+  expect(lifecycle.confirmedMs).toBe(2 * HEARTBEAT_MS);
+});
+
+test("the metadata is stale while it lags by more than the session timeout", async () => {
+  const { clock, controller, metadata, lifecycle, serve } = await registered();
+  const { offset } = metadata.image;
+  const staleness: boolean[] = [];
+  for (let count = 1; count <= 8; count += 1) {
+    controller.committedOffset = offset + count;
+    await clock.advance(HEARTBEAT_MS);
+    staleness.push(lifecycle.isMetadataStale);
+  }
+  expect(staleness.indexOf(true)).toBe(5);
+  await serve({ ...metadata.image, offset: offset + 1 });
+  expect(lifecycle.isMetadataStale).toBe(true);
+  await serve({ ...metadata.image, offset: offset + 8 });
+  expect([lifecycle.isMetadataStale, lifecycle.confirmedMs]).toEqual([false, 8 * HEARTBEAT_MS]);
 });
 
 test("sends a heartbeat immediately when another broker starts a controlled shutdown", async () => {
