@@ -4,6 +4,9 @@
 #
 # Clients on the host connect to 127.0.0.1:9092, :9192 or :9292. Containers on the `holdfast` network connect to
 # node-1:19092, node-2:19092 or node-3:19092.
+#
+# The controller port is PLAINTEXT, so any process that can reach it can pose as a node. It is therefore bound only on the
+# `controllers` network. Do not attach other containers to that network, and do not publish port 9093.
 name: holdfast
 
 # node-1 builds the image from this repository. Never pull an image with the same name from a registry.
@@ -14,7 +17,7 @@ x-node: &node
 x-config: &config
   CLUSTER_ID: SG9sZGZhc3QtZG9ja2VyMQ
   KAFKA_PROCESS_ROLES: broker,controller
-  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@node-1:9093,2@node-2:9093,3@node-3:9093
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@controller-1:9093,2@controller-2:9093,3@controller-3:9093
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
@@ -37,34 +40,48 @@ services:
       dockerfile: docker/Dockerfile
     pull_policy: build
     ports: ["127.0.0.1:9092:9092"]
+    networks:
+      default: {}
+      controllers:
+        aliases: [controller-1]
     volumes: ["node-1:/var/lib/kafka/data"]
     environment:
       <<: *config
       KAFKA_NODE_ID: 1
-      KAFKA_LISTENERS: OUTSIDE://:9092,INSIDE://:19092,CONTROLLER://:9093
+      KAFKA_LISTENERS: OUTSIDE://:9092,INSIDE://:19092,CONTROLLER://controller-1:9093
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9092,INSIDE://node-1:19092
   node-2:
     <<: *node
     ports: ["127.0.0.1:9192:9192"]
+    networks:
+      default: {}
+      controllers:
+        aliases: [controller-2]
     volumes: ["node-2:/var/lib/kafka/data"]
     environment:
       <<: *config
       KAFKA_NODE_ID: 2
-      KAFKA_LISTENERS: OUTSIDE://:9192,INSIDE://:19092,CONTROLLER://:9093
+      KAFKA_LISTENERS: OUTSIDE://:9192,INSIDE://:19092,CONTROLLER://controller-2:9093
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9192,INSIDE://node-2:19092
   node-3:
     <<: *node
     ports: ["127.0.0.1:9292:9292"]
+    networks:
+      default: {}
+      controllers:
+        aliases: [controller-3]
     volumes: ["node-3:/var/lib/kafka/data"]
     environment:
       <<: *config
       KAFKA_NODE_ID: 3
-      KAFKA_LISTENERS: OUTSIDE://:9292,INSIDE://:19092,CONTROLLER://:9093
+      KAFKA_LISTENERS: OUTSIDE://:9292,INSIDE://:19092,CONTROLLER://controller-3:9093
       KAFKA_ADVERTISED_LISTENERS: OUTSIDE://127.0.0.1:9292,INSIDE://node-3:19092
 
 networks:
   default:
     name: holdfast
+  controllers:
+    internal: true
 
 volumes:
   node-1:

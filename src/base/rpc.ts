@@ -190,6 +190,14 @@ export function callOnce(
   });
 }
 
+/**
+ * Whether the text can be a host name or an IP address: at most 255 printable ASCII characters, with
+ * no spaces or URL delimiters. Empty means that the host is not specified.
+ */
+export function isValidHost(host: string): boolean {
+  return /^[!-~]{0,255}$/.test(host) && !/[/\\@?#[\]]/.test(host);
+}
+
 /** Formats an address as `host:port`, with brackets around an IPv6 host. */
 export function addressText({ host, port }: RpcAddress): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;

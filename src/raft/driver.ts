@@ -11,6 +11,7 @@ import type { Log } from "../storage/log/log.ts";
 import { votersIn } from "./log/control-records.ts";
 import type { Effect, EpochStart, QuorumState, RaftEvent } from "./core/events.ts";
 import { LogView, type RecoveredLog } from "./core/log-view.ts";
+import type { FetchResponse, Message } from "./core/messages.ts";
 import { RaftNode } from "./core/node.ts";
 import { DEFAULT_TIMING, type RaftTiming } from "./core/state.ts";
 import type { ReplicaKey, Voter, VoterChange, VoterChangeRejection } from "./core/voters.ts";
@@ -33,6 +34,7 @@ import type {
 import { recoveredLog, recoveredSingleNodeLog } from "./log/recovered-log.ts";
 import { findFetchCorruption } from "./log/replica-log.ts";
 import { DEFAULT_SNAPSHOT_CONFIG, type SnapshotConfig } from "./log/snapshot-manager.ts";
+import { MessageFilter } from "./message-filter.ts";
 import type { RaftMessage, RaftTransport } from "./transport/transport.ts";
 
 export interface RaftDriverPorts extends MetadataLogPorts {
@@ -70,6 +72,13 @@ export interface RaftPeers {
    * if it is larger.
    */
   readonly fetchMaxBytes: number;
+  /** Whether the replica is a registered broker (rule `members-only-elections`). */
+  readonly isRegistered: (replica: ReplicaKey) => boolean;
+  /**
+   * Throws ProtocolError if the state machine could not decode the value of a fetched record, which
+   * is then not written to the log.
+   */
+  readonly validateRecord?: (value: Buffer) => void;
 }
 
 /**
@@ -122,6 +131,8 @@ export class RaftDriver implements RaftClient {
   readonly #ports: RaftDriverPorts;
   readonly #self: ReplicaKey;
   readonly #peers: RaftPeers | null;
+  /** Null in a single-node cluster. */
+  readonly #filter: MessageFilter | null;
   #node: RaftNode;
   /** Events queued while a step is running. */
   readonly #events: RaftEvent[] = [];
@@ -144,6 +155,7 @@ export class RaftDriver implements RaftClient {
     this.#metadataLog = start;
     this.#self = start.self;
     this.#peers = options.peers ?? null;
+    this.#filter = this.#peers && new MessageFilter({ ...ports, ...this.#peers });
     this.log = {
       directory: log.directory,
       get failure() {
@@ -386,19 +398,29 @@ export class RaftDriver implements RaftClient {
       case "formed":
         // Late formation responses: this node has already joined.
         break;
-      case "fetchResponse": {
-        const corruption = findFetchCorruption(message);
-        if (corruption === null) this.#step({ kind: "message", from, message });
-        else
-          this.#ports.logger.warn(
-            { from, corruption },
-            "Ignoring a metadata fetch response with corrupt records",
-          );
-        break;
-      }
       default:
-        this.#step({ kind: "message", from, message });
+        this.#onRaftMessage(from, message);
     }
+  }
+
+  #onRaftMessage(from: ReplicaKey, received: Message): void {
+    const filter = must(this.#filter, "Received a message without a transport");
+    const message = filter.admit(this.#node, from, received);
+    if (message === null) return;
+    if (message.kind === "fetchResponse" && !this.#isValidFetchResponse(from, message)) return;
+    this.#step({ kind: "message", from, message });
+  }
+
+  #isValidFetchResponse(from: ReplicaKey, response: FetchResponse): boolean {
+    const problem =
+      findFetchCorruption(response, this.#peers?.validateRecord) ??
+      this.#node.validateFetchResponse(response);
+    if (problem === null) return true;
+    this.#ports.logger.warn(
+      { from, problem },
+      `Ignoring an invalid metadata fetch response from node ${from.nodeId}: ${problem}`,
+    );
+    return false;
   }
 
   /**
@@ -478,6 +500,7 @@ export class RaftDriver implements RaftClient {
 
   #updateLeadership(): void {
     const { leadingEpoch } = this.#node;
+    if (leadingEpoch !== null || this.#ledEpoch !== null) this.#filter?.onLeading();
     if (leadingEpoch === this.#ledEpoch) return;
     if (this.#ledEpoch !== null) this.#delivery.leadershipLost();
     this.#ledEpoch = leadingEpoch;

@@ -21,6 +21,12 @@ export interface FetchResponderDependencies {
 }
 
 /**
+ * Max reads in progress for one replica, which bounds the memory that its requests use. A replica
+ * sends one request at a time, and repeats it if there is no response.
+ */
+const MAX_READS_PER_REPLICA = 8;
+
+/**
  * Builds and sends the leader's responses that need a disk read: fetched records and snapshot
  * chunks.
  */
@@ -29,6 +35,8 @@ export class FetchResponder {
   readonly #maxBytes: number;
   /** Fetches waiting for their records to be written, by the sender's node id. */
   readonly #unwritten = new Map<number, RecordsPosition>();
+  /** The number of reads in progress, by the requester's node id. */
+  readonly #readCounts = new Map<number, number>();
 
   constructor(dependencies: FetchResponderDependencies, options: { readonly maxBytes: number }) {
     this.#dependencies = dependencies;
@@ -47,7 +55,7 @@ export class FetchResponder {
   async #sendRecords(to: number, position: RecordsPosition): Promise<void> {
     const { transport, replicaLog, isLeading, endOffset } = this.#dependencies;
     const { epoch, fetchOffset } = position;
-    const batches = await this.#tryRead(() => replicaLog.read(fetchOffset, this.#maxBytes));
+    const batches = await this.#tryRead(to, () => replicaLog.read(fetchOffset, this.#maxBytes));
     if (batches === null || !isLeading(epoch)) return;
     if (batches.length === 0 && fetchOffset < endOffset()) {
       this.#unwritten.set(to, position);
@@ -67,7 +75,7 @@ export class FetchResponder {
   async #sendSnapshotChunk(to: number, position: SnapshotPosition): Promise<void> {
     const { transport, snapshots, isLeading } = this.#dependencies;
     const { id, epoch } = position;
-    const chunk = await this.#tryRead(async () => ({
+    const chunk = await this.#tryRead(to, async () => ({
       read: await snapshots.readChunk(id, position.position, this.#maxBytes),
     }));
     if (chunk === null || !isLeading(epoch)) return;
@@ -77,9 +85,13 @@ export class FetchResponder {
   }
 
   /**
-   * Runs a read, and returns null if it fails. No response is sent then, and the replica retries.
+   * Runs a read for a replica. Returns null if it fails or the replica has too many in progress. No
+   * response is sent then, and the replica retries.
    */
-  async #tryRead<T>(read: () => Promise<T>): Promise<T | null> {
+  async #tryRead<T>(nodeId: number, read: () => Promise<T>): Promise<T | null> {
+    const readCount = this.#readCounts.get(nodeId) ?? 0;
+    if (readCount === MAX_READS_PER_REPLICA) return null;
+    this.#readCounts.set(nodeId, readCount + 1);
     try {
       return await read();
     } catch (error) {
@@ -89,6 +101,10 @@ export class FetchResponder {
       // notifies its listener.
       else if (error.errorName === "CORRUPT_MESSAGE") this.#dependencies.onUnreadable(error);
       return null;
+    } finally {
+      const remaining = (this.#readCounts.get(nodeId) ?? 0) - 1;
+      if (remaining > 0) this.#readCounts.set(nodeId, remaining);
+      else this.#readCounts.delete(nodeId);
     }
   }
 }

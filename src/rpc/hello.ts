@@ -1,5 +1,5 @@
 import { type Uuid, uuidToBytes } from "../base/ids.ts";
-import type { RpcAddress } from "../base/rpc.ts";
+import { isValidHost, type RpcAddress } from "../base/rpc.ts";
 import * as wire from "./hello.generated.ts";
 import { ProtobufError, uuidField } from "./protobuf.ts";
 
@@ -80,8 +80,9 @@ export function nodeIdIn(bytes: Buffer): number | null {
 function checkIdentity(hello: Hello, self: Hello): HelloCheck {
   const { nodeId, clusterId } = hello;
   if (clusterId !== self.clusterId) {
+    // The peer receives this text, so it must not contain the local cluster id.
     return rejected(
-      `node ${nodeId} belongs to cluster ${clusterId}, node ${self.nodeId} to cluster ${self.clusterId}`,
+      `node ${nodeId} belongs to cluster ${clusterId}, but node ${self.nodeId} has a different cluster id`,
     );
   }
   if (nodeId === self.nodeId) {
@@ -94,6 +95,7 @@ function checkIdentity(hello: Hello, self: Hello): HelloCheck {
 function helloFromWire(message: wire.Hello): Hello {
   const { host, port } = message;
   if (port > 65_535) throw new ProtobufError(`port ${port} is out of range`);
+  if (!isValidHost(host)) throw new ProtobufError("the host is not a host name or an IP address");
   return {
     clusterId: message.clusterId,
     nodeId: message.nodeId,

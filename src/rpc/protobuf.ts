@@ -22,6 +22,8 @@ export interface MessageCodec<T> {
 const MAX_FIELDS = 65_536;
 /** The max number of embedded messages at all depths together. Each takes two bytes but a whole object. */
 const MAX_EMBEDDED_MESSAGES = 2 * MAX_FIELDS;
+/** The max value of a uint32 field. These fields hold ids and epochs, which Kafka stores as int32. */
+const MAX_INT32 = 2 ** 31 - 1;
 const MAX_UINT32 = 2 ** 32 - 1;
 
 const WIRE_TYPE = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as const;
@@ -148,8 +150,11 @@ function validateField(
 
 /** Reads with the same method as the decoder, so that both agree on where the next field starts. */
 function validateVarint(field: Field, reader: Reader): void {
-  if (field.type !== "uint64") reader.uint32();
-  else if (reader.uint64().high >>> 21 !== 0) {
+  if (field.type !== "uint64") {
+    if (reader.uint32() > MAX_INT32) {
+      throw new ProtobufError(`field ${field.name} is larger than 2^31 - 1`);
+    }
+  } else if (reader.uint64().high >>> 21 !== 0) {
     throw new ProtobufError(`field ${field.name} is larger than 2^53 - 1`);
   }
   if (reader.pos > reader.len) throw new ProtobufError(`field ${field.name} is truncated`);

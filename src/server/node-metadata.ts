@@ -4,6 +4,7 @@ import type { Ports } from "../base/ports.ts";
 import type { RpcAddress } from "../base/rpc.ts";
 import type { TimerQueue } from "../base/timer-queue.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import { decodeMetadataRecord } from "../protocol/metadata-records.ts";
 import type { RaftTiming } from "../raft/core/state.ts";
 import { RaftDriver, type RaftPeers } from "../raft/driver.ts";
 import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
@@ -76,7 +77,7 @@ export async function openNodeMetadata(
   const node: LateComponents = { raft: null, metadata: null, lifecycle: null };
   const peers =
     options.quorum === null ? null : await openPeers(dependencies, options.quorum, node);
-  const raft = await openRaft(dependencies, options, peers);
+  const raft = await openRaft(dependencies, options, peers, node);
   node.raft = raft;
   logs.adopt(raft.log);
   onClose(() => raft.close());
@@ -180,6 +181,7 @@ async function openRaft(
   { ports, logs, timers, signal, onMetadataLost }: NodeMetadataDependencies,
   { nodeId, quorum, snapshots }: NodeMetadataOptions,
   peers: NodePeers | null,
+  node: LateComponents,
 ): Promise<RaftDriver> {
   const { disk, clock, logger, random } = ports;
   const { path: logDirectory, directoryId } = metadataDirectory(logs);
@@ -217,7 +219,19 @@ async function openRaft(
   }));
   const isFounder = keys.every((key) => nodeId <= key.nodeId);
   const raftPeers = { transport, clusterId, voters, isFounder, timing, fetchMaxBytes };
-  return RaftDriver.open(raftPorts, { ...raftOptions, peers: raftPeers });
+  return RaftDriver.open(raftPorts, {
+    ...raftOptions,
+    peers: { ...raftPeers, ...peerValidators(node) },
+  });
+}
+
+/** Returns the checks of Raft messages that need knowledge of the cluster metadata. */
+function peerValidators(node: LateComponents): Pick<RaftPeers, "isRegistered" | "validateRecord"> {
+  return {
+    isRegistered: ({ nodeId, directoryId }) =>
+      node.metadata?.pendingImage.brokers.get(nodeId)?.logDirs.includes(directoryId) === true,
+    validateRecord: (value) => void decodeMetadataRecord(value),
+  };
 }
 
 function metadataDirectory(logs: LogManager) {

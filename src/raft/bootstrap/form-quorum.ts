@@ -194,6 +194,10 @@ class FormationDriver {
   }
 
   #onMessage(from: ReplicaKey, message: RaftMessage): void {
+    // Only the nodes in this node's config may tell it who the voters are (rule
+    // `members-only-elections`).
+    const configuredIds = [...this.#options.voterIds, ...this.#ports.transport.discoveredIds];
+    if (!configuredIds.includes(from.nodeId)) return;
     switch (message.kind) {
       case "askPromise":
       case "promised":

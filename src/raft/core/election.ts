@@ -18,6 +18,9 @@ const LEADER_DOWN_JITTER_DIVISOR = 5;
  */
 const FIRST_ELECTION_TIMEOUT_MS = 50;
 
+/** The last epoch. Record batches and the quorum-state file store epochs as int32. */
+const MAX_EPOCH = 2 ** 31 - 1;
+
 /** How many times per request timeout an observer without a leader polls a voter. */
 const POLLS_PER_REQUEST_TIMEOUT = 20;
 
@@ -48,6 +51,10 @@ export function becomeProspective(state: RaftState, fallbackLeaderId: number | n
  * sent (invariant `vote-persisted`).
  */
 function becomeCandidate(state: RaftState): void {
+  if (state.epoch >= MAX_EPOCH) {
+    becomeUnattached(state);
+    return;
+  }
   state.enterEpoch(state.epoch + 1);
   if (state.voters.isOnly(state.self)) {
     // The only voter needs no votes, so it only has to persist that it is the leader.

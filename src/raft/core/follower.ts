@@ -91,6 +91,37 @@ export function sendFetch(state: RaftState, to: number): void {
 }
 
 /**
+ * Returns the reason why a fetch response contradicts the local log, or null if it does not. A stale
+ * response is not checked, because `onFetchResponse` ignores it.
+ */
+export function validateFetchResponse(state: RaftState, response: FetchResponse): string | null {
+  const { log, highWatermark } = state;
+  const { epoch, fetchOffset, lastFetchedEpoch, outcome } = response;
+  if (epoch < state.epoch || fetchOffset !== log.endOffset || lastFetchedEpoch !== log.lastEpoch) {
+    return null;
+  }
+  switch (outcome.kind) {
+    case "records": {
+      const minEpoch = Math.max(1, log.lastEpoch);
+      const isOlder = outcome.batches.some(({ leaderEpoch }) => leaderEpoch < minEpoch);
+      return isOlder ? "a batch has an older epoch than the end of the log" : null;
+    }
+    case "diverging": {
+      const offset = truncationOffsetOf(state, outcome.epoch, outcome.endOffset);
+      if (offset < highWatermark) return "the truncation would remove committed records";
+      return offset < log.endOffset ? null : "the diverging epoch leaves nothing to truncate";
+    }
+    case "snapshot":
+      return validateSnapshotId(outcome.id, epoch, highWatermark);
+  }
+}
+
+function validateSnapshotId(id: SnapshotId, epoch: number, highWatermark: number): string | null {
+  if (id.epoch < 1 || id.epoch > epoch) return "the snapshot's epoch is out of range";
+  return id.endOffset > highWatermark ? null : "the snapshot ends at or below the high watermark";
+}
+
+/**
  * Handles a fetch response from the current leader. A stale response, which does not match the end
  * of the local log, is ignored.
  */
@@ -138,8 +169,7 @@ function appendFetched(state: RaftState, batches: readonly Batch[]): void {
  */
 function truncate(state: RaftState, epoch: number, endOffset: number): void {
   const { log } = state;
-  const own = log.endOffsetFor(epoch);
-  const truncationOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
+  const truncationOffset = truncationOffsetOf(state, epoch, endOffset);
   assert(truncationOffset < log.endOffset, "Diverging epoch leaves nothing to truncate");
   assert(
     truncationOffset >= state.highWatermark,
@@ -147,6 +177,11 @@ function truncate(state: RaftState, epoch: number, endOffset: number): void {
   );
   log.truncateTo(truncationOffset);
   state.emit({ kind: "truncate", endOffset: truncationOffset });
+}
+
+function truncationOffsetOf({ log }: RaftState, epoch: number, endOffset: number): number {
+  const own = log.endOffsetFor(epoch);
+  return own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
 }
 
 /** Advances the high watermark to the leader's, capped at the locally fsynced offset. */

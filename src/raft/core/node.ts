@@ -18,6 +18,7 @@ import {
   onFollowerFlushed,
   onFollowerTick,
   sendFetch,
+  validateFetchResponse,
 } from "./follower.ts";
 import {
   leaderDeadlineMs,
@@ -104,6 +105,11 @@ export class RaftNode {
     return this.#state.voters;
   }
 
+  /** The voter set before the last Voters record, or null if the log no longer has that record. */
+  get previousVoters(): VoterSet | null {
+    return this.#state.log.previousVoters;
+  }
+
   /**
    * Returns the voter set that a snapshot ending at `endOffset` must include. The offset must not
    * be below the log start.
@@ -128,6 +134,14 @@ export class RaftNode {
     const { role } = this.#state;
     if (role.kind !== "leader") return "notLeader";
     return validateVoterChange(this.#state, role, change, nowMs);
+  }
+
+  /**
+   * Returns the reason why no correct leader could have sent this response, or null if one could.
+   * `step` asserts these conditions, so a response from the network must be validated first.
+   */
+  validateFetchResponse(response: FetchResponse): string | null {
+    return validateFetchResponse(this.#state, response);
   }
 
   /** The replication progress of the other replicas. Empty unless this node is the leader. */
@@ -360,7 +374,8 @@ export class RaftNode {
     if (state.leaderId !== null && !isLooking) return;
     const leaderId = leaderNamedIn(from, message);
     if (leaderId === null || leaderId === state.self.nodeId) return;
-    becomeFollower(state, leaderId);
+    // An epoch has one leader, so a message that names a second one is false.
+    if (state.leaderId === null || state.leaderId === leaderId) becomeFollower(state, leaderId);
   }
 
   #onBeginQuorumEpoch(from: ReplicaKey, epoch: number): void {

@@ -61,6 +61,12 @@ export function replicaKeyString({ nodeId, directoryId }: ReplicaKey): string {
   return `${nodeId}:${directoryId}`;
 }
 
+/** Whether these node ids can form a voter set: at least one, none negative and none repeated. */
+export function isValidVoterSet(nodeIds: readonly number[]): boolean {
+  const isUnique = new Set(nodeIds).size === nodeIds.length;
+  return nodeIds.length > 0 && isUnique && nodeIds.every((nodeId) => nodeId >= 0);
+}
+
 /** An immutable set of voters, whose majority elects leaders and commits records. */
 export class VoterSet {
   readonly all: readonly Voter[];

@@ -1,4 +1,4 @@
-import { must } from "../../base/assert.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
   batchBaseTimestamp,
@@ -44,7 +44,10 @@ export function valuesOf(records: Buffer, position: number): Buffer[] {
   const { body } = batchBody(records, position);
   const values: Buffer[] = [];
   for (const record of iterateRecords(body, batchRecordCount(records, position))) {
-    values.push(must(record.value, "Metadata record has a null value"));
+    if (record.value === null) {
+      throw new KafkaError("CORRUPT_MESSAGE", "Metadata record has a null value");
+    }
+    values.push(record.value);
   }
   return values;
 }

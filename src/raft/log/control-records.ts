@@ -12,7 +12,7 @@ import { batchRecordCount, isControl } from "../../protocol/records/batch.ts";
 import { buildBatch, type NewRecord } from "../../protocol/records/batch-builder.ts";
 import { batchBody, iterateRecords } from "../../protocol/records/record.ts";
 import type { EpochStart, VotersAppend } from "../core/events.ts";
-import type { ReplicaKey, Voter } from "../core/voters.ts";
+import { isValidVoterSet, type ReplicaKey, type Voter } from "../core/voters.ts";
 
 /** Values of Kafka's ControlRecordType. */
 const LEADER_CHANGE = 2;
@@ -50,12 +50,15 @@ export function votersBatch({ voters, leaderEpoch }: VotersAppend, timestampMs: 
 
 /**
  * Returns the voters in the batch's Voters record, or null if it has none. Throws KafkaError
- * CORRUPT_MESSAGE.
+ * CORRUPT_MESSAGE or ProtocolError.
  */
 export function votersIn(batch: Buffer): readonly Voter[] | null {
   const value = controlRecords(batch).get(KRAFT_VOTERS);
   if (value === undefined) return null;
   const { voters } = codecFor(votersRecord, 0).decode(value);
+  if (!isValidVoterSet(voters.map(({ voterId }) => voterId))) {
+    throw new KafkaError("CORRUPT_MESSAGE", "Voters record has no voters, or an invalid voter id");
+  }
   return voters.map(({ voterId, voterDirectoryId, endpoints }) => ({
     nodeId: voterId,
     directoryId: voterDirectoryId,

@@ -1,20 +1,26 @@
 import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
+import { ignore } from "../../base/ignore.ts";
 import type { Mailbox } from "../../base/mailbox.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import {
   BATCH_OVERHEAD,
   batchBaseOffset,
+  batchCompression,
   batchLeaderEpoch,
   batchMagic,
   batchNextOffset,
   batchRecordCount,
   batchSizeBytes,
   isBatchCrcValid,
+  isControl,
+  isTransactional,
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
 import type { Log } from "../../storage/log/log.ts";
 import type { Batch, FetchResponse } from "../core/messages.ts";
+import { valuesOf } from "./committed-batches.ts";
+import { votersIn } from "./control-records.ts";
 
 export interface BatchPosition {
   readonly baseOffset: number;
@@ -126,14 +132,18 @@ export class ReplicaLog {
 /**
  * Validates the batches in a fetch response. Returns a description of the first problem, or null if
  * there is none. The core must never count a batch as appended that the log would reject (invariant
- * `batch-checksum-valid`).
+ * `batch-checksum-valid`), and the log must never hold a record that cannot be read back.
  */
-export function findFetchCorruption({ epoch, fetchOffset, outcome }: FetchResponse): string | null {
+export function findFetchCorruption(
+  { epoch, fetchOffset, outcome }: FetchResponse,
+  validateRecord: (value: Buffer) => void = ignore,
+): string | null {
   if (outcome.kind !== "records") return null;
   let endOffset = fetchOffset;
   let leaderEpoch = 0;
   for (const batch of outcome.batches) {
-    const corruption = findBatchCorruption(batch);
+    const corruption =
+      findBatchCorruption(batch) ?? findRecordCorruption(batch.bytes, validateRecord);
     if (corruption !== null) return corruption;
     if (batch.baseOffset !== endOffset) return "batch offsets are not contiguous";
     if (batch.leaderEpoch < leaderEpoch || batch.leaderEpoch > epoch) {
@@ -142,6 +152,23 @@ export function findFetchCorruption({ epoch, fetchOffset, outcome }: FetchRespon
     ({ endOffset, leaderEpoch } = batch);
   }
   return null;
+}
+
+function findRecordCorruption(
+  batch: Buffer,
+  validateRecord: (value: Buffer) => void,
+): string | null {
+  try {
+    if (batchCompression(batch) !== "none" || isTransactional(batch)) {
+      return "batch is compressed or transactional";
+    }
+    if (isControl(batch)) votersIn(batch);
+    else for (const value of valuesOf(batch, 0)) validateRecord(value);
+    return null;
+  } catch (error) {
+    if (error instanceof KafkaError || error instanceof ProtocolError) return error.message;
+    throw error;
+  }
 }
 
 function findBatchCorruption({ baseOffset, endOffset, leaderEpoch, bytes }: Batch): string | null {

@@ -1,7 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Disk } from "../../base/disk.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
   batchLeaderEpoch,
@@ -144,7 +144,9 @@ export async function readSnapshotFile(
       throw corruptSnapshotError(path, "the footer is missing");
     return read.head;
   } catch (error) {
-    if (error instanceof KafkaError) throw corruptSnapshotError(path, error.message);
+    if (error instanceof KafkaError || error instanceof ProtocolError) {
+      throw corruptSnapshotError(path, error.message);
+    }
     throw error;
   } finally {
     await file.close();

@@ -161,7 +161,8 @@ export class SnapshotStore {
     if (file === null) return null;
     try {
       const sizeBytes = await file.size();
-      const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(maxBytes, sizeBytes - position)));
+      if (position >= sizeBytes) return null;
+      const bytes = Buffer.allocUnsafe(Math.min(maxBytes, sizeBytes - position));
       const readBytes = await file.read(bytes, position);
       return readBytes === 0 ? null : { sizeBytes, bytes: bytes.subarray(0, readBytes) };
     } finally {

@@ -1,7 +1,7 @@
 import { uuidToBytes } from "../../base/ids.ts";
 import { ProtobufError, uuidField } from "../../rpc/protobuf.ts";
 import type { FetchOutcome } from "../core/messages.ts";
-import type { ReplicaKey } from "../core/voters.ts";
+import { isValidVoterSet, type ReplicaKey } from "../core/voters.ts";
 import * as wire from "./raft.generated.ts";
 import type { RaftMessage } from "./transport.ts";
 
@@ -73,7 +73,7 @@ const FROM_WIRE: {
   formedResponse: ({ clusterId, voters }) => ({
     kind: "formed",
     clusterId,
-    voters: voters.map(replicaFromWire),
+    voters: votersFromWire(voters),
   }),
   fetchSnapshot: (fields) => ({ kind: "fetchSnapshot", ...fields, id: snapshotId(fields.id) }),
   snapshotChunk: (fields) => ({ kind: "snapshotChunk", ...fields, id: snapshotId(fields.id) }),
@@ -123,6 +123,11 @@ function snapshotId(id: wire.SnapshotId | null): wire.SnapshotId {
 
 function replicaToWire({ nodeId, directoryId }: ReplicaKey): wire.ReplicaKey {
   return { nodeId, directoryId: uuidToBytes(directoryId) };
+}
+
+function votersFromWire(voters: readonly wire.ReplicaKey[]): ReplicaKey[] {
+  if (isValidVoterSet(voters.map(({ nodeId }) => nodeId))) return voters.map(replicaFromWire);
+  throw new ProtobufError("the voter set is empty or repeats a node id");
 }
 
 function replicaFromWire(replica: wire.ReplicaKey | null): ReplicaKey {

@@ -151,7 +151,8 @@ export class FollowedPartition implements FollowedLog {
       case "diverging": {
         const { logEndOffset } = this.#log;
         const offset = truncationOffset(this.#log, reason);
-        if (offset === logEndOffset) return "later";
+        // A negative offset is not a valid response, whatever the leader's log contains.
+        if (offset === logEndOffset || offset < 0) return "later";
         return await this.#truncate(offset);
       }
       case "outOfRange":

@@ -36,6 +36,7 @@ export function parseReplicatedBatches(
     const nextOffset = batchNextOffset(bytes);
     const leaderEpoch = batchLeaderEpoch(bytes);
     if (batchMagic(bytes) !== MAGIC_V2 || nextOffset <= baseOffset) return null;
+    if (baseOffset < 0 || !Number.isSafeInteger(nextOffset)) return null;
     if (leaderEpoch > leader.leaderEpoch || !isBatchCrcValid(bytes)) return null;
     batches.push({ baseOffset, nextOffset, leaderEpoch, bytes });
     position += sizeBytes;

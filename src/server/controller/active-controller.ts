@@ -79,22 +79,28 @@ export class ActiveController {
     if (respondsImmediately && records.length === 0) {
       return { response, ...NOTHING_PENDING, lastOffset: decided.offsetToApply ?? null };
     }
-    const appended = (append: RaftAppend, values: readonly Buffer[]): void => {
+    const write = (values: readonly Buffer[], appendToLog: () => RaftAppend): void => {
+      // Replay first. A record that cannot be replayed must not reach the log, where it would crash
+      // every node at every start.
       const builder = new ImageBuilder(leadership.image);
       const { leaderEpoch } = leadership;
-      builder.replayBatch({ ...append, leaderEpoch, timestampMs: 0, records: values });
-      leadership.image = builder.build().image;
+      const baseOffset = this.#raft.nextOffset;
+      const lastOffset = baseOffset + Math.max(1, values.length) - 1;
+      builder.replayBatch({ baseOffset, lastOffset, leaderEpoch, timestampMs: 0, records: values });
+      const { image } = builder.build();
+      const append = appendToLog();
+      leadership.image = image;
       leadership.lastAppend = append;
       // Only the last append's promise is returned, and a failure rejects that one too. Avoid an
       // unhandled rejection here.
       append.committed.catch(ignore);
     };
     // A voter change is a Raft control record. It advances the image's offset but not its content.
-    if (voterChange !== undefined) appended(this.#raft.changeVoters(voterChange), []);
+    if (voterChange !== undefined) write([], () => this.#raft.changeVoters(voterChange));
     // Usually one batch. Cluster-wide changes may need several, and order their records so that any
     // prefix is safe.
     for (const values of recordBatches(records)) {
-      appended(this.#raft.append(leadership.leaderEpoch, values), values);
+      write(values, () => this.#raft.append(leadership.leaderEpoch, values));
     }
     // Wait even if nothing was written: the response may depend on uncommitted records of earlier
     // operations.

@@ -79,6 +79,12 @@ export class ControllerApis {
       );
     }
     const { api } = command;
+    if (apiVersion < api.minVersion || apiVersion > api.maxVersion) {
+      throw new KafkaError(
+        "UNSUPPORTED_VERSION",
+        `The controller does not support version ${apiVersion} of ${api.name}.`,
+      );
+    }
     const request = codecFor(api.request, apiVersion).decode(body);
     const { response, lastOffset, committed } = this.run(command, request);
     await committed;
@@ -87,7 +93,7 @@ export class ControllerApis {
 }
 
 /** All the request types that the active controller handles. */
-const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
+export const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
   CREATE_TOPICS,
   CREATE_PARTITIONS,
   DELETE_TOPICS,

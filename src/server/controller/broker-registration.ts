@@ -20,6 +20,7 @@ import {
   UNASSIGNED_DIRECTORY,
 } from "../metadata/image.ts";
 import { endPointFields, featureFields } from "./image-records.ts";
+import { validateNode } from "./node-validation.ts";
 import { canLeadIn, updatePartitions } from "./partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
@@ -202,6 +203,7 @@ export function registerController(
   command: ControllerImage,
 ): ControllerResult<null> {
   const { controllerId, incarnationId, endPoints, features } = command;
+  validateNode({ nodeId: controllerId, endPoints }, "INVALID_REGISTRATION");
   if (image.controllers.get(controllerId)?.incarnationId === incarnationId) {
     return { records: [], response: null };
   }
@@ -269,7 +271,8 @@ const RESERVED_DIRECTORIES: ReadonlySet<string> = new Set([
 
 function validateRegistration(image: MetadataImage, command: RegisterBrokerCommand): void {
   checkFeaturesSupported(image, command);
-  const { brokerId, logDirs } = command;
+  const { brokerId, logDirs, endPoints, rack } = command;
+  validateNode({ nodeId: brokerId, endPoints, rack }, "INVALID_REGISTRATION");
   const invalid = (message: string) => new KafkaError("INVALID_REGISTRATION", message);
   if (logDirs.length === 0) throw invalid("No directories specified in request");
   if (logDirs.some((id) => RESERVED_DIRECTORIES.has(id))) {

@@ -4,6 +4,7 @@ import type { ReplicaKey, VoterChange } from "../../raft/core/voters.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
 import { command, type ControllerCommand, type ControllerContext } from "./commands.ts";
 import { type ControllerResult, errorFields } from "./controller.ts";
+import { validateNode } from "./node-validation.ts";
 import { CLUSTER_METADATA_TOPIC } from "../metadata/topic-names.ts";
 
 type ReplicaState =
@@ -82,6 +83,7 @@ function replicaState(
  */
 export const ADD_RAFT_VOTER = command(APIS.addRaftVoter, {
   decide: ({ voterId, voterDirectoryId, listeners }) => {
+    validateNode({ nodeId: voterId, endPoints: listeners }, "INVALID_REQUEST");
     const voter = { nodeId: voterId, directoryId: voterDirectoryId, endpoints: listeners };
     return () => voterChangeResult({ kind: "add", voter });
   },

@@ -72,6 +72,8 @@ interface Session {
 
 /** Max in-flight requests per stream; more than a well-behaved client ever sends. */
 const MAX_REQUESTS = 2_000;
+/** Max bytes of responses queued for a node that keeps sending requests without reading. */
+const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 /** How long a new active controller waits for brokers to connect before it probes them. */
 const EXPECTED_WITHIN_MS = 200;
 /**
@@ -176,6 +178,10 @@ export class ControlServer {
     }
     if (session.requestCount === MAX_REQUESTS) {
       this.#closeSession(session, `more than ${MAX_REQUESTS} requests in flight`);
+      return;
+    }
+    if (session.stream.queuedBytes > MAX_QUEUED_BYTES) {
+      this.#closeSession(session, "the node does not read its responses");
       return;
     }
     if (request.brokerEpoch !== null) session.brokerEpoch = request.brokerEpoch;

@@ -139,7 +139,7 @@ export class Containers implements Cluster {
   };
 
   /**
-   * Disconnects running nodes from the network. A node may get a different IP address when it
+   * Disconnects running nodes from both networks. A node may get a different IP address when it
    * reconnects.
    */
   readonly disconnect: Fault = {
@@ -148,12 +148,17 @@ export class Containers implements Cluster {
       this.#markUnavailable(nodeIds);
       for (const container of this.#namesOf(nodeIds)) {
         await docker("network", "disconnect", this.name, container);
+        await docker("network", "disconnect", `${this.name}_controllers`, container);
       }
     },
     end: async (nodeIds) => {
       for (const nodeId of nodeIds) {
         const [container = ""] = this.#namesOf([nodeId]);
         await docker("network", "connect", "--alias", `node-${nodeId}`, this.name, container);
+        await docker(
+          ...["network", "connect", "--alias", `controller-${nodeId}`],
+          ...[`${this.name}_controllers`, container],
+        );
       }
       this.#markAvailable(nodeIds);
     },
@@ -174,6 +179,7 @@ export class Containers implements Cluster {
       const port = this.portOf(nodeId);
       const environment = {
         ...env,
+        // Bind all interfaces, because a node's IP addresses may change in `disconnect`.
         KAFKA_LISTENERS: `OUTSIDE://:${port},INSIDE://:19092,CONTROLLER://:9093`,
         KAFKA_ADVERTISED_LISTENERS: `OUTSIDE://127.0.0.1:${port},INSIDE://node-${nodeId}:19092`,
       };

@@ -231,6 +231,8 @@ export class QuorumWorld extends SimLoop {
           voters: voters.map((voter) => ({ ...voter, endpoints: [] })),
           timing: DEFAULT_TIMING,
           fetchMaxBytes: 4096,
+          // Every machine of this world stands for a broker.
+          isRegistered: () => true,
         },
         snapshots: { maxBytes: this.snapshotBytes, maxIntervalMs: 3_600_000 },
       },

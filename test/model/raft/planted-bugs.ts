@@ -104,8 +104,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "follower truncates to the leader's epoch end instead of its own",
     file: "follower.ts",
-    from: "const truncationOffset = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;",
-    to: "const truncationOffset = Math.min(log.endOffset - 1, Math.max(own.endOffset, endOffset));",
+    from: "return own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;",
+    to: "return Math.min(log.endOffset - 1, Math.max(own.endOffset, endOffset));",
   },
   {
     name: "stale fetch response accepted",

@@ -52,9 +52,9 @@ describe("hello", () => {
     });
   });
 
-  test("rejects another cluster and names both ids", () => {
+  test("rejects another cluster without revealing the local cluster id", () => {
     expect(messageOf(encodeHello(helloOf(1, { clusterId: "other" })))).toBe(
-      "node 1 belongs to cluster other, node 2 to cluster 4L6g3nShT-eMCtK--X86sw",
+      "node 1 belongs to cluster other, but node 2 has a different cluster id",
     );
   });
 
@@ -78,6 +78,23 @@ describe("hello", () => {
       expect(checkHello(Buffer.from(hex, "hex"), helloOf(2)).kind).toBe("rejected");
     },
   );
+
+  test.each(["a\0b", "a b", "a\nb", "a/b", "a@b", "[::1]", "é", "a".repeat(256)])(
+    "rejects the invalid host %j",
+    (host) => {
+      const hello = helloOf(1, { address: { host, port: 9093 } });
+      expect(messageOf(encodeHello(hello))).toContain("invalid handshake");
+    },
+  );
+
+  test.each(["node_1.example-2.com", "::1", "fe80::1%eth0"])("accepts the host %s", (host) => {
+    expect(messageOf(encodeHello(helloOf(1, { address: { host, port: 9093 } })))).toBe("a peer");
+  });
+
+  test("rejects a node id that does not fit into an int32", () => {
+    expect(messageOf(encodeHello(helloOf(2 ** 31 - 1)))).toBe("a peer");
+    expect(messageOf(encodeHello(helloOf(2 ** 31)))).toContain("invalid handshake");
+  });
 
   test("rejects an invalid directory id or port", () => {
     const fields = { protocolVersion: 1, clusterId: helloOf(1).clusterId, nodeId: 1 };

@@ -96,6 +96,16 @@ describe("the Raft message codec", () => {
     },
   );
 
+  test.each<RaftMessage>([
+    { kind: "beginQuorumEpoch", epoch: 2 ** 31 },
+    { kind: "rejection", epoch: 1, leaderId: 2 ** 31 },
+    { kind: "formed", clusterId: "c", voters: [] },
+    { kind: "formed", clusterId: "c", voters: [first, { ...second, nodeId: first.nodeId }] },
+    { kind: "formed", clusterId: "c", voters: [{ ...first, nodeId: 2 ** 31 }] },
+  ])("rejects a $kind message with values that a node could not read back from disk", (message) => {
+    expect(() => decodeRaftMessage(encodeRaftMessage(message))).toThrow(ProtobufError);
+  });
+
   test("decodes a snapshot chunk without copying it", () => {
     const bytes = encodeRaftMessage(MESSAGES.find(({ kind }) => kind === "snapshotChunk")!);
     const chunk = decodeRaftMessage(bytes);

@@ -140,3 +140,15 @@ test("losing all batches of an operation fails it without an unhandled rejection
   process.off("unhandledRejection", note);
   expect(unhandled).toEqual([]);
 });
+
+test("does not append a record that it cannot replay", () => {
+  const { controller } = setUp(clusterOf(1));
+  const before = controller.image!.offset;
+  const records = [metadataRecord("removeTopic", { topicId: uuid() })];
+  expect(() => controller.run(() => ({ records, response: null }))).toThrow("existing topic");
+  expect(
+    controller.run((_image, nextOffset) => ({ records: [], response: nextOffset })),
+  ).toMatchObject({
+    response: before + 1,
+  });
+});

@@ -376,7 +376,7 @@ describe("the control stream", () => {
     await nodes.until(() => ends.length > 0);
     expect(ends).toEqual([
       "rejected",
-      "node 7 belongs to cluster another-cluster-000000, node 1 to cluster 4L6g3nShT-eMCtK--X86sw",
+      "node 7 belongs to cluster another-cluster-000000, but node 1 has a different cluster id",
     ]);
   });
 });
