@@ -30,7 +30,7 @@ export interface Clock {
 /**
  * A timer that fires more than this many milliseconds late indicates that the event loop stalled.
  */
-const STALL_MS = 100;
+export const STALL_MS = 100;
 
 /**
  * A variant of `clock.after` for timeouts that declare a peer dead or slow (sessions, elections,

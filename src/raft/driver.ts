@@ -1,6 +1,6 @@
 import { ignore } from "../base/ignore.ts";
 import { must } from "../base/assert.ts";
-import { schedulePeerTimeout, type Timer } from "../base/clock.ts";
+import { schedulePeerTimeout, STALL_MS, type Timer } from "../base/clock.ts";
 import { DiskError } from "../base/disk.ts";
 import type { Uuid } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -137,6 +137,9 @@ export class RaftDriver implements RaftClient {
   /** Events queued while a step is running. */
   readonly #events: RaftEvent[] = [];
   #isStepping = false;
+  #lastStepMs = -Infinity;
+  /** The core's deadline after the last step. */
+  #deadlineMs = Infinity;
   #tick: { readonly deadlineMs: number; readonly timer: Timer } | null = null;
   /** The append of the first batch of the epoch that this node leads. */
   #epochStart: RaftAppend | null = null;
@@ -437,6 +440,7 @@ export class RaftDriver implements RaftClient {
    * queue has drained.
    */
   #step(event: RaftEvent): void {
+    this.#reportStarvation();
     this.#events.push(event);
     if (this.#isStepping) return;
     this.#isStepping = true;
@@ -448,6 +452,17 @@ export class RaftDriver implements RaftClient {
     this.#updateLeadership();
     this.#armTick();
     this.#delivery.run();
+  }
+
+  /**
+   * Tells the core how long its deadline has been overdue, if that shows that the process could not
+   * run. A leader would otherwise resign for an fsync whose completion it has not been able to read.
+   */
+  #reportStarvation(): void {
+    const nowMs = this.#ports.clock.nowMs();
+    const durationMs = nowMs - Math.max(this.#deadlineMs, this.#lastStepMs);
+    this.#lastStepMs = nowMs;
+    if (durationMs > STALL_MS) this.#events.push({ kind: "starved", durationMs });
   }
 
   /**
@@ -528,6 +543,7 @@ export class RaftDriver implements RaftClient {
 
   #armTick(): void {
     const deadlineMs = this.#isHalted ? Infinity : this.#node.deadlineMs;
+    this.#deadlineMs = deadlineMs;
     if (this.#tick?.deadlineMs === deadlineMs) return;
     this.#tick?.timer.cancel();
     this.#tick = null;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../base/clock.ts";
+import { type Clock, STALL_MS, type Timer } from "../base/clock.ts";
 import { isResourceExhausted } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
@@ -42,7 +42,8 @@ interface Stall {
   readonly safeEndOffset: number;
   /**
    * Number of consecutive checks that found no progress. Checks are counted instead of time, so
-   * that a paused process is not mistaken for a stalled disk.
+   * that a paused process is not mistaken for a stalled disk. A late check counts only as
+   * LATE_CHECK_WEIGHT.
    */
   checkCount: number;
   resignedMs: number;
@@ -54,6 +55,12 @@ const CHECK_INTERVAL_MS = 500;
  * the same as for the Raft leader.
  */
 const MAX_STALLED_CHECKS = 6;
+/**
+ * How much a check counts if it ran late. The process is then short of CPU, and a write, which takes
+ * several event loop ticks, is slow even on a healthy disk. The weight is not zero, so that a broker
+ * that is always overloaded still resigns from a disk that has really stalled.
+ */
+const LATE_CHECK_WEIGHT = 1 / 16;
 /**
  * Min time between resignations of one partition. If leadership returns sooner, the other replicas
  * are no better off.
@@ -102,18 +109,23 @@ export class StuckLeaders {
   }
 
   #scheduleCheck(): Timer {
-    return this.#dependencies.clock.after(CHECK_INTERVAL_MS, () => void this.#check());
+    const { clock } = this.#dependencies;
+    const dueMs = clock.nowMs() + CHECK_INTERVAL_MS;
+    return clock.after(CHECK_INTERVAL_MS, () => {
+      void this.#check(clock.nowMs() - dueMs > STALL_MS ? LATE_CHECK_WEIGHT : 1);
+    });
   }
 
   /**
    * Finds the stuck partitions and asks the controller to move their leadership. The next check is
    * scheduled only after the request completes.
    */
-  async #check(): Promise<void> {
+  async #check(weight: number): Promise<void> {
     const stuck: AssignedLeader[] = [];
     for (const { partitions } of this.#dependencies.replicas.topics) {
       for (const partition of partitions.values()) {
-        if (isReplicatedLeader(partition) && this.#isStuck(partition)) stuck.push(partition);
+        if (isReplicatedLeader(partition) && this.#isStuck(partition, weight))
+          stuck.push(partition);
       }
     }
     const later = stuck.splice(0, this.#requestedCount % Math.max(stuck.length, 1));
@@ -123,7 +135,7 @@ export class StuckLeaders {
     if (!this.#isClosed) this.#timer = this.#scheduleCheck();
   }
 
-  #isStuck(partition: AssignedLeader): boolean {
+  #isStuck(partition: AssignedLeader, weight: number): boolean {
     const { log, hasLostRecords } = partition;
     if (log === null) return this.#isOfflineStuck(partition);
     const { failure, safeEndOffset, logEndOffset } = log;
@@ -134,7 +146,7 @@ export class StuckLeaders {
       return false;
     }
     const stall = this.#stallOf(log, safeEndOffset);
-    stall.checkCount += 1;
+    stall.checkCount += weight;
     if (!this.#mayResign(stall)) return false;
     // Other disk failures are reported in broker heartbeats instead, so that the controller treats
     // unsynced data as lost (rule `fsync-failure-is-final`).

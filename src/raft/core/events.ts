@@ -31,6 +31,8 @@ export type RaftEvent =
    * (invariant `single-voter-change`).
    */
   | { readonly kind: "proposeVoters"; readonly change: VoterChange }
+  /** The process was paused or short of CPU for this long. That time is not the disk's fault. */
+  | { readonly kind: "starved"; readonly durationMs: number }
   /** The node must step down as leader, because it is shutting down or its disk has failed. */
   | { readonly kind: "resign" }
   /**

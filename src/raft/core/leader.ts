@@ -155,6 +155,13 @@ export function onLeaderFlushed(state: RaftState, role: Leader): void {
   maybeAdvanceHighWatermark(state, role);
 }
 
+/** Excludes time in which the process could not run from the wait for the leader's own fsync. */
+export function onLeaderStarved(state: RaftState, durationMs: number): void {
+  const { role, nowMs } = state;
+  if (role.kind !== "leader" || role.unflushedSinceMs === null) return;
+  role.unflushedSinceMs = Math.min(nowMs, role.unflushedSinceMs + durationMs);
+}
+
 /**
  * Handles a fetch: records the offset up to which the replica has fsynced, and responds with a
  * snapshot id, a diverging epoch or records. If there is nothing new, the fetch is parked.

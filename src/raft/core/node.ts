@@ -27,6 +27,7 @@ import {
   onFetch,
   onFetchSnapshot,
   onLeaderFlushed,
+  onLeaderStarved,
   onLeaderTick,
   onPropose,
   onProposeVoters,
@@ -216,7 +217,10 @@ export class RaftNode {
         onProposeVoters(state, state.role, event.change);
         break;
       case "resign":
-        if (state.role.kind === "leader") resign(state, state.role);
+        this.#resign();
+        break;
+      case "starved":
+        onLeaderStarved(state, event.durationMs);
         break;
       case "unreachable":
         this.#onUnreachable(event.nodeId);
@@ -224,6 +228,11 @@ export class RaftNode {
       default:
         this.#onSnapshotEvent(event);
     }
+  }
+
+  #resign(): void {
+    const state = this.#state;
+    if (state.role.kind === "leader") resign(state, state.role);
   }
 
   #onSnapshotEvent(event: SnapshotEvent): void {

@@ -1,9 +1,10 @@
 import type { FastifyInstance } from "fastify";
 import { performance } from "node:perf_hooks";
-import type { Registry } from "prom-client";
+import type * as PromClient from "prom-client";
 import { assert } from "../../base/assert.ts";
 import { type Clock, delay } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
+import { limitConnections } from "./connection-limit.ts";
 import type { HealthCheck } from "./health.ts";
 import { MetricsText } from "./metrics-text.ts";
 
@@ -25,37 +26,25 @@ const TIMEOUT_MS = 10_000;
  * minimum delay of 292 years.
  */
 const FIRST_SAMPLES_MS = 50;
-/**
- * The delay before the admin server is loaded. Loading it costs half as much CPU as the rest of
- * startup, which would slow down the first clients, especially when several nodes start on one
- * machine.
- */
-const LOADING_DELAY_MS = 1_500;
 
 /**
  * The admin HTTP server: `/livez` (the process is responsive), `/readyz` (the broker can serve
  * clients, with the result of each check) and `/metrics`.
  *
- * It is opened after the broker starts serving, because its dependencies take about 100 ms to load.
+ * Loading its dependencies blocks the event loop, for over a second on a busy machine. The server is
+ * therefore loaded before the broker starts, and only bound afterwards.
  */
 export class AdminHttp {
   readonly #server: FastifyInstance;
-  readonly port: number;
 
-  private constructor(server: FastifyInstance, port: number) {
+  private constructor(server: FastifyInstance) {
     this.#server = server;
-    this.port = port;
   }
 
-  /**
-   * Starts the server. Rejects with the operating system's error if the address cannot be bound.
-   */
-  static async open(
-    broker: ObservedBroker,
-    address: { readonly host: string; readonly port: number },
-    clock: Clock,
-  ): Promise<AdminHttp> {
+  /** Loads all dependencies and builds the server. `broker` is not called before `listen`. */
+  static async load(broker: () => ObservedBroker, clock: Clock): Promise<AdminHttp> {
     const { default: fastify } = await import("fastify");
+    const promClient = await import("prom-client");
     const server = fastify({
       connectionTimeout: TIMEOUT_MS,
       requestTimeout: TIMEOUT_MS,
@@ -63,13 +52,13 @@ export class AdminHttp {
       bodyLimit: 1,
       forceCloseConnections: true,
     });
-    server.server.maxConnections = MAX_CONNECTIONS;
+    limitConnections(server.server, MAX_CONNECTIONS);
     // Start collecting on the first scrape: sampling the event loop delay wakes the process 100
     // times a second.
     let opening: Promise<ProcessMetrics> | undefined;
     server.get("/livez", () => ({ status: "alive" }));
     server.get("/readyz", (_request, reply) => {
-      const checks = broker.health();
+      const checks = broker().health();
       const isReady = checks.every(({ isHealthy }) => isHealthy);
       void reply.code(isReady ? 200 : 503);
       return {
@@ -78,11 +67,21 @@ export class AdminHttp {
       };
     });
     server.get("/metrics", async (_request, reply) => {
-      const processMetrics = await (opening ??= openProcessMetrics(clock));
+      const processMetrics = await (opening ??= openProcessMetrics(promClient, clock));
       void reply.type(processMetrics.registry.contentType);
-      const brokerMetrics = await broker.metrics();
+      const brokerMetrics = await broker().metrics();
       return `${brokerMetrics}${processMetrics.idleMetrics()}${await processMetrics.registry.metrics()}`;
     });
+    await server.ready();
+    return new AdminHttp(server);
+  }
+
+  /**
+   * Starts serving and resolves to the bound port. Rejects with the operating system's error if the
+   * address cannot be bound.
+   */
+  async listen(address: { readonly host: string; readonly port: number }): Promise<number> {
+    const server = this.#server;
     try {
       await server.listen({ host: address.host, port: address.port });
     } catch (error) {
@@ -94,7 +93,7 @@ export class AdminHttp {
       bound !== null && typeof bound === "object",
       "the admin server must be bound to a TCP port",
     );
-    return new AdminHttp(server, bound.port);
+    return bound.port;
   }
 
   /** Stops the server and closes its connections. Idempotent. */
@@ -108,7 +107,7 @@ interface ProcessMetrics {
    * prom-client's default metrics: memory, CPU, open files, garbage collection and event loop
    * delay. Its counters start at the first scrape.
    */
-  readonly registry: Registry;
+  readonly registry: PromClient.Registry;
   /**
    * Returns, as Prometheus text, the fraction of time that the event loop was idle since the
    * previous call.
@@ -116,8 +115,10 @@ interface ProcessMetrics {
   idleMetrics(): string;
 }
 
-async function openProcessMetrics(clock: Clock): Promise<ProcessMetrics> {
-  const { collectDefaultMetrics, Registry } = await import("prom-client");
+async function openProcessMetrics(
+  { collectDefaultMetrics, Registry }: typeof PromClient,
+  clock: Clock,
+): Promise<ProcessMetrics> {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   await delay(clock, FIRST_SAMPLES_MS);
@@ -157,15 +158,14 @@ export function parseAdminAddress(
 }
 
 /**
- * Opens the admin HTTP server shortly after the broker starts serving, unless `address` is empty. A
- * failure is logged and the broker continues without it.
+ * Binds the admin HTTP server to `holdfast.admin.address`. A failure is logged and the broker
+ * continues without it.
  */
 export async function openAdminPort(
-  broker: ObservedBroker,
+  admin: AdminHttp,
   address: string,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  logger: Logger,
 ): Promise<void> {
-  if (address === "") return;
   const bindAddress = parseAdminAddress(address);
   if (bindAddress === null) {
     logger.error(
@@ -174,9 +174,8 @@ export async function openAdminPort(
     );
     return;
   }
-  await delay(clock, LOADING_DELAY_MS);
   try {
-    const { port } = await AdminHttp.open(broker, bindAddress, clock);
+    const port = await admin.listen(bindAddress);
     const url = `http://${bindAddress.host.includes(":") ? `[${bindAddress.host}]` : bindAddress.host}:${port}`;
     logger.info(
       { adminPort: port },

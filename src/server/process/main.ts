@@ -1,4 +1,5 @@
 import { isatty } from "node:tty";
+import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { DiskError } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -10,7 +11,7 @@ import { type Broker, createBroker } from "../broker.ts";
 import { type CommandLine, EXIT_CODES } from "./command-line.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
-import { openAdminPort } from "../http/admin-http.ts";
+import { AdminHttp, openAdminPort } from "../http/admin-http.ts";
 import { crashKeepingPageCache } from "./simulated-crash.ts";
 import { openFilesLimit, openFilesWarning } from "./limits.ts";
 import { createLogger } from "./logger.ts";
@@ -57,7 +58,10 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     onMetadataLost: (error: DiskError) => void lifecycle.metadataLost(error),
   };
   const [directory = ""] = config["log.dirs"];
+  const adminAddress = config["holdfast.admin.address"];
   try {
+    const admin =
+      adminAddress === "" ? null : await AdminHttp.load(() => lifecycle.broker, ports.clock);
     const broker = await startWhenDiskHasSpace(
       ports,
       { directory, isWanted: () => !lifecycle.isStopping },
@@ -71,7 +75,7 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     if (broker === null) return;
     logStarted(logger, command, broker);
     void warnIfUnreachable(broker, { clock: ports.clock, logger });
-    void openAdminPort(broker, config["holdfast.admin.address"], { clock: ports.clock, logger });
+    if (admin !== null) void openAdminPort(admin, adminAddress, logger);
   } catch (error) {
     await lifecycle.startFailed(error);
   }
@@ -179,6 +183,11 @@ class ProcessLifecycle {
 
   get isStopping(): boolean {
     return this.#stoppingSinceMs !== null;
+  }
+
+  /** The broker that was last passed to `watch`. */
+  get broker(): Broker {
+    return must(this.#broker, "the broker must have been created");
   }
 
   watch(broker: Broker): void {

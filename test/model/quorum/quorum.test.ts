@@ -119,6 +119,22 @@ describe("a quorum of three voters and an observer", () => {
     await awaitConvergence(world);
   });
 
+  test("keeps a leader whose fsync is late only because the process could not run", async () => {
+    const { world, leader } = await formed(4);
+    await offer(world, 5);
+    const before = driverOf(leader).leader;
+    world.stallDisk(leader, DEFAULT_TIMING.diskStallTimeoutMs + 1_000);
+    world.offer();
+    await world.runFor(100);
+    world.stallDisk(leader, 0);
+    for (let count = 0; count < 3; count += 1) {
+      world.clock.stall(1_200);
+      await world.runFor(100);
+    }
+    await world.runFor(5_000);
+    expect(driverOf(leader).leader).toEqual(before);
+  });
+
   test("replaces a leader whose disk fails without waiting for a timeout (resign-on-disk-failure)", async () => {
     const { world, leader } = await formed(5);
     world.breakDisk(leader);

@@ -63,6 +63,18 @@ describe("StuckLeaders", () => {
     ]);
   });
 
+  test("does not mistake a shortage of CPU for a stalled disk, but resigns if the stall lasts", async () => {
+    const { node, partition, alterIsr } = await startLeader();
+    const starve = async (seconds: number): Promise<void> => {
+      for (let second = 0; second < seconds; second += 1) await node.clock.jump(1_000);
+    };
+    partition.append(batch(), CLIENT);
+    await starve(30);
+    expect(alterIsr).not.toHaveBeenCalled();
+    await starve(70);
+    expect(alterIsr).toHaveBeenCalledOnce();
+  });
+
   test("keeps leading while its disk is slow but making progress", async () => {
     const { partition, log, alterIsr, run } = await startLeader();
     partition.append(batch(), CLIENT);

@@ -1,5 +1,7 @@
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { request } from "node:http";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -16,6 +18,7 @@ import { TcpClient } from "../support/tcp-client.ts";
 let directory: string;
 let broker: Broker;
 let admin: AdminHttp;
+let adminPort: number;
 let client: TcpClient;
 
 beforeAll(async () => {
@@ -31,7 +34,8 @@ beforeAll(async () => {
   );
   const { ports } = await nodePorts(config, SILENT_LOGGER);
   broker = await createBroker(ports, config);
-  admin = await AdminHttp.open(broker, { host: "127.0.0.1", port: 0 }, ports.clock);
+  admin = await AdminHttp.load(() => broker, ports.clock);
+  adminPort = await admin.listen({ host: "127.0.0.1", port: 0 });
   expect(await get("/readyz")).toMatchObject({ status: 503 });
   await broker.start();
   client = await TcpClient.open(broker.listeners[0]!.port);
@@ -46,17 +50,14 @@ afterAll(async () => {
 
 function get(path: string): Promise<{ status: number; type: string; body: string }> {
   return new Promise((resolve, reject) => {
-    const sent = request(
-      { host: "127.0.0.1", port: admin.port, path, agent: false },
-      (response) => {
-        let body = "";
-        response.setEncoding("utf8").on("data", (text: string) => (body += text));
-        response.on("end", () => {
-          const type = response.headers["content-type"] ?? "";
-          resolve({ status: response.statusCode!, type, body });
-        });
-      },
-    );
+    const sent = request({ host: "127.0.0.1", port: adminPort, path, agent: false }, (response) => {
+      let body = "";
+      response.setEncoding("utf8").on("data", (text: string) => (body += text));
+      response.on("end", () => {
+        const type = response.headers["content-type"] ?? "";
+        resolve({ status: response.statusCode!, type, body });
+      });
+    });
     sent.on("error", reject);
     sent.end();
   });
@@ -123,6 +124,25 @@ describe("the admin HTTP server", () => {
       ["log-directories", true],
     ]);
     expect((await get("/else")).status).toBe(404);
+  });
+
+  test.each([
+    ["send nothing", ""],
+    ["never finish their request", "GET /readyz HTTP/1.1\r\n"],
+    ["stay open after a request", "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n"],
+  ])("responds while 100 other connections %s, and closes the oldest", async (_name, text) => {
+    const sockets: Socket[] = [];
+    const closings: Promise<unknown>[] = [];
+    for (let count = 0; count < 100; count += 1) {
+      const socket = connect(adminPort, "127.0.0.1").on("error", () => undefined);
+      sockets.push(socket.resume());
+      closings.push(new Promise((resolve) => socket.on("close", resolve)));
+      await once(socket, "connect");
+      socket.write(text);
+    }
+    expect((await get("/readyz")).status).toBe(200);
+    await Promise.any(closings);
+    for (const socket of sockets) socket.destroy();
   });
 
   test("counts traffic and requests under Kafka's metric names", async () => {
