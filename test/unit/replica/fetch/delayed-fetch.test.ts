@@ -7,9 +7,12 @@ import type { Partition } from "../../../../src/replica/partition/partition.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";
 import { stateOf, TOPIC_ID } from "../support.ts";
+import { batchOf } from "../../storage/support/log-world.ts";
+
+const BATCH = batchOf(1);
 
 /**
- * Creates a fetch of one partition whose log lends out ten-byte buffers and counts those not yet
+ * Creates a fetch of one partition whose log lends out one-batch buffers and counts those not yet
  * released.
  */
 function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: number }) {
@@ -20,7 +23,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
   const partition = {
     traffic: noTraffic(),
     isLeader: true,
-    exposedBytes: 10,
+    exposedBytes: BATCH.length,
     maxMessageBytes: 700,
     highWatermark: 1,
     lastStableOffset: 1,
@@ -35,7 +38,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
         lent.now += 1;
         lent.ever += 1;
         const release = () => void (lent.now -= 1);
-        return Promise.resolve({ records: Buffer.alloc(10), nextOffset: 1, release });
+        return Promise.resolve({ records: BATCH, nextOffset: 1, release });
       },
     },
   };
@@ -76,10 +79,10 @@ test("keeps borrowed buffers until they are released", async () => {
 });
 
 test("releases earlier buffers when it reads again", async () => {
-  const { fetch, lent } = setUp({ minBytes: 15 });
+  const { fetch, lent } = setUp({ minBytes: BATCH.length + 5 });
   const response = fetch.run();
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
-  fetch.onExposed(10);
+  fetch.onExposed(BATCH.length);
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
   fetch.expire();
   await response;
@@ -88,17 +91,20 @@ test("releases earlier buffers when it reads again", async () => {
 });
 
 test("holds no memory while waiting, and returns the available records at the deadline", async () => {
-  const { fetch, lent, clock, memory } = setUp({ minBytes: 15, memory: new MemoryBudget(5_000) });
+  const { fetch, lent, clock, memory } = setUp({
+    minBytes: BATCH.length + 5,
+    memory: new MemoryBudget(5_000),
+  });
   const response = fetch.run();
   await settle();
   expect(lent).toEqual({ now: 0, ever: 1 });
   expect(memory.usedBytes).toBe(0);
   clock.advanceSync(600);
-  expect((await response)![0]!.records.length).toBe(10);
+  expect((await response)![0]!.records.length).toBe(BATCH.length);
 });
 
 test("releases its buffers when the connection closes", async () => {
-  const { fetch, lent } = setUp({ minBytes: 15 });
+  const { fetch, lent } = setUp({ minBytes: BATCH.length + 5 });
   const response = fetch.run();
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
   fetch.close();
@@ -120,7 +126,7 @@ describe("memory", () => {
     expect(await fetch.run()).not.toBeNull();
     expect(duringReadBytes).toBe(700);
     expect(memory.usedBytes).toBe(0);
-    expect(partition.traffic.bytesOut).toBe(10);
+    expect(partition.traffic.bytesOut).toBe(BATCH.length);
   });
 
   test("reads no more than its share of the budget", async () => {
@@ -139,7 +145,7 @@ describe("memory", () => {
     expect(await stateOf(response)).toBe("pending");
     expect(lent.ever).toBe(0);
     memory.release(50);
-    expect((await response)![0]!.records.length).toBe(10);
+    expect((await response)![0]!.records.length).toBe(BATCH.length);
     expect(memory.usedBytes).toBe(50);
   });
 
