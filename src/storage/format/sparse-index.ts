@@ -1,6 +1,6 @@
 import type { IndexBytes } from "./index-bytes.ts";
 
-/** What a segment's offset index and time index share: fixed-size entries in increasing order. */
+/** Base class of the offset index and the time index: fixed-size entries in increasing order. */
 export abstract class SparseIndex<Entry> {
   readonly baseOffset: number;
   readonly bytes: IndexBytes;

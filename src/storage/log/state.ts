@@ -177,6 +177,9 @@ export class LogState {
     const { active } = this.segments;
     if (!active.isCreated) return;
     if (active.sizeBytes > 0) await active.storeIndexes(true, true);
+    // A clean start takes a missing `.txnindex` to mean that nothing was aborted, so the file's
+    // directory entry must be durable too.
+    if ((await active.abortedTransactions()).length > 0) await this.syncDirectory();
     // The snapshot is not fsynced. If a power loss corrupts it, the next start just replays more
     // batches.
     if (this.#snapshotOffset === this.logEndOffset) return;

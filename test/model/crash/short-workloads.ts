@@ -194,6 +194,20 @@ export const SHORT_WORKLOADS: readonly Workload[] = [
     }),
   },
   {
+    name: "short-abort-stop",
+    kind: "short",
+    setup: setupOf({}),
+    prepare: prepared(1),
+    hasManyRecoveries: true,
+    script: after(async (world, id) => {
+      world.append(id, { isTransactional: true, producer: 0 });
+      await world.settle();
+      world.endTransaction(id, "abort", 0);
+      await world.settle();
+      await world.stop();
+    }),
+  },
+  {
     name: "short-checkpoint",
     kind: "short",
     setup: setupOf({}),
