@@ -34,6 +34,7 @@ import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
 import { NodeReplication } from "./peers/replication.ts";
+import { replicaRoleOf } from "./lifecycle/local-loss.ts";
 import { BrokerMetadataPublisher, type PublisherDependencies } from "./lifecycle/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
 import { BrokerMetrics } from "./http/metrics.ts";
@@ -352,7 +353,7 @@ class NodeBroker implements Broker {
     const copyThrottle = logDirMoveThrottle(clock, this.#config);
     const logs = await LogManager.open(
       { disk, clock, random: random.fork("logs"), logger, timers, offload, copyThrottle },
-      { ...logManagerOptionsOf(this.#config), ...this.#host.limits },
+      { ...logManagerOptionsOf(this.#config), ...this.#host.limits, remembersVanishedLogs: true },
     );
     this.#logs = logs;
     this.#clusterId = logs.clusterId;
@@ -457,6 +458,8 @@ class NodeBroker implements Broker {
       },
       { nodeId: this.#config["node.id"] },
     );
+    const nodeId = this.#config["node.id"];
+    logs.setReplicaRoleSource((id) => replicaRoleOf(metadata.pendingImage, nodeId, id));
     const registered = lifecycle.start({
       broker: {
         endPoints: endPoints.map((endPoint) => ({ ...endPoint, securityProtocol: 0 })),
@@ -472,6 +475,7 @@ class NodeBroker implements Broker {
       publisher,
       directoryOf: (topic, partitionIndex) => logs.directoryIdOf(topic, partitionIndex),
       storedPartitions: logs,
+      lostLogs: logs,
     });
     await untilAborted(this.#stop.signal, registered);
     const overridden = overriddenConfigNotice(this.#live.layers);

@@ -5,6 +5,7 @@ import { Mailbox } from "../../base/mailbox.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { parentDirectory } from "../../storage/format/file-names.ts";
 import type { LogConfig } from "../../storage/log/log.ts";
+import { isMissingRange } from "../../storage/segment/corruption.ts";
 import type { FollowerAssignment } from "./assignments.ts";
 import { FollowedReads } from "./followed-reads.ts";
 import type { LogStarts } from "./log-starts.ts";
@@ -123,8 +124,12 @@ export class FollowedPartition implements FollowedLog {
    * The offset up to which this replica counts toward the high watermark. Log recovery treats an
    * offset gap above the recovery point as corruption, so records after a gap count only once a
    * checkpoint covers them.
+   *
+   * A replica outside the ISR reports nothing as safe while it lacks segments, so that it cannot
+   * join before it is repaired (rule `local-loss-stays-local`).
    */
   get safeOffset(): number {
+    if (!this.#isInSync && this.#log.corruptRanges.some(isMissingRange)) return 0;
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
   }
 

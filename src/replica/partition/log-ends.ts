@@ -1,5 +1,6 @@
 import { type Uuid, uuidToBytes } from "../../base/ids.ts";
 import { absentIfNone, uuidField } from "../../rpc/protobuf.ts";
+import { isMissingRange } from "../../storage/segment/corruption.ts";
 import * as wire from "../stream/replication.generated.ts";
 import type { PartitionLog } from "./partition-log.ts";
 
@@ -28,11 +29,16 @@ export interface LogEnd extends TopicIdPartition {
 
 /** Describes the end of a local log for a LogEnds response. */
 export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: PartitionLog): LogEnd {
+  // Missing records at the end of the log must not make it look longer than an intact one. No other
+  // replica may have them, so it could never be repaired.
+  const missingTail = log.corruptRanges.find(
+    (range) => isMissingRange(range) && range.endOffset === log.logEndOffset,
+  );
   return {
     topicId,
     partitionIndex,
-    lastEpoch: log.latestLeaderEpoch,
-    endOffset: log.logEndOffset,
+    lastEpoch: missingTail ? log.leaderEpochAt(missingTail.offset - 1) : log.latestLeaderEpoch,
+    endOffset: missingTail?.offset ?? log.logEndOffset,
     isCorrupt: log.failure !== null || log.corruptRanges.length > 0,
     isOffline: log.failure !== null,
   };

@@ -4,8 +4,14 @@ import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts"
 import type { Infer } from "../../protocol/codec/schema.ts";
 import { checkBrokerEpoch, isInIsrOrElr } from "./broker-fencing.ts";
 import type { ControllerResult } from "./controller.ts";
-import type { MetadataImage } from "../metadata/image.ts";
-import { changePartition, partitionChangeRecord, partitionRules } from "./partition-change.ts";
+import { LOST_DIRECTORY, type MetadataImage, type PartitionImage } from "../metadata/image.ts";
+import {
+  changePartition,
+  partitionChangeRecord,
+  type PartitionRules,
+  partitionRules,
+  type PartitionTarget,
+} from "./partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type AssignReplicasCommand = Infer<typeof CONTROLLER_APIS.assignReplicasToDirs.request>;
@@ -17,7 +23,12 @@ export type AssignedDirectories = Infer<
  * Handles AssignReplicasToDirs (KIP-858): records the log directory of each replica, so that a
  * wiped directory can be detected later (rule `restart-fencing`). If the directory has failed in
  * the meantime, the replica leaves the ISR and ELR like all others in it (rule
- * `fsync-failure-is-final`). Throws KafkaError STALE_BROKER_EPOCH.
+ * `fsync-failure-is-final`).
+ *
+ * With LOST_DIRECTORY, a broker reports that the replica has lost records. The replica keeps its
+ * directory, in which it will be repaired (rule `local-loss-stays-local`).
+ *
+ * Throws KafkaError STALE_BROKER_EPOCH.
  */
 export function assignReplicasToDirs(
   image: MetadataImage,
@@ -34,10 +45,11 @@ export function assignReplicasToDirs(
     if (partition === undefined) return "UNKNOWN_TOPIC_OR_PARTITION";
     if (!partition.replicas.includes(brokerId)) return "NOT_LEADER_OR_FOLLOWER";
     const isLost = !broker.logDirs.includes(directoryId) && isInIsrOrElr(partition, brokerId);
-    const change = changePartition(image, partition, rulesOf(topic), {
-      directory: { brokerId, directoryId },
-      ...(isLost ? { uncleanReplica: brokerId } : {}),
-    });
+    const target =
+      directoryId === LOST_DIRECTORY
+        ? targetAfterLoss(partition, brokerId, rulesOf(topic))
+        : { directory: { brokerId, directoryId }, ...(isLost ? { uncleanReplica: brokerId } : {}) };
+    const change = target && changePartition(image, partition, rulesOf(topic), target);
     if (change !== null) records.push(partitionChangeRecord(topic, partition, change));
     return "NONE";
   };
@@ -52,4 +64,27 @@ export function assignReplicasToDirs(
     })),
   }));
   return { records, response };
+}
+
+/**
+ * Demotes a replica that has lost records, or returns null if it is not a leader candidate anyway.
+ * If no other candidate is certain to have had the committed records, any replica may hold the best
+ * remaining copy, so all of them become candidates of the best-log election.
+ */
+function targetAfterLoss(
+  partition: PartitionImage,
+  brokerId: number,
+  { minInsyncReplicas, isElrEnabled }: PartitionRules,
+): PartitionTarget | null {
+  const { isr, eligibleLeaderReplicas, lastKnownElr, replicas } = partition;
+  if (!isInIsrOrElr(partition, brokerId) && !lastKnownElr.includes(brokerId)) return null;
+  const hasOther = (ids: readonly number[]): boolean => ids.some((id) => id !== brokerId);
+  const hasOtherCopy =
+    hasOther([...isr, ...eligibleLeaderReplicas]) ||
+    (hasOther(lastKnownElr) && isElrEnabled && minInsyncReplicas > 1);
+  return {
+    uncleanReplica: brokerId,
+    bumpsLeaderEpoch: isInIsrOrElr(partition, brokerId),
+    addedCandidates: hasOtherCopy ? [] : replicas,
+  };
 }

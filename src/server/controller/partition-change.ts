@@ -39,6 +39,8 @@ export interface PartitionTarget {
    * member (rule `restart-fencing`).
    */
   readonly lostReplica?: number;
+  /** Replicas that join the last known ELR, so that a best-log election compares their logs too. */
+  readonly addedCandidates?: readonly number[];
   /** Whether to increment the leader epoch even if the leader does not change. */
   readonly bumpsLeaderEpoch?: boolean;
   /**
@@ -225,8 +227,9 @@ function candidateSetsAfter(
   partition: PartitionImage,
   { replicas, isr: wantedIsr }: Assigned,
   rules: PartitionRules,
-  { uncleanReplica, deadReplica, lostReplica, isIsrConfirmed = false }: PartitionTarget,
+  target: PartitionTarget,
 ): CandidateSets {
+  const { uncleanReplica, deadReplica, lostReplica, isIsrConfirmed = false } = target;
   const isGone = (id: number) => id === lostReplica || !replicas.includes(id);
   const isUnsafe = (id: number) => isGone(id) || id === uncleanReplica;
   // With ELR disabled the ISR never becomes empty: its last members stay, even if they are offline.
@@ -239,7 +242,7 @@ function candidateSetsAfter(
   const doubtful = [...safe, partition.leader].filter(
     (id) => id === uncleanReplica || id === deadReplica,
   );
-  const unsafe = union(partition.lastKnownElr, doubtful);
+  const unsafe = union(partition.lastKnownElr, [...doubtful, ...(target.addedCandidates ?? [])]);
   const lastKnownElr =
     hasMinIsr && isIsrConfirmed
       ? []

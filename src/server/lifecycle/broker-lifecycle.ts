@@ -15,6 +15,7 @@ import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-dir
 import { SUPPORTED_FEATURES } from "../controller/controller.ts";
 import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import { lostReplicas } from "../metadata/image-queries.ts";
+import { type LostLogs, reportMissingRecords, reportVanishedLogs } from "./local-loss.ts";
 import type { MetadataManager, PublicationTarget } from "./metadata-manager.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { featureFields } from "../controller/image-records.ts";
@@ -39,7 +40,11 @@ export interface BrokerLifecycleOptions {
  * The arguments for starting a broker: its registration data, and the components that apply
  * metadata.
  */
-export interface BrokerRegistration extends Omit<PublicationTarget, "assignDirectories"> {
+export interface BrokerRegistration extends Omit<
+  PublicationTarget,
+  "assignDirectories" | "beforeOpening"
+> {
+  readonly lostLogs: LostLogs;
   readonly broker: {
     readonly endPoints: readonly EndPointImage[];
     readonly rack: string | null;
@@ -150,15 +155,18 @@ export class BrokerLifecycle {
     this.#offlineDirectories = registration.broker.offlineDirectories ?? this.#offlineDirectories;
     await metadata.whenCommitted(brokerEpoch);
     logger.info({ brokerId: nodeId, brokerEpoch }, "Registered with the controller");
+    const assignDirectories = (replicas: readonly ReplicaDirectory[]): Promise<void> =>
+      this.#retry("Failed to assign replicas to log directories; will retry", isDefiniteError, () =>
+        this.assignDirectories(replicas),
+      );
+    const loss = { logs: registration.lostLogs, assignDirectories, nodeId, logger };
     await metadata.publish({
       ...registration,
-      assignDirectories: (replicas) =>
-        this.#retry(
-          "Failed to assign replicas to log directories; will retry",
-          isDefiniteError,
-          () => this.assignDirectories(replicas),
-        ),
+      assignDirectories,
+      beforeOpening: (image) => reportVanishedLogs(loss, image),
     });
+    // The broker is fenced until its first heartbeat, so none of these replicas can be elected yet.
+    await reportMissingRecords(loss, metadata.image);
     this.#logLostReplicas(metadata.image, registration.broker.hasOfflineDirectories === true);
     const isUnfenced = this.#whenUnfenced();
     void this.#runHeartbeat();

@@ -74,6 +74,8 @@ export interface PublicationTarget {
    */
   readonly assignDirectories: (replicas: readonly ReplicaDirectory[]) => Promise<void>;
   readonly storedPartitions: StoredPartitions;
+  /** Called with the first image, before any log is opened. */
+  readonly beforeOpening?: (image: MetadataImage) => Promise<void>;
 }
 
 /**
@@ -206,9 +208,10 @@ export class MetadataManager {
    */
   publish(target: PublicationTarget): Promise<void> {
     const { nodeId } = this.#options;
-    return this.#loader.start(target, (state) =>
-      removeStrays(target.storedPartitions, state, { nodeId, logger: this.#logger }),
-    );
+    return this.#loader.start(target, async (state) => {
+      await removeStrays(target.storedPartitions, state, { nodeId, logger: this.#logger });
+      await target.beforeOpening?.(state.image);
+    });
   }
 
   /** Resolves when this node learns that `offset` is committed. Rejects with KafkaError. */

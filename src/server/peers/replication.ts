@@ -13,6 +13,7 @@ import type { ReplicaManager, Replication } from "../../replica/manager.ts";
 import { StuckLeaders } from "../../replica/stuck-leaders.ts";
 import { LEASE_MARGIN_MS } from "../config/quorum.ts";
 import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
+import { hasBecomeLastInSync, markVanishedLogEnds } from "../lifecycle/local-loss.ts";
 import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import { findPartition, PEER_ENDPOINT } from "../metadata/image-queries.ts";
@@ -103,7 +104,9 @@ export class NodeReplication {
       },
     );
     peers.serveReplication(this.#followers.service);
-    peers.serveLogEnds((request) => replicas.logEnds(request));
+    peers.serveLogEnds((request) =>
+      markVanishedLogEnds(replicas.logEnds(request), this.#parts.logs, metadata.image),
+    );
     peers.serveMissingBatches(async (request) => {
       const replica = replicas.replica(request.topicId, request.partitionIndex);
       return replica === undefined ? null : await readMissing(replica.log, request);
@@ -131,6 +134,9 @@ export class NodeReplication {
       },
       nodeId,
     );
+    metadata.subscribe((_image, delta) => {
+      if (hasBecomeLastInSync(delta, nodeId)) this.#parts.logs.checkpointEarly();
+    });
     lifecycle.onConfirmed = () => replicas.onLeaseRenewed();
     metadata.subscribe((image, { previous }) => {
       repairs.retry((id) => findPartition(image, id) !== findPartition(previous, id));

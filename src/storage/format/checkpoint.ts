@@ -66,6 +66,16 @@ export function decodeEpochCheckpoint(bytes: Buffer): EpochStart[] {
   return entries;
 }
 
+/** Encodes `segment-checkpoint`, which lists the base offsets of a log's segments. */
+export function encodeSegmentCheckpoint(baseOffsets: readonly number[]): Buffer {
+  return encodeCheckpoint(baseOffsets.map(String));
+}
+
+/** Decodes `segment-checkpoint`. Throws CorruptFileError. */
+export function decodeSegmentCheckpoint(bytes: Buffer): number[] {
+  return decodeCheckpoint(bytes, 1).map(([offset = ""]) => parseNonNegativeInteger(offset));
+}
+
 /**
  * The characters that encode the checksum bits. Kafka splits lines on whitespace, so it ignores
  * both.

@@ -16,6 +16,8 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
 ];
 
 export const EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
+/** Lists the segments of a compacted log (decision 0020). Kafka ignores this file. */
+export const SEGMENT_CHECKPOINT = "segment-checkpoint";
 export const PARTITION_METADATA = "partition.metadata";
 
 /**

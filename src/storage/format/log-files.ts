@@ -1,6 +1,6 @@
 import { type Disk, isNotFound } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
-import { readSmallFile, TEMPORARY_SUFFIX, writeSynced } from "./atomic-file.ts";
+import { readSmallFile, replaceFile, TEMPORARY_SUFFIX, writeSynced } from "./atomic-file.ts";
 import { CorruptFileError, decodeEpochCheckpoint, hasChecksum } from "./checkpoint.ts";
 import {
   EPOCH_CHECKPOINT,
@@ -96,6 +96,19 @@ export async function createPartitionDirectory(
     await writeSynced(disk, `${directory}/${PARTITION_METADATA}`, content);
   }
   await Promise.all([disk.syncDir(directory), parentSync.sync()]);
+}
+
+/**
+ * Atomically creates or replaces a file in a partition directory. The next fsync of the directory
+ * makes it durable. Throws DiskError.
+ */
+export async function replaceLogFile(
+  disk: Disk,
+  directory: string,
+  name: string,
+  content: Buffer,
+): Promise<void> {
+  await replaceFile(disk, `${directory}/${name}`, content);
 }
 
 /** Deletes a file if it exists. Throws DiskError. */

@@ -9,10 +9,11 @@ import type { LogConfig } from "../segment/log-config.ts";
 import type { LogOptions, TruncationLimits } from "./types.ts";
 import { truncateSegments, findTruncationPoint, replaceWithEmptySegment } from "./truncation.ts";
 import { listLogFiles, removeSnapshots } from "../format/log-files.ts";
+import { checkpointSegments } from "./missing-segments.ts";
 import type { LogState } from "./state.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
-import type { CorruptRange } from "../segment/corruption.ts";
+import { type CorruptRange, isMissingRange } from "../segment/corruption.ts";
 
 /** The view of a Log that LogChanges needs in order to modify its segments. */
 export interface ChangeableLog {
@@ -98,6 +99,7 @@ export class LogChanges {
       // The first remaining segment must be durable first. Otherwise a power loss could leave an
       // empty directory, and offsets would restart at 0.
       await state.writer.ensureFileDurable(first);
+      await this.#log.options.beforeDeletion?.();
       // Delete one at a time, oldest first: renames become durable in any order, and the log must
       // not have a gap.
       for (const segment of removedSegments) await this.#removeOldest(state, segment);
@@ -143,6 +145,7 @@ export class LogChanges {
       const { segments, logEndOffset, logStartOffset } = state;
       if (!segments.list.includes(old)) return false;
       const limits = { endOffset: logEndOffset, logStartOffset };
+      await this.#beforeSwap(state, [old]);
       await this.#truncate(state, limits, async () => {
         await Promise.all(segments.list.map((segment) => segment.freeze()));
         await this.#removeSnapshotsAbove(old.baseOffset);
@@ -238,6 +241,7 @@ export class LogChanges {
       (each, i) => segments.list[at + i] === each && each.state === "inactive",
     );
     if (at < 0 || !areThere) return false;
+    await this.#beforeSwap(state, old);
     for (const segment of old) await segment.freeze();
     try {
       const deletedPaths = await swapFiles();
@@ -256,6 +260,23 @@ export class LogChanges {
       await Promise.all(old.map((segment) => segment.close()));
     }
     return true;
+  }
+
+  /**
+   * Checkpoints the segments that will exist after `old` has been merged into its first member, so
+   * that recovery can tell the offset gaps of compaction from missing segments. The swap's first
+   * directory fsync makes this durable before the swap commits.
+   */
+  async #beforeSwap({ segments }: LogState, old: readonly Segment[]): Promise<void> {
+    const { directory, replicaRole } = this.#log.options;
+    if (replicaRole === undefined) return;
+    const baseOffsets = segments.list.flatMap((segment) => {
+      if (old.includes(segment)) return segment === old[0] ? [segment.baseOffset] : [];
+      // Records that are still missing after a segment must not pass for a gap of compaction.
+      const missing = segment.corruptRanges.all.filter(isMissingRange);
+      return [...new Set([segment.baseOffset, ...missing.map(({ offset }) => offset)])];
+    });
+    await checkpointSegments(this.#dependencies.disk, directory, baseOffsets);
   }
 
   /**
@@ -356,6 +377,8 @@ export class LogChanges {
     const options = {
       ...this.#log.options,
       scanOffset,
+      // Missing segments were replaced with placeholders when the log was opened.
+      replicaRole: undefined,
       config: this.#log.config(),
       isClean: false,
       recoveryPoint: endOffset,

@@ -31,6 +31,7 @@ import {
   type StoredEpochs,
   type StoredProducers,
 } from "../format/log-files.ts";
+import { markMissingSegments } from "./missing-segments.ts";
 import { ProducerState } from "../format/producer-state.ts";
 import { scanSegments } from "./recovery-scan.ts";
 import { scanSkippingCorruption } from "../segment/resync.ts";
@@ -99,10 +100,7 @@ async function findLog(
   const { disk, logger, report } = dependencies;
   const { directory } = options;
   if ((await listLogFiles(disk, directory)) === null) return emptyLog(options);
-  await completeSwaps(dependencies, directory);
-  const files = must(await listLogFiles(disk, directory), "the partition directory must exist");
-  reportMissing(logger, options, files);
-  for (const name of files.strayNames) await removeFile(disk, `${directory}/${name}`);
+  const { files, stored, recoveryPoint } = await prepareFiles(dependencies, options);
   if (files.segmentBases.length === 0) {
     // Delete leftover snapshots, so that they are not applied to a new log in this directory.
     await removeSnapshots(disk, directory, files.snapshotOffsets);
@@ -110,8 +108,7 @@ async function findLog(
     await disk.syncDir(directory);
     return emptyLog(options);
   }
-  const stored = await loadLeaderEpochs(disk, directory);
-  const recovery = new Recovery(dependencies, withInferredRecoveryPoint(options, files), files);
+  const recovery = new Recovery(dependencies, { ...options, recoveryPoint }, files);
   try {
     if (options.isClean === true && stored !== null) {
       const found = await recovery.openClean(stored);
@@ -132,13 +129,42 @@ async function findLog(
 }
 
 /**
+ * Prepares an existing partition directory for recovery: completes interrupted swaps, marks missing
+ * segments and deletes stray files. Returns the remaining files, the leader epoch checkpoint and the
+ * recovery point to use.
+ */
+async function prepareFiles(
+  dependencies: SegmentDependencies,
+  options: LogOptions,
+): Promise<{ files: LogFiles; stored: StoredEpochs | null; recoveryPoint: number }> {
+  const { disk, logger } = dependencies;
+  const { directory } = options;
+  const list = async (): Promise<LogFiles> =>
+    must(await listLogFiles(disk, directory), "the partition directory must exist");
+  const wasSwapInterrupted = await completeSwaps(dependencies, directory);
+  let files = await list();
+  const stored = files.segmentBases.length > 0 ? await loadLeaderEpochs(disk, directory) : null;
+  let recoveryPoint = inferRecoveryPoint(options, files);
+  if (options.replicaRole !== undefined) {
+    const evidence = { files, epochs: stored, wasSwapInterrupted };
+    const inferred = { ...options, recoveryPoint };
+    const holesEndOffset = await markMissingSegments(dependencies, inferred, evidence);
+    if (holesEndOffset > 0) files = await list();
+    // A placeholder must not be taken for a torn tail, which would truncate the segments after it.
+    recoveryPoint = Math.max(recoveryPoint, holesEndOffset);
+  }
+  reportMissing(logger, options, files);
+  for (const name of files.strayNames) await removeFile(disk, `${directory}/${name}`);
+  return { files, stored, recoveryPoint };
+}
+
+/**
  * Infers a recovery point if none was checkpointed. A clean shutdown fsyncs all segments, so
  * everything before the last segment is durable, and a gap there is not a torn tail.
  */
-function withInferredRecoveryPoint(options: LogOptions, { segmentBases }: LogFiles): LogOptions {
+function inferRecoveryPoint(options: LogOptions, { segmentBases }: LogFiles): number {
   const { isClean = false, recoveryPoint = 0 } = options;
-  const lastBase = must(segmentBases.at(-1), "the log must have a segment");
-  return isClean && recoveryPoint === 0 ? { ...options, recoveryPoint: lastBase } : options;
+  return isClean && recoveryPoint === 0 ? (segmentBases.at(-1) ?? 0) : recoveryPoint;
 }
 
 /** One recovery run over the files of a log. */

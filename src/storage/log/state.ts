@@ -9,18 +9,18 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
 } from "../../protocol/records/batch.ts";
-import { replaceFile } from "../format/atomic-file.ts";
 import { encodeEpochCheckpoint } from "../format/checkpoint.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogConfig } from "../segment/log-config.ts";
-import { createPartitionDirectory } from "../format/log-files.ts";
+import { createPartitionDirectory, replaceLogFile } from "../format/log-files.ts";
 import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
 import { encodeProducerSnapshot } from "../format/producer-snapshot.ts";
 import type { ProducerState } from "../format/producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";
+import { MISSING_SEGMENT_PLACEHOLDER } from "../segment/corruption.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
 
 export interface LogStateDependencies extends SegmentDependencies {
@@ -192,9 +192,23 @@ export class LogState {
     }
   }
 
-  /** Reads the file sizes of the segments that recovery did not scan. Throws DiskError. */
+  /**
+   * Reads the file sizes of the segments that recovery did not scan, and records the offsets of
+   * placeholders for missing segments as corrupt. Throws DiskError.
+   */
   async loadSegmentSizes(): Promise<void> {
     await Promise.all(this.segments.list.map((segment) => segment.loadSize()));
+    for (const segment of this.segments.list) {
+      if (segment.sizeBytes !== MISSING_SEGMENT_PLACEHOLDER.length) continue;
+      if (segment.corruptRanges.all.length > 0) continue;
+      segment.corruptRanges.add({
+        position: 0,
+        endPosition: segment.sizeBytes,
+        offset: segment.baseOffset,
+        endOffset: this.segments.endOffsetOf(segment, this.logEndOffset),
+        reason: "a segment is missing",
+      });
+    }
   }
 
   /** Stops the writer, waits for its I/O in flight, and closes all segments. */
@@ -243,7 +257,7 @@ export class LogState {
     if (isDirty) {
       const content = encodeEpochCheckpoint(this.epochs.entries);
       this.epochs.markWritten();
-      await replaceFile(this.#dependencies.disk, `${this.#directory}/${EPOCH_CHECKPOINT}`, content);
+      await replaceLogFile(this.#dependencies.disk, this.#directory, EPOCH_CHECKPOINT, content);
     }
     return isDirty;
   }

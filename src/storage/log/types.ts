@@ -93,6 +93,12 @@ export interface LogDependencies {
   readonly parentSync?: DirectorySync;
 }
 
+/**
+ * A broker's role for one partition. "sole" means that the partition has no other replica. A replica
+ * of a partition without a leader is a follower.
+ */
+export type ReplicaRole = "sole" | "leader" | "follower";
+
 /** The location, config, checkpointed offsets and callbacks with which a log is opened. */
 export interface LogOptions {
   /** The partition directory, for example /data/topic-0. Created if it is missing. */
@@ -117,6 +123,11 @@ export interface LogOptions {
   readonly cleanedOffset?: number;
   /** The checkpointed log start offset. Default: 0. */
   readonly logStartOffset?: number;
+  /**
+   * The broker's role when the log is opened. If it is set, recovery also looks for missing segments
+   * in the part of the log that it does not scan (rule `local-loss-stays-local`).
+   */
+  readonly replicaRole?: ReplicaRole | undefined;
   /** The topic id, written to `partition.metadata` when the first write creates the directory. */
   readonly topicId?: Uuid;
   /**
@@ -130,6 +141,11 @@ export interface LogOptions {
    * corrupt.
    */
   readonly beforeTruncation?: (limits: TruncationLimits) => Promise<void>;
+  /**
+   * Called before the oldest segments are deleted, once the log start offset has passed them. For a
+   * replicated log it must checkpoint that offset, or recovery would report them as missing.
+   */
+  readonly beforeDeletion?: () => Promise<void>;
   /**
    * Called when new corruption is found, either by a read or by recovery (before the log is open).
    */

@@ -65,6 +65,11 @@ export class DirectoryCheckpoints {
   );
   /** Partitions that no longer exist here but are still listed in a checkpoint file. */
   readonly #staleKeys = new Set<string>();
+  /**
+   * Partitions that have checkpointed records but no directory. Their entries are the only evidence
+   * of the loss, so they stay in the files until `forgetMissing`.
+   */
+  readonly #missing = new Map<string, Partition>();
   readonly #mailbox = new Mailbox();
   /**
    * The last content written to each file. Null after a failed write, when the content on disk is
@@ -83,27 +88,42 @@ export class DirectoryCheckpoints {
     this.#directory = directory;
   }
 
-  /**
-   * Loads the checkpoint files. Call it after the directory's partitions have been listed. Returns
-   * the partitions that have a nonzero recovery point but no directory.
-   */
-  async load(): Promise<readonly string[]> {
-    const missing: string[] = [];
+  /** Loads the checkpoint files. Call it after the directory's partitions have been listed. */
+  async load(): Promise<void> {
+    const absent = new Map<string, Partition>();
     for (const name of CHECKPOINTS) {
       const bytes = await readUnlessMissing(this.#dependencies.disk, this.#pathOf(name));
       if (bytes === null) continue;
       this.#written.set(name, bytes);
       for (const entry of this.#decode(name, bytes)) {
         const key = keyOf(entry);
-        if (this.#directory.partitions.has(key)) {
-          this.#valuesOf(name).set(key, entry);
-          continue;
-        }
-        this.#staleKeys.add(key);
-        if (name === "recovery-point-offset-checkpoint" && entry.offset > 0) missing.push(key);
+        this.#valuesOf(name).set(key, entry);
+        if (!this.#directory.partitions.has(key)) absent.set(key, entry);
       }
     }
-    return missing;
+    for (const [key, { topic, partitionIndex }] of absent) {
+      const partition = { topic, partitionIndex };
+      if (this.endOffsetOf(partition) > 0) this.#missing.set(key, partition);
+      else this.remove(key);
+    }
+  }
+
+  /** The partitions that had records at their last checkpoint but no directory at startup. */
+  get missing(): readonly Partition[] {
+    return [...this.#missing.values()];
+  }
+
+  /** Turns the entries of one missing partition, or of all, into stale entries. */
+  forgetMissing(keys: readonly string[] = [...this.#missing.keys()]): void {
+    for (const key of keys) if (this.#missing.delete(key)) this.remove(key);
+  }
+
+  /** Returns the highest offset that the partition's log is known to have reached. */
+  endOffsetOf(partition: Partition): number {
+    return Math.max(
+      this.offsetOf("recovery-point-offset-checkpoint", partition) ?? 0,
+      this.offsetOf("replication-offset-checkpoint", partition) ?? 0,
+    );
   }
 
   offsetOf(name: CheckpointName, partition: Partition): number | undefined {
@@ -158,6 +178,7 @@ export class DirectoryCheckpoints {
     offsets: ReadonlyMap<CheckpointName, number>,
   ): Promise<void> {
     const key = partitionDirectoryName(topic, partitionIndex);
+    this.#missing.delete(key);
     await this.#mailbox.run(async () => {
       for (const [name, offset] of offsets) {
         const values = this.#valuesOf(name);
@@ -181,7 +202,7 @@ export class DirectoryCheckpoints {
 
   /** Whether a checkpoint file still has an entry for an earlier log with this directory name. */
   isStale(key: string): boolean {
-    return this.#staleKeys.has(key);
+    return this.#staleKeys.has(key) || this.#missing.has(key);
   }
 
   /**

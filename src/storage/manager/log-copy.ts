@@ -5,6 +5,7 @@ import {
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA,
+  SEGMENT_CHECKPOINT,
   SEGMENT_SUFFIXES,
 } from "../format/file-names.ts";
 import type { Log } from "../log/log.ts";
@@ -163,13 +164,14 @@ export class LogCopy {
 }
 
 /**
- * Whether a file must be copied: segment files and the leader epoch checkpoint, but no temporary or
+ * Whether a file must be copied: segment files and the partition's checkpoints, but no temporary or
  * deleted files. `partition.metadata` is excluded because the copy already has it, and a crash
  * while rewriting it would lose the topic id.
  */
 function shouldCopy(name: string): boolean {
   return (
     name === EPOCH_CHECKPOINT ||
+    name === SEGMENT_CHECKPOINT ||
     SEGMENT_SUFFIXES.some((suffix) => offsetOfFileName(name, suffix) !== null)
   );
 }

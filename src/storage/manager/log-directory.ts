@@ -19,7 +19,12 @@ import {
 } from "../format/file-names.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import type { Log } from "../log/log.ts";
-import { listUnlessMissing, readUnlessMissing, removeFile } from "../format/log-files.ts";
+import {
+  listLogFiles,
+  listUnlessMissing,
+  readUnlessMissing,
+  removeFile,
+} from "../format/log-files.ts";
 import {
   decodeMetaProperties,
   encodeMetaProperties,
@@ -74,6 +79,8 @@ export class LogDirectory {
    * over.
    */
   readonly futures: StoredPartition[] = [];
+  /** Partitions whose directory or all of whose segments were gone at startup. */
+  vanished: readonly StoredPartition[] = [];
   /** For each partition whose log was closed since startup, whether it was closed cleanly. */
   readonly closedCleanly = new Map<string, boolean>();
   /**
@@ -224,9 +231,11 @@ export class LogDirectory {
         this.partitions.set(name, { ...id, topicId });
       }),
     );
-    const missing = await this.checkpoints.load();
-    if (this.#cleanShutdown === null || missing.length === 0) return;
-    // Partition directories were removed while the broker was down. The remaining logs are clean,
+    await this.checkpoints.load();
+    this.vanished = await this.#findVanished(limiter);
+    if (this.#cleanShutdown === null || this.vanished.length === 0) return;
+    const missing = this.vanished.map((id) => partitionDirectoryName(id.topic, id.partitionIndex));
+    // Logs were removed while the broker was down. The remaining logs are clean,
     // but the broker has less data than the controller assumes, so it must register as unclean.
     this.#cleanShutdown = { brokerEpoch: null };
     this.#dependencies.logger.warn(
@@ -235,7 +244,7 @@ export class LogDirectory {
         count: missing.length,
         logs: missing.slice(0, MAX_LOGGED_PARTITIONS),
       },
-      "Partition directories were removed since the last shutdown; this broker leaves the ISR of all its partitions and rejoins each one when it has caught up",
+      "Partition logs were removed since the last shutdown; this broker leaves the ISR of all its partitions and rejoins each one when it has caught up",
     );
   }
 
@@ -313,6 +322,21 @@ export class LogDirectory {
     await this.#lock.release();
   }
 
+  async #findVanished(limiter: Limiter): Promise<StoredPartition[]> {
+    const emptied = await Promise.all(
+      [...this.partitions].map(async ([key, partition]) => {
+        const { logStartOffset } = this.checkpoints.forOpening(partition);
+        if (this.checkpoints.endOffsetOf(partition) <= logStartOffset) return [];
+        const path = `${this.path}/${key}`;
+        return (await limiter.run(() => hasNoSegments(this.#dependencies.disk, path)))
+          ? [partition]
+          : [];
+      }),
+    );
+    const removed = this.checkpoints.missing.map((partition) => ({ ...partition, topicId: null }));
+    return [...removed, ...emptied.flat()];
+  }
+
   async #readTopicId(name: string): Promise<Uuid | null> {
     const { disk } = this.#dependencies;
     const bytes = await readUnlessMissing(disk, `${this.path}/${name}/${PARTITION_METADATA}`);
@@ -337,6 +361,16 @@ async function ensureNoMetadataLog(disk: Disk, path: string): Promise<void> {
     `log directory ${path} contains a metadata log, which must be in the first of log.dirs: ` +
       `list ${path} first, or remove ${metadataPath} if the first directory has the correct one`,
   );
+}
+
+async function hasNoSegments(disk: Disk, path: string): Promise<boolean> {
+  try {
+    return (await listLogFiles(disk, path))?.segmentBases.length === 0;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    // Opening the log reports the error, which must not keep the other logs from being served.
+    return false;
+  }
 }
 
 async function ensureNoPartitions(disk: Disk, path: string): Promise<void> {

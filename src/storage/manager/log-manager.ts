@@ -20,6 +20,8 @@ import { LogRemoval } from "./log-removal.ts";
 import { findAndRepairPartition } from "./partition-repair.ts";
 import { RecoveryReport } from "../segment/recovery-report.ts";
 import { retainedLogs, Retention } from "./retention.ts";
+import { isMissingRange } from "../segment/corruption.ts";
+import type { ReplicaRole } from "../log/types.ts";
 import { SegmentCache } from "../segment/cache.ts";
 import type {
   InterruptedMove,
@@ -44,6 +46,7 @@ export type {
 } from "./options.ts";
 
 type HighWatermarkSource = (topic: string, partitionIndex: number) => number | undefined;
+type ReplicaRoleSource = (partition: Omit<StoredPartition, "topicId">) => ReplicaRole | undefined;
 
 /** Max number of logs that are opened, recovered or closed concurrently. */
 const MAX_CONCURRENT_LOGS = 16;
@@ -90,6 +93,7 @@ export class LogManager {
   readonly #removal: LogRemoval;
   readonly #moves: LogMoves;
   #highWatermarks: HighWatermarkSource = () => undefined;
+  #roleOf: ReplicaRoleSource = () => undefined;
   #onRecovered: () => void = () => undefined;
   #onCorruption: (id: PartitionId) => void = () => undefined;
   /** Logs in these directories that another component opened, namely the metadata log. */
@@ -271,6 +275,7 @@ export class LogManager {
   finishStart(): void {
     this.#recoveryReport.summarize();
     this.#placement.finishStart();
+    for (const { checkpoints } of this.#directories) checkpoints.forgetMissing();
     this.#background.start(async () => {
       // Checkpoint the recovered data right away, so that another crash does not repeat the
       // recovery.
@@ -310,6 +315,41 @@ export class LogManager {
    */
   setHighWatermarkSource(source: HighWatermarkSource): void {
     this.#highWatermarks = source;
+  }
+
+  /**
+   * Sets the source of this broker's role for each partition, on which retention and the search for
+   * missing segments depend (rule `local-loss-stays-local`).
+   */
+  setReplicaRoleSource(source: ReplicaRoleSource): void {
+    this.#roleOf = source;
+  }
+
+  /** Starts checkpointing the recovery points and high watermarks, ahead of the schedule. */
+  checkpointEarly(): void {
+    if (this.#closing === null) this.#background.start(() => this.#checkpointAll(false));
+  }
+
+  /**
+   * Returns the logs that had records at their last checkpoint, but no segment or no directory at
+   * startup. A log that is in another log directory has been moved and does not count.
+   */
+  vanishedLogs(): readonly StoredPartition[] {
+    return this.#directories.flatMap((directory) =>
+      directory.vanished.filter(({ topic, partitionIndex }) => {
+        const key = partitionDirectoryName(topic, partitionIndex);
+        return !this.#directories.some((other) => other !== directory && other.partitions.has(key));
+      }),
+    );
+  }
+
+  /** Returns the open logs in which the batches of some durable offsets are absent. */
+  logsWithMissingRecords(): readonly StoredPartition[] {
+    return this.#directories.flatMap(({ logs, partitions }) =>
+      [...logs].flatMap(([key, log]) =>
+        log.corruptRanges.some(isMissingRange) ? (partitions.get(key) ?? []) : [],
+      ),
+    );
   }
 
   /** Returns the partition's checkpointed high watermark, if there is one. */
@@ -420,6 +460,7 @@ export class LogManager {
     // directories.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
+      chosen.checkpoints.forgetMissing([key]);
       await chosen.checkpoints.dropStale();
       const args = this.#openArguments(chosen, key, id, config);
       return isNew ? Log.create(...args) : await Log.open(...args);
@@ -454,6 +495,12 @@ export class LogManager {
         config,
         isClean: directory.isLogClean(key),
         topicId: id.topicId,
+        replicaRole: this.#roleOf(id),
+        beforeDeletion: async () => {
+          if ((this.#roleOf(id) ?? "sole") === "sole") return;
+          // The deletion goes ahead even if the disk is too full for the checkpoint.
+          await this.#health.guard(directory, () => directory.checkpoints.writeStartOffsets());
+        },
         onFailure: (error) => this.#health.failed(directory, error),
         beforeTruncation: (limits) => directory.checkpoints.lower(id, limits),
         lowerCleanerCheckpoint: (offset) =>
@@ -511,7 +558,7 @@ export class LogManager {
     });
     const retention = new Retention(this.#dependencies.clock);
     const retain = (): Promise<void> =>
-      retention.apply(retainedLogs(this.#directories, this.#highWatermarkOf));
+      retention.apply(retainedLogs(this.#directories, this.#retentionLimitOf));
     this.#background.every(retentionCheckIntervalMs, retain, initialTaskDelayMs);
     this.#cleaner?.start();
     for (const directory of this.#directories) this.#cleanUp(directory);
@@ -531,6 +578,7 @@ export class LogManager {
   }
 
   #cleanUp(directory: LogDirectory): void {
+    if (this.#options.remembersVanishedLogs !== true) directory.checkpoints.forgetMissing();
     this.#background.start(async () => {
       await this.#health.guard(directory, () =>
         directory.removeLeftovers(() => this.#closing === null),
@@ -552,8 +600,17 @@ export class LogManager {
     if (written === null) throw storageError(directory);
   }
 
-  readonly #highWatermarkOf = (log: Log, { topic, partitionIndex }: StoredPartition): number =>
-    this.#highWatermarks(topic, partitionIndex) ?? log.safeEndOffset;
+  /**
+   * Returns the offset below which retention may delete. A follower deletes only what its leader has
+   * deleted. With a wrong clock or config it would otherwise lose records while it counts as in sync
+   * (rule `local-loss-stays-local`).
+   */
+  readonly #retentionLimitOf = (log: Log, partition: StoredPartition): number => {
+    const { topic, partitionIndex } = partition;
+    const highWatermark = this.#highWatermarks(topic, partitionIndex) ?? log.safeEndOffset;
+    const isFollower = this.#roleOf(partition) === "follower";
+    return isFollower ? Math.min(highWatermark, log.logStartOffset) : highWatermark;
+  };
 
   async #checkpointAll(includeStartOffsets: boolean): Promise<void> {
     for (const directory of this.#directories)

@@ -44,6 +44,11 @@ export interface LogManagerOptions {
   readonly initialTaskDelayMs?: number;
   /** The log cleaner's config. Omit it to disable compaction (log.cleaner.enable=false). */
   readonly cleaner?: LogCleanerOptions;
+  /**
+   * Whether the checkpoints keep the entries of `vanishedLogs` until `finishStart`, so that a crash
+   * before the owner has reported the loss does not hide it. Default: false.
+   */
+  readonly remembersVanishedLogs?: boolean;
   /** The process's open file limit. Default: unlimited. */
   readonly maxOpenFiles?: number;
 }

@@ -22,6 +22,21 @@ export interface CorruptRange {
 }
 
 /**
+ * The content of the segment file that stands in for missing segments. It is shorter than a batch
+ * header, so no intact segment has this size.
+ */
+export const MISSING_SEGMENT_PLACEHOLDER = Buffer.from(
+  "missing segment, awaiting repair\n",
+  "utf8",
+);
+
+/** Whether the batches of a corrupt range are absent from the disk, as opposed to unreadable. */
+export function isMissingRange({ position, endPosition }: CorruptRange): boolean {
+  const isPlaceholder = position === 0 && endPosition === MISSING_SEGMENT_PLACEHOLDER.length;
+  return position === endPosition || isPlaceholder;
+}
+
+/**
  * The known corrupt ranges of one segment. Recovery adds those that it finds below the recovery
  * point. Reads and index rebuilds add more later. Reading an offset inside a range fails with
  * CORRUPT_MESSAGE, while the batches around it are still served.

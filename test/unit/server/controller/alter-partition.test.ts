@@ -6,6 +6,7 @@ import { fenceBroker } from "../../../../src/server/controller/broker-fencing.ts
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import {
+  LOST_DIRECTORY,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
@@ -399,6 +400,34 @@ describe("AssignReplicasToDirs", () => {
     const { partition } = assign(directoryId);
     expect(partition).toMatchObject({ isr: [1, 3], lastKnownElr: [2] });
     expect(partition.directories[1]).toBe(directoryId);
+  });
+
+  test.each([
+    ["an ISR member", {}, { leader: 1, isr: [1, 3], lastKnownElr: [2] }],
+    ["a replica outside the ISR", { isr: [1, 3] }, { isr: [1, 3], lastKnownElr: [] }],
+    [
+      "the last ISR member while the ELR has another copy",
+      { leader: 2, isr: [2], eligibleLeaderReplicas: [3] },
+      { leader: 3, isr: [3], lastKnownElr: [2] },
+    ],
+    [
+      "one of two candidates that had every committed record",
+      { leader: NO_LEADER, isr: [], lastKnownElr: [2, 3] },
+      { leader: NO_LEADER, lastKnownElr: [2, 3] },
+    ],
+    [
+      "the only candidate, so that all logs are compared",
+      { leader: 2, isr: [2] },
+      { leader: NO_LEADER, isr: [], lastKnownElr: [2, 1, 3] },
+    ],
+  ])("handles lost records on %s", (_name, before, after) => {
+    const image = changed(before);
+    const topics = [{ topicId, partitions: [{ partitionIndex: 0 }] }];
+    const incarnation = { brokerId: 2, brokerEpoch: epochOf(image, 2) };
+    const command = { ...incarnation, directories: [{ id: LOST_DIRECTORY, topics }] };
+    const { records } = assignReplicasToDirs(image, command, topicConfigs);
+    const { directories } = partitionOf(image);
+    expect(partitionOf(apply(image, records))).toMatchObject({ ...after, directories });
   });
 
   test("rejects unknown partitions and partitions that the broker does not host", () => {

@@ -51,6 +51,11 @@ async function registered() {
     broker: { endPoints: [], rack: null, logDirs: [], previousBrokerEpoch: null },
     publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
     directoryOf: () => null,
+    lostLogs: {
+      vanishedLogs: () => [],
+      logsWithMissingRecords: () => [],
+      deleteLog: () => Promise.resolve(),
+    },
     storedPartitions: {
       partitionsOnDisk: () => [],
       deleteLog: () => Promise.resolve(),

@@ -199,6 +199,11 @@ export async function startNode(
     },
     publisher: over.publisher ?? publisher,
     directoryOf: over.directoryOf ?? (() => null),
+    lostLogs: {
+      vanishedLogs: () => [],
+      logsWithMissingRecords: () => [],
+      deleteLog: () => Promise.resolve(),
+    },
     storedPartitions: over.storedPartitions ?? {
       partitionsOnDisk: () => [],
       deleteLog: () => Promise.resolve(),

@@ -477,6 +477,22 @@ describe("clean shutdown", () => {
     await last.close(13);
   });
 
+  test("remembers a removed log across restarts until a startup has finished", async () => {
+    const { start, disk } = managerWorld();
+    const manager = await start();
+    (await manager.openLog(partition(0), CONFIG)).append(batchOf(1), CLIENT);
+    await manager.close(11);
+    await disk.memory.remove("/data/topic-0");
+    const counts: number[] = [];
+    for (const finishes of [false, true, true]) {
+      const again = await managerWorld(disk).start({ remembersVanishedLogs: true });
+      counts.push(again.vanishedLogs().length);
+      if (finishes) again.finishStart();
+      await again.close(12);
+    }
+    expect(counts).toEqual([1, 1, 0]);
+  });
+
   test("reports no broker epoch for a broker that never registered", async () => {
     const { start, disk } = managerWorld();
     await (await start()).close(null);

@@ -1,0 +1,212 @@
+import { describe, expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { batchRecordCount } from "../../../src/protocol/records/batch.ts";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
+import { Partition } from "../../../src/replica/partition/partition.ts";
+import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import type { Log } from "../../../src/storage/log/log.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
+
+// Rule `local-loss-stays-local`: one replica loses files while it is down.
+
+const HOUR_MS = 3_600_000;
+
+/** Selects the files to remove, given the name prefixes of the log's segments. */
+type Loss = (name: string, segments: readonly string[]) => boolean;
+
+const segmentAt =
+  (index: number): Loss =>
+  (name, segments) =>
+    name.startsWith(must(segments.at(index), "the segment exists"));
+
+const LOSSES = {
+  "its first segment": segmentAt(0),
+  "a middle segment": segmentAt(1),
+  "its last segment": segmentAt(-1),
+  "all its segments": (name) => name.endsWith(".log"),
+  "its directory": () => true,
+} satisfies Record<string, Loss>;
+type LossName = keyof typeof LOSSES;
+
+/** Runs the script on brokers 1 to 3, which have a separate controller. */
+async function run(
+  config: Record<string, string>,
+  script: (world: ClusterWorld) => Promise<void>,
+): Promise<void> {
+  const random = new SeededRandom("local loss");
+  const world = await threeNodes(random, {
+    nodes: [1, 2, 3, 4].map((id) => ({ nodeId: id, isBroker: id < 4, isController: id === 4 })),
+    hasSecondDisk: false,
+    isElrEnabled: true,
+    mayLogErrors: true,
+    topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config }],
+    config: {
+      "log.flush.interval.messages": "1",
+      "log.initial.task.delay.ms": "0",
+      "log.retention.check.interval.ms": "500",
+      "log.cleaner.backoff.ms": "500",
+      "holdfast.tail.cache.bytes": "0",
+    },
+  });
+  await runScript(world, random, () => script(world));
+}
+
+const logOf = (world: ClusterWorld, node: ClusterNode) =>
+  must(world.replica(node, PARTITION), "the log is open").log as Log;
+
+const leaderOf = (world: ClusterWorld) => must(world.partitionLeader(PARTITION), "has a leader");
+
+/** Writes one segment with the given keys on every running replica. */
+async function writeSegment(world: ClusterWorld, keys: readonly string[]): Promise<void> {
+  const partition = world.replica(leaderOf(world), PARTITION);
+  if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
+  for (const node of world.brokers) if (node.isRunning) logOf(world, node).rollSegment();
+  for (const key of keys) {
+    const records = [{ key: Buffer.from(key), value: Buffer.from("value") }];
+    const batch = buildBatch({ records, timestampMs: world.clock.wallMs });
+    await partition.appendAsLeader(batch, { requiredAcks: -1, origin: "client" }).acked;
+  }
+}
+
+/** Writes offsets 0 to 7 in four segments. */
+async function fill(world: ClusterWorld): Promise<void> {
+  for (const key of "abcd") await writeSegment(world, [`${key}1`, `${key}2`]);
+  await until(world, isInSync, "all replicas have the records");
+}
+
+/** Returns the offsets that the replica serves, up to the first error. */
+async function offsetsOn(world: ClusterWorld, node: ClusterNode): Promise<number[]> {
+  const log = logOf(world, node);
+  const offsets: number[] = [];
+  for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
+    const options = { offset, endOffset: log.logEndOffset, maxBytes: 1, minOneBatch: true };
+    const result = await log.read(options).catch(() => null);
+    if (result === null || result.records.length === 0) break;
+    offset = result.nextOffset;
+    if (batchRecordCount(result.records, 0) > 0) offsets.push(offset - 1);
+  }
+  return offsets;
+}
+
+/** Removes files of the partition from a node that is down. */
+async function lose(node: ClusterNode, loss: LossName): Promise<void> {
+  node.powerOff();
+  const { durable } = node.disk;
+  const directory = `${node.options.logDirectory}/${PARTITION.topic}-${PARTITION.partitionIndex}`;
+  const names = durable.namesIn(directory).sort();
+  const segments = names.filter((name) => name.endsWith(".log")).map((name) => name.slice(0, -3));
+  for (const name of names) {
+    if (LOSSES[loss](name, segments)) await durable.remove(`${directory}/${name}`);
+  }
+  if (loss === "its directory") await durable.remove(directory);
+}
+
+/** Waits until the cluster has recovered, and checks that every replica serves these offsets. */
+async function expectEverywhere(world: ClusterWorld, offsets: readonly number[]): Promise<void> {
+  const isRepaired = (): boolean =>
+    isInSync(world) && world.brokers.every((node) => logOf(world, node).corruptRanges.length === 0);
+  await until(world, isRepaired, "all replicas are repaired");
+  for (const node of world.brokers) expect(await offsetsOn(world, node)).toEqual(offsets);
+}
+
+const ALL_OFFSETS = [0, 1, 2, 3, 4, 5, 6, 7];
+
+describe.each(Object.keys(LOSSES) as LossName[])(
+  "a replica without %s",
+  { timeout: 60_000 },
+  (loss) => {
+    test.each(["stop", "kill"] as const)("is not elected as the last ISR member (%s)", (end) =>
+      run({ "min.insync.replicas": "1" }, async (world) => {
+        await fill(world);
+        const last = leaderOf(world);
+        const others = world.brokers.filter((node) => node !== last);
+        for (const node of others) await node.stop();
+        await world.sleep(500);
+        await last[end]();
+        await lose(last, loss);
+        await last.start();
+        await world.sleep(2_000);
+        expect(world.partition(PARTITION)).toMatchObject({ leader: -1, isr: [] });
+        // The controller remembers the loss, even if the broker no longer sees it.
+        last.kill();
+        for (const node of world.brokers) world.start(node);
+        await expectEverywhere(world, ALL_OFFSETS);
+      }),
+    );
+
+    test("rejoins the ISR only with all records", () =>
+      run({ "min.insync.replicas": "2" }, async (world) => {
+        await fill(world);
+        const node = leaderOf(world);
+        await node.stop();
+        await lose(node, loss);
+        world.start(node);
+        // Replication works, but the repair cannot write its result.
+        const fault = { kind: "delay", ms: 3_000 } as const;
+        node.process!.faults.setRules([{ path: "*.log.cleaned", fault }]);
+        const hasJoined = (): boolean => world.partition(PARTITION)!.isr.includes(node.id);
+        await until(world, hasJoined, "the replica is in the ISR");
+        expect(await offsetsOn(world, node)).toEqual(ALL_OFFSETS);
+        await expectEverywhere(world, ALL_OFFSETS);
+      }));
+  },
+);
+
+describe("a partition", { timeout: 60_000 }, () => {
+  test("keeps the records that only a replica with a missing segment has", () =>
+    run({ "min.insync.replicas": "1" }, async (world) => {
+      await fill(world);
+      const last = leaderOf(world);
+      for (const node of world.brokers) if (node !== last) await node.stop();
+      await writeSegment(world, ["e1"]);
+      await last.stop();
+      await lose(last, "a middle segment");
+      for (const node of world.brokers) world.start(node);
+      await expectEverywhere(world, [...ALL_OFFSETS, 8]);
+    }));
+
+  test("repairs a missing segment that had been compacted", () =>
+    run({ "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0" }, async (world) => {
+      const errors: string[] = [];
+      const onLog = world.onLog.bind(world);
+      world.onLog = (node, level, fields, message) => {
+        if (message.startsWith("Log segments are missing")) errors.push(`node ${node.id}`);
+        onLog(node, level, fields, message);
+      };
+      // A tiny segment size keeps the cleaner from merging the segments.
+      const keepApart = (node: ClusterNode): void => {
+        const log = logOf(world, node);
+        log.updateConfig({ ...log.config, segmentBytes: 170 });
+      };
+      world.brokers.forEach(keepApart);
+      for (const key of "abcd") await writeSegment(world, [key, "same"]);
+      await world.sleep(5_000);
+      const compacted = [0, 2, 4, 5, 6, 7];
+      await expectEverywhere(world, compacted);
+      const node = leaderOf(world);
+      for (const each of world.brokers) await each.stop();
+      await lose(node, "a middle segment");
+      for (const each of world.brokers) world.start(each);
+      await expectEverywhere(world, compacted);
+      expect(errors).toEqual([`node ${node.id}`]);
+    }));
+
+  test("loses no records on a follower whose clock is ahead, and follows the leader's retention", () =>
+    run({ "retention.ms": String(HOUR_MS) }, async (world) => {
+      await fill(world);
+      const leader = leaderOf(world);
+      for (const node of world.brokers) if (node !== leader) node.wallOffsetMs = 2 * HOUR_MS;
+      await world.sleep(2_000);
+      await expectEverywhere(world, ALL_OFFSETS);
+      leader.wallOffsetMs = 2 * HOUR_MS;
+      await world.sleep(2_000);
+      // Segments that retention deleted just before a crash do not count as missing.
+      for (const node of world.brokers) node.powerOff();
+      for (const node of world.brokers) world.start(node);
+      await expectEverywhere(world, []);
+      for (const node of world.brokers) expect(logOf(world, node).segmentBaseOffsets).toEqual([8]);
+    }));
+});
