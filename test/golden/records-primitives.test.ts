@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { crc32c, pureCrc32c } from "../../src/base/crc32c.ts";
+import { toWideInt64 } from "../../src/base/int64.ts";
 import {
   RecordCursor,
   varintBytes,
@@ -39,17 +40,13 @@ describe("golden record primitives", () => {
     }
   });
 
-  test("zigzag varlongs match Java's, clamped to safe integers", () => {
+  test("zigzag varlongs match Java's", () => {
     for (const { value: text, zigzag } of varlongs) {
       const bytes = Buffer.from(zigzag, "hex");
       const cursor = new RecordCursor(bytes);
       const read = cursor.varlong();
       expect(cursor.remaining).toBe(0);
-      const value = Number(text);
-      if (!Number.isSafeInteger(value)) {
-        expect(read).toBe(Math.sign(value) * Number.MAX_SAFE_INTEGER);
-        continue;
-      }
+      const value = toWideInt64(BigInt(text));
       const target = Buffer.alloc(10);
       expect(read).toBe(value);
       expect(target.subarray(0, writeVarlong(target, 0, value)).toString("hex")).toBe(zigzag);

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { beforeAll, describe, expect, test } from "vitest";
+import { toWideInt64 } from "../../src/base/int64.ts";
 import type { CompressionType } from "../../src/base/offload.ts";
 import * as batch from "../../src/protocol/records/batch.ts";
 import { encodeBatch, encodeRecords } from "../../src/protocol/records/batch-builder.ts";
@@ -125,7 +126,7 @@ describe("golden record batches", () => {
     expect(records.map((record, i) => describeLike(golden.records[i]!, record))).toEqual(
       golden.records.map((record, i) => ({
         offset: isExact ? Number(record.offset) : records[i]!.offset,
-        timestamp: asNumber(record.timestamp),
+        timestamp: toWideInt64(BigInt(record.timestamp)),
         key: record.keySha256 ?? record.key,
         keyLength: record.keyLength,
         value: record.valueSha256 ?? record.value,

@@ -88,7 +88,7 @@ function ours(fields: Fields, version: number): Shape[] {
 
 function typeOf(field: Field): string {
   if (field.kind === "array") return `[]${typeOf(field.element!)}`;
-  return field.kind === "exactInt64" ? "int64" : field.kind;
+  return field.kind === "exactInt64" || field.kind === "wideInt64" ? "int64" : field.kind;
 }
 
 function theirsOf(schema: KafkaSchema, fields: readonly KafkaField[], version: number): Shape[] {

@@ -113,15 +113,19 @@ function valueFrom(field: Field, json: unknown, scope: Scope): unknown {
       return Buffer.from(json as string, "base64");
     case "exactInt64":
       return BigInt(json as string);
-    case "int64": {
-      const exact = BigInt(json as string);
-      if (scope.mode === "exact") return exact;
-      if (!Number.isSafeInteger(Number(exact))) scope.isUnsafe = true;
-      return Number(exact);
-    }
+    case "int64":
+    case "wideInt64":
+      return int64From(field, BigInt(json as string), scope);
     default:
       return json;
   }
+}
+
+function int64From(field: Field, exact: bigint, scope: Scope): number | bigint {
+  if (scope.mode === "exact") return exact;
+  if (Number.isSafeInteger(Number(exact))) return Number(exact);
+  if (field.kind === "int64") scope.isUnsafe = true;
+  return exact;
 }
 
 function defaultFrom(field: Field, scope: Scope): unknown {
@@ -145,6 +149,7 @@ function defaultFrom(field: Field, scope: Scope): unknown {
     case "exactInt64":
       return given ?? 0n;
     case "int64":
+    case "wideInt64":
       return scope.mode === "exact" ? BigInt((given as number | undefined) ?? 0) : (given ?? 0);
     default:
       return given ?? 0;

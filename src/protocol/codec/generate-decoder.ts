@@ -99,6 +99,11 @@ function primitiveText(kind: PrimitivePlan["kind"], into: string, offset: number
         `${into} = ${word(0)} * 4294967296 + (${word(4)} >>> 0);\n` +
         `if (${into} > 9007199254740991 || ${into} < -9007199254740991) r.failUnsafe();`
       );
+    case "wideInt64":
+      return (
+        `${into} = ${word(0)} * 4294967296 + (${word(4)} >>> 0);\n` +
+        `if (!Number.isSafeInteger(${into})) ${into} = b.readBigInt64BE(p + ${offset});`
+      );
     case "exactInt64":
       return `${into} = b.readBigInt64BE(p + ${offset});`;
     case "float64":

@@ -117,8 +117,9 @@ function primitiveText(kind: PrimitivePlan["kind"], path: string, offset: number
       return check + word("v", 0);
     case "int64":
       return `${check}l = v >>> 0; h = (v - l) / 4294967296;\n${word("h", 0)} ${word("l", 4)}`;
+    case "wideInt64":
     case "exactInt64":
-      return `${check}b.writeBigInt64BE(v, p + ${offset});`;
+      return `${check}b.writeBigInt64BE(BigInt(v), p + ${offset});`;
     case "float64":
       return `${check}b.writeDoubleBE(v, p + ${offset});`;
     case "uuid":
@@ -134,6 +135,7 @@ const IS_BAD: Readonly<Record<PrimitivePlan["kind"], string>> = {
   int32: "(v | 0) !== v",
   uint32: "v >>> 0 !== v",
   int64: "!Number.isSafeInteger(v)",
+  wideInt64: `typeof v === "bigint" ? BigInt.asIntN(64, v) !== v : !Number.isSafeInteger(v)`,
   exactInt64: `typeof v !== "bigint" || BigInt.asIntN(64, v) !== v`,
   float64: `typeof v !== "number"`,
   uuid: `typeof v !== "string"`,

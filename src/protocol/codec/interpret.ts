@@ -141,8 +141,9 @@ function encodePrimitive(writer: Writer, kind: PrimitivePlan["kind"], value: unk
     case "bool":
       writer.bool(value as boolean);
       return;
+    case "wideInt64":
     case "exactInt64":
-      writer.exactInt64(value as bigint);
+      writer.exactInt64(BigInt(value as number | bigint));
       return;
     case "uuid":
       writer.uuid(value as Uuid);

@@ -10,8 +10,8 @@ import {
 } from "./schema.ts";
 
 /**
- * Selects how int64 fields decode. `shipped`, used in production, yields numbers and rejects unsafe
- * integers. `exact`, used by the golden tests, yields bigints.
+ * Selects how int64 fields decode. `shipped`, used in production, follows the type that the
+ * schema declares. `exact`, used by the golden tests, yields bigints.
  */
 export type Int64Mode = "shipped" | "exact";
 
@@ -166,7 +166,8 @@ function planType(field: Field, scope: Scope): TypePlan {
     case "bytes":
       return { kind: field.kind, isCompact };
     case "int64":
-      return { kind: scope.mode === "exact" ? "exactInt64" : "int64" };
+    case "wideInt64":
+      return { kind: scope.mode === "exact" ? "exactInt64" : field.kind };
     default:
       return { kind: field.kind };
   }
@@ -193,6 +194,7 @@ const ZERO_BY_KIND: Readonly<Record<PrimitivePlan["kind"] | "string", DefaultVal
   int32: 0,
   uint32: 0,
   int64: 0,
+  wideInt64: 0,
   exactInt64: 0n,
   float64: 0,
   uuid: ZERO_UUID,
@@ -208,6 +210,7 @@ export const FIXED_BYTES: Readonly<Record<PrimitivePlan["kind"], number>> = {
   int32: 4,
   uint32: 4,
   int64: 8,
+  wideInt64: 8,
   exactInt64: 8,
   float64: 8,
   uuid: 16,
@@ -249,6 +252,7 @@ function heapBytes(type: TypePlan): number {
     case "struct":
       return type.fields.reduce((sum, field) => sum + heapBytes(field.type), POINTER_BYTES + 24);
     case "int64":
+    case "wideInt64":
     case "exactInt64":
     case "float64":
       return POINTER_BYTES + 16;

@@ -1,5 +1,6 @@
 import { byteAt, int16At, int32At, int64At } from "../../base/big-endian.ts";
 import { type Uuid, UUID_BYTES, uuidAt } from "../../base/ids.ts";
+import { type WideInt64, wideInt64At } from "../../base/int64.ts";
 import { ProtocolError, type ProtocolErrorKind } from "../errors/kafka-error.ts";
 import { EMPTY_BYTES } from "./plan.ts";
 
@@ -110,6 +111,10 @@ export class Reader {
     const value = int64At(this.buffer, this.#take(8));
     if (!Number.isSafeInteger(value)) this.failUnsafe();
     return value;
+  }
+
+  wideInt64(): WideInt64 {
+    return wideInt64At(this.buffer, this.#take(8));
   }
 
   exactInt64(): bigint {

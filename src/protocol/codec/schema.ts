@@ -1,4 +1,5 @@
 import type { Uuid } from "../../base/ids.ts";
+import type { WideInt64 } from "../../base/int64.ts";
 
 /** A version range in the notation of Kafka's JSON schemas: `"3+"`, `"0-12"` or `"7"`. */
 export type VersionText = `${number}+` | `${number}-${number}` | `${number}`;
@@ -11,6 +12,7 @@ export type PrimitiveKind =
   | "int32"
   | "uint32"
   | "int64"
+  | "wideInt64"
   | "exactInt64"
   | "float64"
   | "string"
@@ -143,9 +145,14 @@ export const int16 = primitive<number>("int16");
 export const uint16 = primitive<number>("uint16");
 export const int32 = primitive<number>("int32");
 export const uint32 = primitive<number>("uint32");
-/** An int64 field decoded as a number. Values beyond ±(2^53 - 1) cause a ProtocolError. */
+/**
+ * An int64 field decoded as a number, for values that brokers assign. Values beyond ±(2^53 - 1)
+ * cause a ProtocolError, so no request that clients can send may use this type.
+ */
 export const int64 = primitive<number>("int64");
-/** An int64 field decoded as a bigint, for values where a client may use all 64 bits. */
+/** An int64 field that accepts every value, and decodes to a number unless that would be inexact. */
+export const wideInt64 = primitive<WideInt64>("wideInt64");
+/** An int64 field that accepts every value, and always decodes to a bigint. */
 export const exactInt64 = primitive<bigint>("exactInt64");
 export const float64 = primitive<number>("float64");
 export const string = primitive<string>("string");

@@ -86,6 +86,7 @@ const IS_OF_KIND: Readonly<
   int32: (value) => isInteger(value, -0x80000000, 0x7fffffff),
   uint32: (value) => isInteger(value, 0, 0xffffffff),
   int64: (value) => Number.isSafeInteger(value),
+  wideInt64: (value) => Number.isSafeInteger(value) || IS_OF_KIND.exactInt64(value),
   exactInt64: (value) => typeof value === "bigint" && BigInt.asIntN(64, value) === value,
   float64: (value) => typeof value === "number",
   uuid: (value) => typeof value === "string",

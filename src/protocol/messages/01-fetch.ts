@@ -12,6 +12,7 @@ import {
   string,
   struct,
   uuid,
+  wideInt64,
 } from "../codec/schema.ts";
 
 /** Kafka's FetchRequest. */
@@ -23,7 +24,7 @@ export const fetchRequest = request(
     clusterId: string({ versions: "12+", nullable: true, default: null, ignorable: true, tag: 0 }),
     replicaId: int32({ versions: "0-14", default: -1 }),
     replicaState: struct(
-      { replicaId: int32({ default: -1 }), replicaEpoch: int64({ default: -1 }) },
+      { replicaId: int32({ default: -1 }), replicaEpoch: wideInt64({ default: -1 }) },
       { versions: "15+", tag: 1 },
     ),
     maxWaitMs: int32(),
@@ -38,9 +39,9 @@ export const fetchRequest = request(
       partitions: array({
         partition: int32(),
         currentLeaderEpoch: int32({ versions: "9+", default: -1, ignorable: true }),
-        fetchOffset: int64(),
+        fetchOffset: wideInt64(),
         lastFetchedEpoch: int32({ versions: "12+", default: -1 }),
-        logStartOffset: int64({ versions: "5+", default: -1, ignorable: true }),
+        logStartOffset: wideInt64({ versions: "5+", default: -1, ignorable: true }),
         partitionMaxBytes: int32(),
         replicaDirectoryId: uuid({ versions: "17+", ignorable: true, tag: 0 }),
         highWatermark: exactInt64({

@@ -4,11 +4,11 @@ import {
   type Infer,
   int16,
   int32,
-  int64,
   request,
   response,
   string,
   uuid,
+  wideInt64,
 } from "../codec/schema.ts";
 
 /** Kafka's OffsetCommitRequest. */
@@ -27,7 +27,7 @@ export const offsetCommitRequest = request(
       topicId: uuid({ versions: "10+", ignorable: true }),
       partitions: array({
         partitionIndex: int32(),
-        committedOffset: int64(),
+        committedOffset: wideInt64(),
         committedLeaderEpoch: int32({ versions: "6+", default: -1, ignorable: true }),
         committedMetadata: string({ nullable: true }),
       }),

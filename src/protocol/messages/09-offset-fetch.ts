@@ -4,11 +4,11 @@ import {
   type Infer,
   int16,
   int32,
-  int64,
   request,
   response,
   string,
   uuid,
+  wideInt64,
 } from "../codec/schema.ts";
 
 /** Kafka's OffsetFetchRequest. */
@@ -56,7 +56,7 @@ export const offsetFetchResponse = response(
         name: string(),
         partitions: array({
           partitionIndex: int32(),
-          committedOffset: int64(),
+          committedOffset: wideInt64(),
           committedLeaderEpoch: int32({ versions: "5-7", default: -1, ignorable: true }),
           metadata: string({ nullable: true }),
           errorCode: int16(),
@@ -73,7 +73,7 @@ export const offsetFetchResponse = response(
           topicId: uuid({ versions: "10+", ignorable: true }),
           partitions: array({
             partitionIndex: int32(),
-            committedOffset: int64(),
+            committedOffset: wideInt64(),
             committedLeaderEpoch: int32({ default: -1, ignorable: true }),
             metadata: string({ nullable: true }),
             errorCode: int16(),

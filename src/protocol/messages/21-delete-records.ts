@@ -7,6 +7,7 @@ import {
   request,
   response,
   string,
+  wideInt64,
 } from "../codec/schema.ts";
 
 /** Kafka's DeleteRecordsRequest. */
@@ -17,7 +18,7 @@ export const deleteRecordsRequest = request(
   {
     topics: array({
       name: string(),
-      partitions: array({ partitionIndex: int32(), offset: int64() }),
+      partitions: array({ partitionIndex: int32(), offset: wideInt64() }),
     }),
     timeoutMs: int32(),
   },

@@ -7,6 +7,7 @@ import {
   request,
   response,
   string,
+  wideInt64,
 } from "../codec/schema.ts";
 
 /** Kafka's InitProducerIdRequest. */
@@ -17,7 +18,7 @@ export const initProducerIdRequest = request(
   {
     transactionalId: string({ nullable: true }),
     transactionTimeoutMs: int32(),
-    producerId: int64({ versions: "3+", default: -1 }),
+    producerId: wideInt64({ versions: "3+", default: -1 }),
     producerEpoch: int16({ versions: "3+", default: -1 }),
     enable2Pc: bool({ versions: "6+", default: false }),
     keepPreparedTxn: bool({ versions: "6+", default: false }),

@@ -8,6 +8,7 @@ import {
   request,
   response,
   string,
+  wideInt64,
 } from "../codec/schema.ts";
 
 /** Kafka's DescribeProducersRequest. */
@@ -34,7 +35,7 @@ export const describeProducersResponse = response(
         errorCode: int16(),
         errorMessage: string({ nullable: true, default: null }),
         activeProducers: array({
-          producerId: int64(),
+          producerId: wideInt64(),
           producerEpoch: int32(),
           lastSequence: int32({ default: -1 }),
           lastTimestamp: exactInt64({ default: -1n }),

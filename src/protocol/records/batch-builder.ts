@@ -1,6 +1,7 @@
 import type { CompressionType } from "../../base/offload.ts";
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
+import { maxInt64, subtractInt64, type WideInt64 } from "../../base/int64.ts";
 import { BATCH_OVERHEAD, compressionBits, LOG_OVERHEAD, MAGIC_V2 } from "./batch.ts";
 import { compressSync } from "./compression.ts";
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from "./varint.ts";
@@ -11,7 +12,7 @@ export interface NewRecord {
   readonly value: Buffer | null;
   readonly headers?: readonly { readonly key: string; readonly value: Buffer | null }[];
   /** The record's timestamp. Defaults to the batch's `timestampMs`. */
-  readonly timestamp?: number;
+  readonly timestamp?: WideInt64;
 }
 
 /** The input to `buildBatch`. */
@@ -22,7 +23,7 @@ export interface NewBatch {
   readonly leaderEpoch?: number;
   readonly timestampMs: number;
   /** An idempotent producer sets this together with `producerEpoch` and `baseSequence`. */
-  readonly producerId?: number;
+  readonly producerId?: WideInt64;
   readonly producerEpoch?: number;
   readonly baseSequence?: number;
   readonly isTransactional?: boolean;
@@ -33,13 +34,13 @@ export interface NewBatch {
 
 /** The header fields of a record batch, except those derived from its bytes (length and CRC). */
 export interface BatchHeader {
-  readonly baseOffset: number | bigint;
+  readonly baseOffset: WideInt64;
   readonly leaderEpoch: number;
   readonly attributes: number;
   readonly lastOffsetDelta: number;
-  readonly baseTimestamp: number;
-  readonly maxTimestamp: number;
-  readonly producerId: number | bigint;
+  readonly baseTimestamp: WideInt64;
+  readonly maxTimestamp: WideInt64;
+  readonly producerId: WideInt64;
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly recordCount: number;
@@ -48,7 +49,7 @@ export interface BatchHeader {
 /** One record as `encodeRecords` takes it, with its offset and timestamp relative to the batch. */
 export interface EncodableRecord {
   readonly offsetDelta: number;
-  readonly timestampDelta: number;
+  readonly timestampDelta: WideInt64;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
@@ -68,7 +69,7 @@ export function buildBatch(batch: NewBatch): Buffer {
   const baseTimestamp = timestamps[0] ?? batch.timestampMs;
   const records = batch.records.map((record, index) => ({
     offsetDelta: index,
-    timestampDelta: (timestamps[index] ?? baseTimestamp) - baseTimestamp,
+    timestampDelta: subtractInt64(timestamps[index] ?? baseTimestamp, baseTimestamp),
     key: record.key,
     value: record.value,
     headers: record.headers ?? [],
@@ -83,7 +84,7 @@ export function buildBatch(batch: NewBatch): Buffer {
       (batch.isControl === true ? CONTROL_FLAG : 0),
     lastOffsetDelta: records.length - 1,
     baseTimestamp,
-    maxTimestamp: timestamps.reduce((a, b) => Math.max(a, b), baseTimestamp),
+    maxTimestamp: timestamps.reduce(maxInt64, baseTimestamp),
     producerId: batch.producerId ?? -1,
     producerEpoch: batch.producerEpoch ?? -1,
     baseSequence: batch.baseSequence ?? -1,

@@ -1,6 +1,7 @@
 import { int16At, int32At, int64At, setInt64 } from "../../base/big-endian.ts";
 import type { CompressionType } from "../../base/offload.ts";
 import { crc32c } from "../../base/crc32c.ts";
+import { type WideInt64, wideInt64At } from "../../base/int64.ts";
 import { KafkaError } from "../errors/kafka-error.ts";
 
 /**
@@ -8,7 +9,7 @@ import { KafkaError } from "../errors/kafka-error.ts";
  *
  * Unless stated otherwise, each function requires `BATCH_OVERHEAD` bytes at `position`.
  * `completeBatchesBytes` and `validateClientBatch` establish that. int64 fields are returned as
- * numbers, clamped to ±(2^53 - 1).
+ * numbers, clamped to ±(2^53 - 1), except by the `batchExact…` functions.
  */
 
 /** Size of the batch header, which precedes the records. */
@@ -104,6 +105,14 @@ export function batchBaseTimestamp(bytes: Buffer, position = 0): number {
   return int64(bytes, position + BASE_TIMESTAMP_OFFSET);
 }
 
+export function batchExactBaseTimestamp(bytes: Buffer, position = 0): WideInt64 {
+  return wideInt64At(bytes, position + BASE_TIMESTAMP_OFFSET);
+}
+
+export function batchExactMaxTimestamp(bytes: Buffer, position = 0): WideInt64 {
+  return wideInt64At(bytes, position + MAX_TIMESTAMP_OFFSET);
+}
+
 export function batchMaxTimestamp(bytes: Buffer, position = 0): number {
   return int64(bytes, position + MAX_TIMESTAMP_OFFSET);
 }
@@ -120,6 +129,10 @@ export function batchDeleteHorizonMs(bytes: Buffer, position = 0): number | null
 /** Returns the producer id, or -1 if the batch has none. */
 export function batchProducerId(bytes: Buffer, position = 0): number {
   return int64(bytes, position + PRODUCER_ID_OFFSET);
+}
+
+export function batchExactProducerId(bytes: Buffer, position = 0): WideInt64 {
+  return wideInt64At(bytes, position + PRODUCER_ID_OFFSET);
 }
 
 export function batchProducerEpoch(bytes: Buffer, position = 0): number {
@@ -203,12 +216,15 @@ export function stampLogAppendTime(bytes: Buffer, position: number, timestampMs:
 }
 
 /**
- * Sets the batch's max timestamp and recomputes its CRC. Does nothing if the value is already
- * correct.
+ * Marks the batch as CreateTime with the given max timestamp, and recomputes its CRC. Does nothing
+ * if both are already correct.
  */
-export function stampMaxTimestamp(bytes: Buffer, position: number, timestampMs: number): void {
-  if (batchMaxTimestamp(bytes, position) === timestampMs) return;
-  setInt64(bytes, position + MAX_TIMESTAMP_OFFSET, timestampMs);
+export function stampMaxTimestamp(bytes: Buffer, position: number, timestampMs: WideInt64): void {
+  const attributes = batchAttributes(bytes, position);
+  const isCreateTime = (attributes & LOG_APPEND_TIME_FLAG) === 0;
+  if (isCreateTime && batchExactMaxTimestamp(bytes, position) === timestampMs) return;
+  bytes.writeInt16BE(attributes & ~LOG_APPEND_TIME_FLAG, position + ATTRIBUTES_OFFSET);
+  bytes.writeBigInt64BE(BigInt(timestampMs), position + MAX_TIMESTAMP_OFFSET);
   bytes.writeUInt32BE(computeCrc(bytes, position), position + CRC_OFFSET);
 }
 
@@ -259,9 +275,9 @@ export function completeBatchesBytes(bytes: Buffer): number {
  * parses no records. The checks run in Kafka's order (ProduceRequest.validateRecords,
  * UnifiedLog.analyzeAndValidateRecords, LogValidator.validateBatch).
  *
- * Throws KafkaError INVALID_RECORD, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE or INVALID_TIMESTAMP. Unlike
- * Kafka, which drops an incomplete second batch, it rejects trailing bytes, so that what is stored
- * is exactly what was sent.
+ * Throws KafkaError INVALID_RECORD, CORRUPT_MESSAGE, MESSAGE_TOO_LARGE or INVALID_PRODUCER_EPOCH.
+ * Unlike Kafka, which drops an incomplete second batch, it rejects trailing bytes, so that what is
+ * stored is exactly what was sent.
  */
 export function validateClientBatch(
   records: Buffer | null,
@@ -285,12 +301,16 @@ export function validateClientBatch(
   if ((batchAttributes(records) & COMPRESSION_MASK) >= COMPRESSION_TYPES.length) {
     reject("Record batch has an unknown compression type");
   }
-  if (batchTimestampType(records) !== "CreateTime") {
-    throw new KafkaError(
-      "INVALID_TIMESTAMP",
-      "Producers must not set the timestamp type to LogAppendTime",
-    );
-  }
+}
+
+/** Whether `records` is exactly one complete v2 batch, going by its length and magic fields. */
+export function isSingleBatch(records: Buffer | null): boolean {
+  return (
+    records !== null &&
+    records.length >= BATCH_OVERHEAD &&
+    batchSizeBytes(records) === records.length &&
+    batchMagic(records) === MAGIC_V2
+  );
 }
 
 /** Throws unless `records` is exactly one complete batch with magic 2. */
@@ -331,15 +351,16 @@ function checkOffsets(records: Buffer): void {
 
 function checkProducer(records: Buffer): void {
   if (isControl(records)) reject("Clients are not allowed to write control records");
-  const producerId = batchProducerId(records);
-  if (producerId >= 0) {
-    if (batchBaseSequence(records) < 0)
-      reject("Record batch has a producer id but no sequence number");
-    if (batchProducerEpoch(records) < 0)
-      reject("Record batch has a producer id but no producer epoch");
-    if (producerId >= Number.MAX_SAFE_INTEGER) reject("Record batch has an invalid producer id");
-  } else if (isTransactional(records)) {
-    reject("Transactional record batch has no producer id");
+  if (batchProducerId(records) < 0) return;
+  if (batchBaseSequence(records) < 0)
+    reject("Record batch has a producer id but no sequence number");
+  // Kafka treats a producer that it does not know as having epoch -1.
+  const epoch = batchProducerEpoch(records);
+  if (epoch < -1) {
+    throw new KafkaError(
+      "INVALID_PRODUCER_EPOCH",
+      `Record batch has an invalid producer epoch ${epoch}`,
+    );
   }
 }
 

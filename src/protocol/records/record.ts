@@ -1,12 +1,13 @@
+import { addInt64, type WideInt64 } from "../../base/int64.ts";
 import type { CompressionType, Offload } from "../../base/offload.ts";
 import { KafkaError } from "../errors/kafka-error.ts";
 import {
   BATCH_OVERHEAD,
   batchBaseOffset,
-  batchBaseTimestamp,
   batchCompression,
+  batchExactBaseTimestamp,
+  batchExactMaxTimestamp,
   batchLastOffsetDelta,
-  batchMaxTimestamp,
   batchRecordCount,
   batchSizeBytes,
   batchTimestampType,
@@ -24,7 +25,7 @@ export interface RecordHeader {
  */
 export interface Record {
   readonly offsetDelta: number;
-  readonly timestampDelta: number;
+  readonly timestampDelta: WideInt64;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
@@ -40,7 +41,7 @@ export interface LogRecord {
    * The record's timestamp, or -1 if it has none. With LogAppendTime, this is the batch's
    * timestamp.
    */
-  readonly timestamp: number;
+  readonly timestamp: WideInt64;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly RecordHeader[];
@@ -79,16 +80,16 @@ export function* iterateBatchRecords(
   recordsBytes: Buffer,
 ): Generator<LogRecord> {
   const baseOffset = batchBaseOffset(bytes, position);
-  const baseTimestamp = batchBaseTimestamp(bytes, position);
+  const baseTimestamp = batchExactBaseTimestamp(bytes, position);
   const lastOffsetDelta = batchLastOffsetDelta(bytes, position);
   const isLogAppendTime = batchTimestampType(bytes, position) === "LogAppendTime";
-  const maxTimestamp = batchMaxTimestamp(bytes, position);
+  const maxTimestamp = batchExactMaxTimestamp(bytes, position);
   for (const record of iterateRecords(recordsBytes, batchRecordCount(bytes, position))) {
     if (record.offsetDelta > lastOffsetDelta)
       throw corrupt("Record offset is beyond the last offset of its batch");
     yield {
       offset: baseOffset + record.offsetDelta,
-      timestamp: isLogAppendTime ? maxTimestamp : baseTimestamp + record.timestampDelta,
+      timestamp: isLogAppendTime ? maxTimestamp : addInt64(baseTimestamp, record.timestampDelta),
       key: record.key,
       value: record.value,
       headers: record.headers,

@@ -1,5 +1,6 @@
+import { addInt64, subtractInt64, type WideInt64 } from "../../base/int64.ts";
 import { KafkaError } from "../errors/kafka-error.ts";
-import { batchBaseTimestamp, batchRecordCount, reject } from "./batch.ts";
+import { batchExactBaseTimestamp, batchRecordCount, batchTimestampType, reject } from "./batch.ts";
 import { RecordCursor } from "./varint.ts";
 
 /** The constraints that a topic's config places on each produced record. */
@@ -57,26 +58,26 @@ const MAX_RECORD_ERRORS = 100;
  * Returns the max timestamp, or -1 if there is none. Throws RecordValidationError if records
  * violate the rules, or KafkaError INVALID_RECORD if the body is malformed.
  */
-export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules): number {
-  const baseTimestamp = batchBaseTimestamp(batch);
+export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules): WideInt64 {
+  const baseTimestamp = batchExactBaseTimestamp(batch);
   const recordCount = batchRecordCount(batch);
-  const invalid = new InvalidRecords();
+  const invalid = new InvalidRecords(batchTimestampType(batch) === "LogAppendTime");
   const cursor = new FastCursor(body);
   const bodyBytes = body.length;
-  let maxTimestamp = NO_TIMESTAMP;
+  let maxTimestamp: WideInt64 = NO_TIMESTAMP;
   for (let index = 0; index < recordCount; index += 1) {
-    const sizeBytes = cursor.next("varint");
+    const sizeBytes = cursor.varint();
     const end = cursor.at + sizeBytes;
     if (sizeBytes < 0 || end > bodyBytes)
       rejectRecord(index, "extends beyond the end of the batch");
     // Skip the record attributes, which are unused.
     cursor.at += 1;
-    const timestamp = baseTimestamp + cursor.next("varlong");
-    const offsetDelta = cursor.next("varint");
+    const timestamp = addInt64(baseTimestamp, cursor.varlong());
+    const offsetDelta = cursor.varint();
     if (offsetDelta !== index) rejectRecord(index, `has an unexpected offset delta ${offsetDelta}`);
     const keyBytes = cursor.skipNullable();
     cursor.skipNullable();
-    const headerCount = cursor.next("varint");
+    const headerCount = cursor.varint();
     if (headerCount !== 0) skipHeaders(cursor, headerCount, end);
     // The cursor only moves forward, so any false field length shows up as a mismatch here.
     if (cursor.at !== end) rejectRecord(index, "has a length that does not match its fields");
@@ -89,14 +90,15 @@ export function validateRecords(batch: Buffer, body: Buffer, rules: RecordRules)
 }
 
 /** Whether a record timestamp is within the allowed window. NO_TIMESTAMP always is. */
-function isTimestampInWindow(timestamp: number, window: TimestampWindow): boolean {
+function isTimestampInWindow(timestamp: WideInt64, window: TimestampWindow): boolean {
   if (timestamp === NO_TIMESTAMP) return true;
-  const ageMs = window.nowMs - timestamp;
-  return ageMs <= window.beforeMaxMs && -ageMs <= window.afterMaxMs;
+  // Kafka's arithmetic overflows, so that a timestamp close to -2^63 counts as far in the future.
+  const ageMs = subtractInt64(Math.trunc(window.nowMs), timestamp);
+  return ageMs <= window.beforeMaxMs && subtractInt64(0, ageMs) <= window.afterMaxMs;
 }
 
 /** Returns the error message for a timestamp outside the allowed window. */
-function timestampErrorMessage(timestamp: number, window: TimestampWindow): string {
+function timestampErrorMessage(timestamp: WideInt64, window: TimestampWindow): string {
   const from = window.nowMs - window.beforeMaxMs;
   const to = window.nowMs + window.afterMaxMs;
   return `Timestamp ${timestamp} is out of range; it must be within [${from}, ${to}]`;
@@ -106,14 +108,23 @@ function timestampErrorMessage(timestamp: number, window: TimestampWindow): stri
 class InvalidRecords {
   #errors: RecordError[] | null = null;
   #hasTimestampError = false;
+  readonly #isLogAppendTime: boolean;
 
-  check(index: number, hasKey: boolean, timestamp: number, rules: RecordRules): void {
+  constructor(isLogAppendTime: boolean) {
+    this.#isLogAppendTime = isLogAppendTime;
+  }
+
+  check(index: number, hasKey: boolean, timestamp: WideInt64, rules: RecordRules): void {
     const { needsKey, timestamps } = rules;
     if (needsKey && !hasKey) {
       this.#add(index, "Compacted topic cannot accept a record without a key");
     } else if (timestamps !== null && !isTimestampInWindow(timestamp, timestamps)) {
       this.#hasTimestampError = true;
       this.#add(index, timestampErrorMessage(timestamp, timestamps));
+    } else if (timestamps === null && this.#isLogAppendTime) {
+      // As in Kafka, a CreateTime topic accepts such a batch and resets its timestamp type.
+      this.#hasTimestampError = true;
+      this.#add(index, "Producers must not set the timestamp type to LogAppendTime");
     }
   }
 
@@ -142,14 +153,23 @@ class FastCursor {
     this.#bytes = bytes;
   }
 
-  next(type: "varint" | "varlong"): number {
+  varint(): number {
+    return this.#short() ?? this.#read((cursor) => cursor.varint());
+  }
+
+  varlong(): WideInt64 {
+    return this.#short() ?? this.#read((cursor) => cursor.varlong());
+  }
+
+  /** Reads a value of one or two bytes. Returns null, without advancing, for any other. */
+  #short(): number | null {
     const bytes = this.#bytes;
     const at = this.at;
     let raw = bytes[at] ?? 0xff;
     if (raw < 0x80) this.at = at + 1;
     else {
       const second = bytes[at + 1] ?? 0xff;
-      if (second >= 0x80) return this.#read(type);
+      if (second >= 0x80) return null;
       raw = (raw & 0x7f) | (second << 7);
       this.at = at + 2;
     }
@@ -158,16 +178,16 @@ class FastCursor {
 
   /** Skips a length-prefixed field and returns its length, or -1 if it is null. */
   skipNullable(): number {
-    const sizeBytes = this.next("varint");
+    const sizeBytes = this.varint();
     if (sizeBytes < -1) reject("Record field has a negative length");
     if (sizeBytes > 0) this.at += sizeBytes;
     return sizeBytes;
   }
 
-  #read(type: "varint" | "varlong"): number {
+  #read<T>(read: (cursor: RecordCursor) => T): T {
     const cursor = new RecordCursor(this.#bytes, this.at);
     try {
-      const value = cursor[type]();
+      const value = read(cursor);
       this.at = cursor.position;
       return value;
     } catch (error) {

@@ -1,3 +1,4 @@
+import { toWideInt64, type WideInt64 } from "../../base/int64.ts";
 import { uvarintBytes, writeUvarint } from "../codec/uvarint.ts";
 
 /**
@@ -39,8 +40,8 @@ export class RecordCursor {
     throw new Error("Varint is longer than 5 bytes");
   }
 
-  /** Reads a zigzag int64 of at most ten bytes, clamped to ±(2^53 - 1). */
-  varlong(): number {
+  /** Reads a zigzag int64 of at most ten bytes. */
+  varlong(): WideInt64 {
     const start = this.position;
     let value = 0;
     let factor = 1;
@@ -61,14 +62,14 @@ export class RecordCursor {
     return this.bytes.subarray(this.position - length, this.position);
   }
 
-  #longVarlong(): number {
+  #longVarlong(): WideInt64 {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
       const byte = this.uint8();
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) {
         const raw = BigInt.asUintN(64, value);
-        return clampToSafe(BigInt.asIntN(64, (raw >> 1n) ^ -(raw & 1n)));
+        return toWideInt64(BigInt.asIntN(64, (raw >> 1n) ^ -(raw & 1n)));
       }
     }
     throw new Error("Varlong is longer than 10 bytes");
@@ -89,17 +90,20 @@ function zigzag32(value: number): number {
   return ((value << 1) ^ (value >> 31)) >>> 0;
 }
 
-/** Returns the encoded size of a safe integer as a zigzag varlong. */
-export function varlongBytes(value: number): number {
+/** Returns the encoded size of an int64 as a zigzag varlong. */
+export function varlongBytes(value: WideInt64): number {
+  if (typeof value === "bigint") return Math.ceil(zigzagBig(value).toString(2).length / 7);
   let raw = zigzag(value);
   let sizeBytes = 1;
   for (; raw >= 0x80; raw = Math.floor(raw / 0x80)) sizeBytes += 1;
   return sizeBytes;
 }
 
-/** Writes a safe integer as a zigzag varlong, and returns the position after it. */
-export function writeVarlong(target: Buffer, position: number, value: number): number {
-  if (value > 0x3fffffff_ffff || value < -0x3fffffff_ffff) return writeBig(target, position, value);
+/** Writes an int64 as a zigzag varlong, and returns the position after it. */
+export function writeVarlong(target: Buffer, position: number, value: WideInt64): number {
+  if (typeof value === "bigint" || Math.abs(value) > 0x3fffffff_ffff) {
+    return writeBig(target, position, BigInt(value));
+  }
   let at = position;
   let raw = zigzag(value);
   for (; raw >= 0x80; raw = Math.floor(raw / 0x80)) target[at++] = (raw % 0x80) | 0x80;
@@ -115,17 +119,14 @@ function zigzag(value: number): number {
   return value < 0 ? -2 * value - 1 : 2 * value;
 }
 
-function writeBig(target: Buffer, position: number, value: number): number {
+function zigzagBig(value: bigint): bigint {
+  return BigInt.asUintN(64, (value << 1n) ^ (value >> 63n));
+}
+
+function writeBig(target: Buffer, position: number, value: bigint): number {
   let at = position;
-  const wide = BigInt(value);
-  let raw = BigInt.asUintN(64, (wide << 1n) ^ (wide >> 63n));
+  let raw = zigzagBig(value);
   for (; raw >= 0x80n; raw >>= 7n) target[at++] = Number(raw & 0x7fn) | 0x80;
   target[at++] = Number(raw);
   return at;
-}
-
-function clampToSafe(value: bigint): number {
-  if (value > BigInt(Number.MAX_SAFE_INTEGER)) return Number.MAX_SAFE_INTEGER;
-  if (value < BigInt(Number.MIN_SAFE_INTEGER)) return Number.MIN_SAFE_INTEGER;
-  return Number(value);
 }

@@ -293,6 +293,9 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       if (typeof found === "string") {
         response.errorCode = errorCode(found);
         if (REDIRECT_ERRORS.has(found)) pass.isUrgent = true;
+        // Kafka responds with an empty list instead of null for a partition that does not exist.
+        else if (found.startsWith("UNKNOWN_TOPIC"))
+          response.abortedTransactions = NO_ABORTED_TRANSACTIONS;
       } else this.#checkPartition(found, target, response, pass);
     }
     return pass;
@@ -320,7 +323,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     if (this.#options.isReadCommitted) response.abortedTransactions = NO_ABORTED_TRANSACTIONS;
     const epochEnd = divergence(partition, target);
     if (epochEnd === "undetermined") {
-      response.errorCode = errorCode("OFFSET_OUT_OF_RANGE");
+      setError(response, "OFFSET_OUT_OF_RANGE");
       pass.isUrgent = true;
     } else if (epochEnd !== null) {
       response.divergingEpoch = epochEnd;

@@ -1,4 +1,5 @@
 import { must } from "../../base/assert.ts";
+import { clampInt64 } from "../../base/int64.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
 import type { PartitionResponses, FetchTarget, PartitionResponse } from "./delayed-fetch.ts";
 
@@ -40,8 +41,9 @@ export function targetsOf({ topics }: FetchRequest): readonly FetchTarget[] {
         topic,
         topicId,
         partition: each.partition,
-        currentLeaderEpoch: each.currentLeaderEpoch,
-        fetchOffset: each.fetchOffset,
+        // In Fetch, unlike in ListOffsets, Kafka treats every negative epoch as "unknown".
+        currentLeaderEpoch: Math.max(each.currentLeaderEpoch, -1),
+        fetchOffset: clampInt64(each.fetchOffset),
         lastFetchedEpoch: each.lastFetchedEpoch,
         partitionMaxBytes: each.partitionMaxBytes,
       });

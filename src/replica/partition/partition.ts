@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { batchBaseSequence, batchProducerId } from "../../protocol/records/batch.ts";
+import { batchBaseSequence, batchExactProducerId } from "../../protocol/records/batch.ts";
 import type { LogAppendResult, LogConfig } from "../../storage/log/log.ts";
 import {
   isrSizesOf,
@@ -531,7 +531,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * (KIP-890).
    */
   #checkFirstSequence(batch: Buffer): void {
-    const producerId = batchProducerId(batch);
+    const producerId = batchExactProducerId(batch);
     const sequence = batchBaseSequence(batch);
     if (producerId < 0 || sequence <= 0 || this.log.hasSeenProducer(producerId)) return;
     // Without a lease, the earlier batches may be on a newer leader.

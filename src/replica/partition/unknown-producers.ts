@@ -1,7 +1,8 @@
+import type { WideInt64 } from "../../base/int64.ts";
 import {
   batchBaseSequence,
   batchProducerEpoch,
-  batchProducerId,
+  batchExactProducerId,
 } from "../../protocol/records/batch.ts";
 
 /**
@@ -35,12 +36,12 @@ interface LowestBatch {
  */
 export class UnknownProducers {
   /** By producer id, in ascending order of `firstSeenMs`. */
-  readonly #lowest = new Map<number, LowestBatch>();
+  readonly #lowest = new Map<WideInt64, LowestBatch>();
 
   /** Records a batch of an unknown producer, and returns whether it may be appended now. */
   admit(batch: Buffer, nowMs: number): boolean {
     this.#removeSeenBefore(nowMs - ABANDONED_AFTER_MS);
-    const producerId = batchProducerId(batch);
+    const producerId = batchExactProducerId(batch);
     const epoch = batchProducerEpoch(batch);
     const sequence = batchBaseSequence(batch);
     const lowest = this.#lowest.get(producerId);

@@ -1,4 +1,5 @@
 import type { Uuid } from "../../base/ids.ts";
+import type { WideInt64 } from "../../base/int64.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { HeartbeatRequest } from "../../protocol/messages/12-heartbeat.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/11-join-group.ts";
@@ -64,7 +65,7 @@ export interface OffsetToCommit {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partitionIndex: number;
-  readonly offset: number;
+  readonly offset: WideInt64;
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
@@ -121,7 +122,7 @@ export interface TopicOffsets {
 export interface PartitionOffset {
   readonly partitionIndex: number;
   /** The committed offset, or -1 if there is none. */
-  readonly offset: number;
+  readonly offset: WideInt64;
   readonly leaderEpoch: number;
   readonly metadata: string;
 }

@@ -1,4 +1,5 @@
 import type { Uuid } from "../../base/ids.ts";
+import type { WideInt64 } from "../../base/int64.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -15,7 +16,7 @@ import type { KeyValue } from "../coordinator/core.ts";
 
 /** A committed offset and its metadata, as stored in __consumer_offsets. */
 export interface CommittedOffset {
-  readonly offset: number;
+  readonly offset: WideInt64;
   /** The leader epoch that the client committed with the offset, or -1 if it gave none. */
   readonly leaderEpoch: number;
   readonly metadata: string;

@@ -179,7 +179,7 @@ export async function fetchCommitted(
   const found = new Map<number, number>();
   for (let partitionIndex = 0; partitionIndex < topic.partitionCount; partitionIndex += 1) {
     const { committedOffset, metadata } = shown.get(partitionIndex) ?? NOTHING_COMMITTED;
-    found.set(partitionIndex, committedOffset);
+    found.set(partitionIndex, Number(committedOffset));
     const id = committedOffset < 0 ? null : metadata;
     groups.onRead(registerOf(groupId, topic.name, partitionIndex), id, startedAt, query);
   }

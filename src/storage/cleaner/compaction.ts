@@ -1,16 +1,17 @@
+import { addInt64, maxInt64, subtractInt64, type WideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import {
   batchAttributes,
   batchBaseOffset,
   batchBaseSequence,
-  batchBaseTimestamp,
   batchCompression,
   batchDeleteHorizonMs,
+  batchExactBaseTimestamp,
+  batchExactMaxTimestamp,
+  batchExactProducerId,
   batchLastOffsetDelta,
   batchLeaderEpoch,
-  batchMaxTimestamp,
   batchProducerEpoch,
-  batchProducerId,
   batchRecordCount,
   batchSizeBytes,
   batchTimestampType,
@@ -69,7 +70,7 @@ interface RecordSpan {
   /** Position of the fields after the timestamp delta. */
   readonly restStart: number;
   readonly end: number;
-  readonly timestampDelta: number;
+  readonly timestampDelta: WideInt64;
   readonly offsetDelta: number;
   readonly key: Buffer | null;
   readonly isTombstone: boolean;
@@ -237,13 +238,13 @@ async function rebuild(
   const header = headerOf(bytes, at);
   const isCreateTime = batchTimestampType(bytes, at) === "CreateTime";
   const maxTimestamp = isCreateTime
-    ? kept.records.reduce(
-        (max, { timestampDelta }) => Math.max(max, header.baseTimestamp + timestampDelta),
+    ? kept.records.reduce<WideInt64>(
+        (max, { timestampDelta }) => maxInt64(max, addInt64(header.baseTimestamp, timestampDelta)),
         -1,
       )
     : header.maxTimestamp;
   const baseTimestamp = kept.horizonMs ?? header.baseTimestamp;
-  const shiftMs = header.baseTimestamp - baseTimestamp;
+  const shiftMs = subtractInt64(header.baseTimestamp, baseTimestamp);
   const body = Buffer.concat(
     kept.records.map((record) =>
       shiftMs === 0
@@ -267,8 +268,8 @@ async function rebuild(
  * Returns a copy of the record with its timestamp delta shifted by `shiftMs`. All other fields are
  * unchanged.
  */
-function shifted(body: Buffer, record: RecordSpan, shiftMs: number): Buffer {
-  const timestampDelta = record.timestampDelta + shiftMs;
+function shifted(body: Buffer, record: RecordSpan, shiftMs: WideInt64): Buffer {
+  const timestampDelta = addInt64(record.timestampDelta, shiftMs);
   const rest = body.subarray(record.restStart, record.end);
   const sizeBytes = 1 + varlongBytes(timestampDelta) + rest.length;
   const target = Buffer.allocUnsafe(varintBytes(sizeBytes) + sizeBytes);
@@ -285,9 +286,9 @@ function headerOf(bytes: Buffer, at: number): BatchHeader {
     leaderEpoch: batchLeaderEpoch(bytes, at),
     attributes: batchAttributes(bytes, at),
     lastOffsetDelta: batchLastOffsetDelta(bytes, at),
-    baseTimestamp: batchBaseTimestamp(bytes, at),
-    maxTimestamp: batchMaxTimestamp(bytes, at),
-    producerId: batchProducerId(bytes, at),
+    baseTimestamp: batchExactBaseTimestamp(bytes, at),
+    maxTimestamp: batchExactMaxTimestamp(bytes, at),
+    producerId: batchExactProducerId(bytes, at),
     producerEpoch: batchProducerEpoch(bytes, at),
     baseSequence: batchBaseSequence(bytes, at),
     recordCount: batchRecordCount(bytes, at),

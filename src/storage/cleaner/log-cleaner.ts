@@ -1,5 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
 import { type Disk, DiskError, isNotFound, isResourceExhausted } from "../../base/disk.ts";
+import type { WideInt64 } from "../../base/int64.ts";
 import type { Logger } from "../../base/logger.ts";
 import { MailboxClosedError } from "../../base/mailbox.ts";
 import type { Offload } from "../../base/offload.ts";
@@ -7,7 +8,7 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
   batchProducerEpoch,
-  batchProducerId,
+  batchExactProducerId,
   isControl,
 } from "../../protocol/records/batch.ts";
 import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -425,7 +426,7 @@ async function transactionsOf(
 }
 
 function rulesFor(log: Log, map: OffsetMap, endOffset: number, nowMs: number): CompactionRules {
-  const producers = new Map<number, ProducerSnapshotEntry[]>();
+  const producers = new Map<WideInt64, ProducerSnapshotEntry[]>();
   for (const entry of log.producerEntries()) {
     const entries = producers.get(entry.producerId);
     if (entries === undefined) producers.set(entry.producerId, [entry]);
@@ -439,7 +440,7 @@ function rulesFor(log: Log, map: OffsetMap, endOffset: number, nowMs: number): C
     // Keep the batches needed to detect retries. For a producer without data batches, keep the
     // marker that carries its epoch, for fencing.
     isNeededByProducer: (bytes, at) => {
-      const entries = producers.get(batchProducerId(bytes, at));
+      const entries = producers.get(batchExactProducerId(bytes, at));
       if (entries === undefined) return false;
       const lastOffset = batchLastOffset(bytes, at);
       return entries.some((entry) =>

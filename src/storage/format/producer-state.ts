@@ -1,12 +1,13 @@
+import { clampInt64, toWideInt64, type WideInt64 } from "../../base/int64.ts";
 import {
   batchBaseOffset,
   batchBaseSequence,
+  batchExactMaxTimestamp,
+  batchExactProducerId,
   batchLastOffset,
   batchLastOffsetDelta,
   batchLastSequence,
-  batchMaxTimestamp,
   batchProducerEpoch,
-  batchProducerId,
   incrementSequence,
   isControl,
   isTransactional,
@@ -51,7 +52,7 @@ interface Producer {
    * seen.
    */
   batches: StoredBatch[];
-  lastTimestampMs: number;
+  lastTimestampMs: WideInt64;
   coordinatorEpoch: number;
   currentTxnFirstOffset: number;
   /**
@@ -89,14 +90,14 @@ export interface CompletedTransaction {
  * not yet written.
  */
 export class ProducerState {
-  readonly #producers = new Map<number, Producer>();
+  readonly #producers = new Map<WideInt64, Producer>();
   /** The most recently expired producer ids, oldest first. Snapshots do not include them. */
-  #expiredIds: readonly number[] = [];
+  #expiredIds: readonly WideInt64[] = [];
   #maxProducerId = -1;
   /**
    * Maps the first offset of each open transaction to its producer id, in ascending offset order.
    */
-  readonly #open = new Map<number, number>();
+  readonly #open = new Map<number, WideInt64>();
   /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
   #unreplicated: CompletedTransaction[] = [];
 
@@ -113,7 +114,7 @@ export class ProducerState {
   }
 
   /** Whether the producer has state here, or is among the most recently expired ones. */
-  hasSeen(producerId: number): boolean {
+  hasSeen(producerId: WideInt64): boolean {
     return this.#producers.has(producerId) || this.#expiredIds.includes(producerId);
   }
 
@@ -127,7 +128,7 @@ export class ProducerState {
    * a data batch, and INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED for a marker.
    */
   check(batch: Buffer): DuplicateBatch | null {
-    const producerId = batchProducerId(batch);
+    const producerId = batchExactProducerId(batch);
     const producer = this.#producers.get(producerId);
     if (producerId < 0 || producer === undefined) return null;
     const epoch = batchProducerEpoch(batch);
@@ -158,10 +159,10 @@ export class ProducerState {
    * transaction that the batch completes, if any.
    */
   update(bytes: Buffer, position: number, nowMs: number): CompletedTransaction | null {
-    const producerId = batchProducerId(bytes, position);
+    const producerId = batchExactProducerId(bytes, position);
     if (producerId < 0) return null;
     const producer = this.#producerOf(producerId, batchProducerEpoch(bytes, position), nowMs);
-    producer.lastTimestampMs = batchMaxTimestamp(bytes, position);
+    producer.lastTimestampMs = batchExactMaxTimestamp(bytes, position);
     producer.seenAtMs = nowMs;
     if (isControl(bytes, position)) {
       const marker = readEndMarker(bytes, position);
@@ -175,7 +176,7 @@ export class ProducerState {
       lastSequence: batchLastSequence(bytes, position),
       lastOffset: batchLastOffset(bytes, position),
       offsetDelta: batchLastOffsetDelta(bytes, position),
-      timestampMs: producer.lastTimestampMs,
+      timestampMs: clampInt64(producer.lastTimestampMs),
     });
     return null;
   }
@@ -242,7 +243,7 @@ export class ProducerState {
     const state = new ProducerState();
     for (const entry of entries) {
       const producer = state.#producerOf(entry.producerId, entry.epoch, nowMs);
-      producer.lastTimestampMs = Number(entry.timestamp);
+      producer.lastTimestampMs = toWideInt64(entry.timestamp);
       producer.coordinatorEpoch = entry.coordinatorEpoch;
       producer.currentTxnFirstOffset = entry.currentTxnFirstOffset;
       if (entry.lastOffset < 0) continue;
@@ -250,7 +251,7 @@ export class ProducerState {
         lastSequence: entry.lastSequence,
         lastOffset: entry.lastOffset,
         offsetDelta: entry.offsetDelta,
-        timestampMs: Number(entry.timestamp),
+        timestampMs: clampInt64(entry.timestamp),
       });
     }
     const open = [...state.#producers]
@@ -263,13 +264,13 @@ export class ProducerState {
     return state;
   }
 
-  #producerOf(producerId: number, epoch: number, nowMs: number): Producer {
+  #producerOf(producerId: WideInt64, epoch: number, nowMs: number): Producer {
     let producer = this.#producers.get(producerId);
     if (producer === undefined) {
       producer = newProducer(epoch, nowMs);
       this.#producers.set(producerId, producer);
       if (producerId < MIN_IMPLAUSIBLE_PRODUCER_ID) {
-        this.#maxProducerId = Math.max(this.#maxProducerId, producerId);
+        this.#maxProducerId = Math.max(this.#maxProducerId, Number(producerId));
       }
     } else if (epoch !== producer.epoch) {
       producer.epoch = epoch;
@@ -278,14 +279,14 @@ export class ProducerState {
     return producer;
   }
 
-  #end(producerId: number, producer: Producer, marker: EndMarker): CompletedTransaction | null {
+  #end(producerId: WideInt64, producer: Producer, marker: EndMarker): CompletedTransaction | null {
     const firstOffset = producer.currentTxnFirstOffset;
     producer.coordinatorEpoch = marker.coordinatorEpoch;
     producer.currentTxnFirstOffset = -1;
     if (firstOffset < 0) return null;
     this.#open.delete(firstOffset);
     const completed = {
-      producerId,
+      producerId: clampInt64(producerId),
       firstOffset,
       lastOffset: marker.offset,
       lastStableOffset: firstKey(this.#open) ?? marker.offset + 1,
@@ -301,7 +302,7 @@ export class ProducerState {
  * is a retry. Throws KafkaError OUT_OF_ORDER_SEQUENCE_NUMBER.
  */
 function checkSequence(
-  producerId: number,
+  producerId: WideInt64,
   producer: Producer,
   batch: Buffer,
 ): DuplicateBatch | null {
@@ -330,7 +331,11 @@ function checkSequence(
  * Rejects a marker from an older coordinator epoch: a fenced coordinator must not end its
  * successor's transactions.
  */
-function checkCoordinator(producerId: number, producer: Producer, marker: EndMarker | null): void {
+function checkCoordinator(
+  producerId: WideInt64,
+  producer: Producer,
+  marker: EndMarker | null,
+): void {
   if (marker === null || marker.coordinatorEpoch >= producer.coordinatorEpoch) return;
   throw new KafkaError(
     "TRANSACTION_COORDINATOR_FENCED",
@@ -381,6 +386,6 @@ function firstSequence(batch: StoredBatch): number {
   return sequence >= 0 ? sequence : sequence + INT32_MAX + 1;
 }
 
-function outOfOrder(producerId: number, detail: string): KafkaError {
+function outOfOrder(producerId: WideInt64, detail: string): KafkaError {
   return new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `producer ${producerId}: ${detail}`);
 }

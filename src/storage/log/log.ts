@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
+import type { WideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -238,7 +239,7 @@ export class Log {
   }
 
   /** Whether the log has state for the producer, or has recently expired it. */
-  hasSeenProducer(producerId: number): boolean {
+  hasSeenProducer(producerId: WideInt64): boolean {
     return this.#state.producers.hasSeen(producerId);
   }
 

@@ -1,5 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
 import { DiskError } from "../../base/disk.ts";
+import { maxInt64, toWideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { LogReadOptions, SegmentSummary } from "./types.ts";
@@ -86,8 +87,7 @@ export class LogReads {
     endOffset: number,
     offload: Offload,
   ): Promise<TimestampedOffset | null> {
-    // Record timestamps are clamped to the safe integer range too.
-    const target = Math.min(Math.max(Number(timestampMs), -1), Number.MAX_SAFE_INTEGER);
+    const target = maxInt64(toWideInt64(timestampMs), -1);
     const dependencies = { clock: this.#clock, offload };
     return await this.#runRead(() =>
       findFirstAtOrAfter(dependencies, this.#log.segments.list, target, this.#range(endOffset)),

@@ -1,8 +1,10 @@
 import type { Clock } from "../../base/clock.ts";
+import { clampInt64, maxInt64, type WideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
+  batchExactMaxTimestamp,
   batchLastOffset,
   batchLeaderEpoch,
   batchMaxTimestamp,
@@ -20,7 +22,7 @@ const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
 /** The record found by a timestamp lookup. */
 export interface TimestampedOffset {
   readonly offset: number;
-  readonly timestampMs: number;
+  readonly timestampMs: WideInt64;
   readonly leaderEpoch: number;
 }
 
@@ -52,7 +54,7 @@ class IndexMismatchError extends Error {
 export async function findFirstAtOrAfter(
   dependencies: SearchDependencies,
   segments: readonly Segment[],
-  timestampMs: number,
+  timestampMs: WideInt64,
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   for (const segment of segmentsIn(segments, range)) {
@@ -77,8 +79,8 @@ export async function findMaxTimestamp(
   // Search newest first. The max is usually there, and the indexes then rule out the older
   // segments.
   for (const segment of segmentsIn(segments, range).reverse()) {
-    const minMs: number = best?.timestampMs ?? 0;
-    const found = await withRebuild(segment, (view) =>
+    const minMs: WideInt64 = best?.timestampMs ?? 0;
+    const found: TimestampedOffset | null = await withRebuild(segment, (view) =>
       searchMaxTimestamp(dependencies, segment, view, minMs, range),
     );
     best = found ?? best;
@@ -118,12 +120,14 @@ async function searchSegment(
   dependencies: SearchDependencies,
   segment: Segment,
   view: SegmentView,
-  timestampMs: number,
+  timestampMs: WideInt64,
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   const { times, offsets } = view.indexes;
-  if (view.indexes.maxTimestamp.timestampMs < timestampMs) return null;
-  const before = times.lastBefore(timestampMs);
+  // The indexes hold clamped timestamps.
+  const indexedMs = clampInt64(timestampMs);
+  if (view.indexes.maxTimestamp.timestampMs < indexedMs) return null;
+  const before = times.lastBefore(indexedMs);
   // An entry past the range cannot be validated, because its batch may not be written yet.
   const isInRange = before === null || before.offset < range.endOffset;
   let entry = isInRange ? before : times.lastBelowOffset(range.endOffset);
@@ -155,7 +159,7 @@ async function* recordsIn(
   { clock, offload }: SearchDependencies,
   batch: Buffer,
   { startOffset, endOffset }: SearchRange,
-): AsyncGenerator<TimestampOffset> {
+): AsyncGenerator<Omit<TimestampedOffset, "leaderEpoch">> {
   const slices = new BatchTimeSlice(clock);
   try {
     const body = await decompressBatch(batch, 0, offload, MAX_DECOMPRESSED_BYTES);
@@ -166,7 +170,7 @@ async function* recordsIn(
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     const offset = Math.max(startOffset, batchBaseOffset(batch));
-    yield { offset, timestampMs: batchMaxTimestamp(batch) };
+    yield { offset, timestampMs: batchExactMaxTimestamp(batch) };
   }
 }
 
@@ -182,7 +186,7 @@ async function nextCandidate(
     readonly position: number;
     readonly entry: TimestampOffset | null;
     readonly range: SearchRange;
-    readonly timestampMs: number;
+    readonly timestampMs: WideInt64;
   },
 ): Promise<{ readonly batch: Buffer | null; readonly endPosition: number }> {
   // Wrapped in an object because TypeScript's narrowing ignores assignments in callbacks.
@@ -196,7 +200,7 @@ async function nextCandidate(
     (bytes, at) => {
       if (batchBaseOffset(bytes, at) >= from.range.endOffset) return "stop";
       entryCheck.check(bytes, at);
-      const isEarlier = batchMaxTimestamp(bytes, at) < from.timestampMs;
+      const isEarlier = batchExactMaxTimestamp(bytes, at) < from.timestampMs;
       if (isEarlier || batchLastOffset(bytes, at) < from.range.startOffset) return "continue";
       found.batch = copyOf(bytes, at);
       return "stop";
@@ -218,17 +222,17 @@ async function searchMaxTimestamp(
   dependencies: SearchDependencies,
   segment: Segment,
   view: SegmentView,
-  minMs: number,
+  minMs: WideInt64,
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   const max = await maxBatchTimestamp(dependencies, segment, view, range);
-  if (max.timestampMs < minMs) return null;
-  if (max.offset >= range.startOffset) {
+  if (max.timestampMs < clampInt64(minMs)) return null;
+  if (max.offset >= range.startOffset && max.timestampMs < Number.MAX_SAFE_INTEGER) {
     const { timestampMs } = max;
     const found = await searchSegment(dependencies, segment, view, timestampMs, range);
     if (found !== null) return found;
   }
-  // The record with the max timestamp was deleted or compacted away.
+  // The record with the max timestamp was deleted or compacted away, or the index has clamped it.
   const remainingMaxMs = await scanMaxTimestamp(dependencies, segment, view, range);
   if (remainingMaxMs < minMs) return null;
   return await searchSegment(dependencies, segment, view, remainingMaxMs, range);
@@ -243,23 +247,23 @@ async function scanMaxTimestamp(
   segment: Segment,
   view: SegmentView,
   range: SearchRange,
-): Promise<number> {
+): Promise<WideInt64> {
   const entry = view.indexes.offsets.floor(range.startOffset);
   const startPosition = entry?.position ?? 0;
   const found: { partialBatch: Buffer | null } = { partialBatch: null };
-  let maxMs = -1;
+  let maxMs: WideInt64 = -1;
   await visitValidBatches(dependencies, segment, view, startPosition, (bytes, at, position) => {
     const lastOffset = batchLastOffset(bytes, at);
     if (position === entry?.position && lastOffset !== entry.offset) throwIndexMismatch("offset");
     if (batchBaseOffset(bytes, at) >= range.endOffset) return "stop";
     if (lastOffset < range.startOffset || batchRecordCount(bytes, at) === 0) return "continue";
     if (batchBaseOffset(bytes, at) < range.startOffset) found.partialBatch = copyOf(bytes, at);
-    else maxMs = Math.max(maxMs, batchMaxTimestamp(bytes, at));
+    else maxMs = maxInt64(maxMs, batchExactMaxTimestamp(bytes, at));
     return "continue";
   });
   if (found.partialBatch === null) return maxMs;
   for await (const { timestampMs } of recordsIn(dependencies, found.partialBatch, range)) {
-    maxMs = Math.max(maxMs, timestampMs);
+    maxMs = maxInt64(maxMs, timestampMs);
   }
   return maxMs;
 }

@@ -70,7 +70,7 @@ export class OffsetCommitter {
       });
       const [group] = groups;
       if (group?.errorCode !== 0) throw new Error(`OffsetFetch: error ${group?.errorCode}`);
-      return group.topics[0]?.partitions[0]?.committedOffset ?? -1;
+      return Number(group.topics[0]?.partitions[0]?.committedOffset ?? -1);
     } finally {
       client.close();
     }

@@ -3,7 +3,7 @@ import { type Random, randomBelow, SeededRandom } from "../../../src/base/random
 import { ZERO_UUID } from "../../../src/base/ids.ts";
 import { type Api, APIS, requestHeaderVersion } from "../../../src/protocol/apis.ts";
 import { codecFor } from "../../../src/protocol/codec/codec.ts";
-import { errorName, ProtocolError } from "../../../src/protocol/errors/kafka-error.ts";
+import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import {
   decodeResponseHeader,
   encodeRequestFrame,
@@ -64,8 +64,6 @@ interface FuzzRequest {
    */
   readonly isHeaderValid: boolean;
 }
-
-type PreparedVector = Vector & { readonly isGrounded: boolean };
 
 /**
  * Sends `count` mostly mutated requests to an in-process broker, covering every API and version
@@ -219,7 +217,7 @@ class BrokerFuzzer {
     const random = new SeededRandom(`${this.#seed}/broker/${index}`);
     const group = must(this.#groups[index % this.#groups.length], "the index must be in range");
     const vector = this.#makeVector(random, group, index);
-    const isValid = vector.isGrounded && randomBelow(random, VALID_SHARE) === 0;
+    const isValid = randomBelow(random, VALID_SHARE) === 0;
     const isHeaderHit = !isValid && randomBelow(random, HEADER_SHARE) === 0;
     const sizeError =
       !isValid && randomBelow(random, WRONG_SIZE_SHARE) === 0
@@ -255,37 +253,25 @@ class BrokerFuzzer {
   /**
    * Picks a golden request and rewrites it to refer to this broker's topics, groups and producers.
    */
-  #makeVector(random: Random, { api, version, vectors }: Group, index: number): PreparedVector {
+  #makeVector(random: Random, { api, version, vectors }: Group, index: number): Vector {
     const client = { correlationId: index, clientId: "fuzz" };
     const golden = pick(random, vectors);
     const writer = new Writer();
     encodeRequestHeader(writer, api, version, client);
     const bodyOffset = writer.length;
-    const grounded = this.#groundedBody(random, api, version, golden);
-    const body = grounded ?? golden.bytes.subarray(golden.bodyOffset);
+    const body = this.#groundedBody(random, api, version, golden);
     const bytes = Buffer.concat([...writer.finish(), body]);
     const headerSites: Site[] = [];
     const bodySites: Site[] = [];
     findSites(bytes, planOf(requestHeader, requestHeaderVersion(api, version)), 0, headerSites);
     findSites(bytes, planOf(api.request, version), bodyOffset, bodySites);
-    return { bytes, bodyOffset, headerSites, bodySites, isGrounded: grounded !== null };
+    return { bytes, bodyOffset, headerSites, bodySites };
   }
 
-  /**
-   * Returns the rewritten body, or null if the vector has an int64 that the codec rejects and must
-   * be sent as is.
-   */
-  #groundedBody(random: Random, api: Api, version: number, golden: Vector): Buffer | null {
+  #groundedBody(random: Random, api: Api, version: number, golden: Vector): Buffer {
     const codec = codecFor(api.request, version);
-    try {
-      const value = codec.decode(golden.bytes, golden.bodyOffset) as Fields;
-      return codec.encode(
-        ground(planOf(api.request, version), value, this.#world, random, api.key),
-      );
-    } catch (error) {
-      if (error instanceof ProtocolError && error.kind === "unsafe-int64") return null;
-      throw error;
-    }
+    const value = codec.decode(golden.bytes, golden.bodyOffset) as Fields;
+    return codec.encode(ground(planOf(api.request, version), value, this.#world, random, api.key));
   }
 
   /**

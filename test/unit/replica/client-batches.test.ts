@@ -6,6 +6,7 @@ import {
   batchCompression,
   batchMaxTimestamp,
   isBatchCrcValid,
+  stampLogAppendTime,
   stampMaxTimestamp,
   validateClientBatch,
   withBody,
@@ -195,4 +196,11 @@ describe("ClientBatches with recompression", () => {
     order.push("decompressed");
     expect(order).toEqual(["event loop tick", "decompressed"]);
   });
+});
+
+test("only a CreateTime topic accepts a batch marked as LogAppendTime, and resets its type", async () => {
+  const batch = sent("none");
+  stampLogAppendTime(batch, 0, NOW_MS);
+  expect(() => prepare(batch, { timestampType: "LogAppendTime" })).toThrow("must not set");
+  expect(await prepare(batch, {})).toEqual(sent("none"));
 });

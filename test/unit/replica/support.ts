@@ -191,7 +191,7 @@ export class FakeLog implements PartitionLog {
     return this.batches.reduce((epoch, each) => Math.max(epoch, batchLeaderEpoch(each)), -1);
   }
 
-  hasSeenProducer(producerId: number): boolean {
+  hasSeenProducer(producerId: number | bigint): boolean {
     return this.batches.some((each) => batchProducerId(each) === producerId);
   }
 

@@ -1,4 +1,13 @@
-import { exactInt64, type Infer, int32, int64, message, string, uuid } from "../../codec/schema.ts";
+import {
+  exactInt64,
+  type Infer,
+  int32,
+  int64,
+  message,
+  string,
+  uuid,
+  wideInt64,
+} from "../../codec/schema.ts";
 
 /** Kafka's OffsetCommitKey. */
 export const offsetCommitKey = message(
@@ -14,7 +23,7 @@ export const offsetCommitValue = message(
   "OffsetCommitValue",
   { apiKey: 1, versions: "0-4", flexible: "4+" },
   {
-    offset: int64(),
+    offset: wideInt64(),
     leaderEpoch: int32({ versions: "3+", default: -1, ignorable: true }),
     metadata: string(),
     commitTimestamp: int64(),
@@ -38,7 +47,7 @@ export type LegacyOffsetCommitKey = Infer<typeof legacyOffsetCommitKey>;
 export const legacyOffsetCommitValue = message(
   "LegacyOffsetCommitValue",
   { apiKey: 0, versions: "0" },
-  { offset: int64(), metadata: string(), commitTimestamp: int64() },
+  { offset: wideInt64(), metadata: string(), commitTimestamp: int64() },
 );
 
 export type LegacyOffsetCommitValue = Infer<typeof legacyOffsetCommitValue>;

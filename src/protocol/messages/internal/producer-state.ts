@@ -7,6 +7,7 @@ import {
   int64,
   message,
   uint32,
+  wideInt64,
 } from "../../codec/schema.ts";
 
 /** Kafka's ProducerSnapshot. */
@@ -16,7 +17,7 @@ export const producerSnapshot = message(
   {
     crc: uint32(),
     producerEntries: array({
-      producerId: int64(),
+      producerId: wideInt64(),
       epoch: int16(),
       lastSequence: int32(),
       lastOffset: int64(),

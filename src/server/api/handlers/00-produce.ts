@@ -1,8 +1,9 @@
 import { APIS } from "../../../protocol/apis.ts";
-import { errorCode, KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ProduceRequest } from "../../../protocol/messages/00-produce.ts";
 import {
   batchCompression,
+  isSingleBatch,
   isTransactional,
   validateClientBatch,
 } from "../../../protocol/records/batch.ts";
@@ -81,6 +82,14 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 
 const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
 
+/** The rejections of a well-framed batch for which Kafka also returns the log start offset. */
+const ERRORS_WITH_LOG_START: ReadonlySet<ErrorName> = new Set([
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+  "INVALID_PRODUCER_EPOCH",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+]);
+
 export interface ProduceDependencies {
   readonly replicas: ReplicaManager;
   readonly clientBatches: ClientBatches;
@@ -93,7 +102,9 @@ export function produceHandler(
 ): TypedApiHandler<typeof APIS.produce.request, typeof APIS.produce.response> {
   return handlerFor(APIS.produce, (request, context) => {
     const append = new ProduceAppend(dependencies, request, context);
-    const responses = request.topicData.map((topic) => append.topic(topic));
+    const responses = request.topicData
+      .filter(({ partitionData }) => partitionData.length > 0)
+      .map((topic) => append.topic(topic));
     return append.whenAppended(() =>
       request.acks === 0
         ? append.finishWithoutResponse()
@@ -221,24 +232,24 @@ class ProduceAppend {
       recordErrors: [],
       errorMessage: null,
     };
-    let traffic: Traffic | null = null;
+    let found: Partition | null = null;
     try {
       const partition = this.#find(topic, request, isById);
-      ({ traffic } = partition);
-      traffic.produceRequests += 1;
+      found = partition;
+      partition.traffic.produceRequests += 1;
       const result = this.#append(partition, request.records);
       if (result instanceof Promise) {
         this.#appending.push(
           result.then(
             (appended) => this.#appended(response, partition, appended),
-            (error: unknown) => this.#fail(response, toKafkaError(error), partition.traffic),
+            (error: unknown) => this.#reject(response, toKafkaError(error), partition, request),
           ),
         );
       } else {
         this.#appended(response, partition, result);
       }
     } catch (error) {
-      this.#fail(response, toKafkaError(error), traffic);
+      this.#reject(response, toKafkaError(error), found, request);
     }
     return response;
   }
@@ -299,6 +310,23 @@ class ProduceAppend {
   #failUnacknowledged(): void {
     for (const { response, traffic, ack } of this.#awaited) {
       if (ack.rejection !== null) this.#fail(response, ack.rejection, traffic);
+    }
+  }
+
+  /** Reports that a batch was not appended. */
+  #reject(
+    response: PartitionResponse,
+    rejection: KafkaError,
+    partition: Partition | null,
+    { records }: PartitionRequest,
+  ): void {
+    this.#fail(response, rejection, partition?.traffic ?? null);
+    if (
+      partition !== null &&
+      ERRORS_WITH_LOG_START.has(rejection.errorName) &&
+      isSingleBatch(records)
+    ) {
+      response.logStartOffset = partition.logStartOffset;
     }
   }
 

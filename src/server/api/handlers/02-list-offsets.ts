@@ -79,6 +79,7 @@ export function listOffsetsHandler(
     };
     const topics: { name: string; partitions: PartitionResponse[] }[] = [];
     for (const { name, partitions } of request.topics) {
+      if (partitions.length === 0) continue;
       const responses: PartitionResponse[] = [];
       topics.push({ name, partitions: responses });
       for (const partition of partitions) {

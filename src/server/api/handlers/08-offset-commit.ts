@@ -30,7 +30,9 @@ export function offsetCommitHandler(deps: {
   readonly topics: TopicLookup;
 }): TypedApiHandler<typeof APIS.offsetCommit.request, typeof APIS.offsetCommit.response> {
   return handlerFor(APIS.offsetCommit, async (request, { apiVersion }) => {
-    const plan = request.topics.map((topic) => planTopic(deps.topics, topic, apiVersion));
+    const plan = request.topics
+      .filter(({ partitions }) => partitions.length > 0)
+      .map((topic) => planTopic(deps.topics, topic, apiVersion));
     const offsets = plan.flatMap(({ offsets }) => offsets);
     // As in Kafka, a request with no valid partition never reaches the coordinator.
     const result =

@@ -1,3 +1,4 @@
+import { clampInt64 } from "../../../base/int64.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { DeleteRecordsRequest } from "../../../protocol/messages/21-delete-records.ts";
@@ -26,8 +27,9 @@ export function deleteRecordsHandler(dependencies: {
 }): TypedApiHandler<typeof APIS.deleteRecords.request, typeof APIS.deleteRecords.response> {
   const { replicas } = dependencies;
   return handlerFor(APIS.deleteRecords, async ({ topics, timeoutMs }) => {
+    const requested = topics.filter(({ partitions }) => partitions.length > 0);
     // Start all deletions before awaiting any, so that one checkpoint covers them all.
-    const responses = topics.map(async ({ name, partitions }) => ({
+    const responses = requested.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(
         partitions.map((each) => deleteFromPartition(replicas, name, each, timeoutMs)),
@@ -48,7 +50,11 @@ async function deleteFromPartition(
     const partition = replicas.find(replicas.topicByName(topic), partitionIndex, false);
     if (typeof partition === "string") throw new KafkaError(partition);
     const { deletions } = replicas;
-    const { lowWatermark, isTimedOut } = await deletions.deleteBefore(partition, offset, timeoutMs);
+    const { lowWatermark, isTimedOut } = await deletions.deleteBefore(
+      partition,
+      clampInt64(offset),
+      timeoutMs,
+    );
     const error = isTimedOut ? "REQUEST_TIMED_OUT" : "NONE";
     return { partitionIndex, lowWatermark, errorCode: errorCode(error) };
   } catch (error) {

@@ -1,3 +1,4 @@
+import type { WideInt64 } from "../../../base/int64.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, errorMessage, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { DescribeProducersResponse } from "../../../protocol/messages/61-describe-producers.ts";
@@ -50,7 +51,7 @@ function describePartition(
  * overwrite earlier ones.
  */
 function activeProducers({ log }: Partition): ActiveProducer[] {
-  const newest = new Map<number, ActiveProducer>();
+  const newest = new Map<WideInt64, ActiveProducer>();
   for (const entry of log.producerEntries()) {
     newest.set(entry.producerId, {
       producerId: entry.producerId,

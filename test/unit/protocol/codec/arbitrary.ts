@@ -1,5 +1,6 @@
 import { fc, type Arbitrary } from "../../../support/fast-check.ts";
 import { uuidFromBytes } from "../../../../src/base/ids.ts";
+import { toWideInt64 } from "../../../../src/base/int64.ts";
 import { apiByKey, APIS, CONTROLLER_APIS } from "../../../../src/protocol/apis.ts";
 import { METADATA_RECORDS } from "../../../../src/protocol/metadata-records.ts";
 import { defaultOf, type StructPlan, type TypePlan } from "../../../../src/protocol/codec/plan.ts";
@@ -98,6 +99,11 @@ function valueArbitrary(type: TypePlan): Arbitrary<unknown> {
       return fc.integer({ min: 0, max: 0xffffffff });
     case "int64":
       return fc.maxSafeInteger();
+    case "wideInt64":
+      return fc.oneof(
+        fc.maxSafeInteger(),
+        fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map(toWideInt64),
+      );
     case "exactInt64":
       return fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
     case "float64":

@@ -265,7 +265,9 @@ describe("codec selection", () => {
 });
 
 test("infers types from the schema", () => {
-  expectTypeOf<FetchRequest["topics"][number]["partitions"][number]["fetchOffset"]>().toBeNumber();
+  expectTypeOf<FetchRequest["topics"][number]["partitions"][number]["fetchOffset"]>().toEqualTypeOf<
+    number | bigint
+  >();
   expectTypeOf<FetchRequest["clusterId"]>().toEqualTypeOf<string | null>();
   expectTypeOf<
     FetchRequest["topics"][number]["partitions"][number]["highWatermark"]

@@ -40,6 +40,9 @@ describe("validateClientBatch", () => {
     const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
     expect(rejection(sent())).toBeNull();
     expect(rejection(sent(producer))).toBeNull();
+    expect(
+      rejection(sent({ ...producer, producerId: 2n ** 63n - 1n, producerEpoch: -1 })),
+    ).toBeNull();
     expect(rejection(sent({ ...producer, isTransactional: true }))).toBeNull();
     expect(rejection(sent({ compression: "gzip" }))).toBeNull();
   });
@@ -88,18 +91,12 @@ describe("validateClientBatch", () => {
     ],
     ["a control batch", "INVALID_RECORD", sent({ isControl: true })],
     ["a producer id without sequence", "INVALID_RECORD", sent({ producerId: 7, producerEpoch: 0 })],
-    ["a producer id without epoch", "INVALID_RECORD", sent({ producerId: 7, baseSequence: 0 })],
-    ["a transaction without producer id", "INVALID_RECORD", sent({ isTransactional: true })],
     [
-      "a producer id beyond 2^53",
-      "INVALID_RECORD",
-      changed(
-        (b) => b.writeBigInt64BE(2n ** 60n, 43),
-        sent({ producerId: 7, producerEpoch: 0, baseSequence: 0 }),
-      ),
+      "producer epoch -2",
+      "INVALID_PRODUCER_EPOCH",
+      sent({ producerId: 7, producerEpoch: -2, baseSequence: 0 }),
     ],
     ["codec 5", "INVALID_RECORD", changed((b) => b.writeInt16BE(5, 21))],
-    ["LogAppendTime", "INVALID_TIMESTAMP", changed((b) => b.writeInt16BE(8, 21))],
   ])("rejects %s with %s", (_name, errorName, records) => {
     expect(rejection(records)).toBe(errorName);
   });

@@ -49,9 +49,6 @@ describe("records", () => {
         fc.constantFrom(...COMPRESSION_TYPES),
         fc.nat(2 ** 40),
         async (records, compression, baseOffset) => {
-          // Timestamps are stored as deltas, which must be safe integers too.
-          const timestamps = records.map((record) => must(record.timestamp, "generated"));
-          fc.pre(timestamps.every((t) => Number.isSafeInteger(t - timestamps[0]!)));
           const batch = Buffer.concat([
             Buffer.alloc(3),
             buildBatch({ records, timestampMs: 5, compression }),

@@ -14,7 +14,7 @@ const NOW_MS = 1_800_000_000_000;
 const LAX: RecordRules = { needsKey: false, timestamps: null };
 const value = Buffer.from("v");
 
-function validate(batch: Buffer, rules: RecordRules = LAX): number {
+function validate(batch: Buffer, rules: RecordRules = LAX): number | bigint {
   return validateRecords(batch, batch.subarray(BATCH_OVERHEAD), rules);
 }
 
@@ -59,7 +59,7 @@ describe("validateRecords with valid records", () => {
     fc.assert(
       fc.property(records, (all) => {
         const batch = buildBatch({ records: all, timestampMs: 5 });
-        const expected = Math.max(-1, ...all.map(({ timestamp = -1 }) => timestamp));
+        const expected = Math.max(-1, ...all.map(({ timestamp = -1 }) => Number(timestamp)));
         expect(validate(batch)).toBe(expected);
       }),
     );

@@ -76,7 +76,7 @@ test("a coordinator that loads during a pending write sees that commit", async (
   const running = await start(disk);
   const log = partitionCoordinatorLog(running.replicas.partition("t", 0)!);
   const world = new GroupWorld();
-  const fetched = async (): Promise<number | string> => {
+  const fetched = async (): Promise<number | bigint | string> => {
     for (;;) {
       const found = await world.fetch().catch(String);
       if (found !== "Error: COORDINATOR_LOAD_IN_PROGRESS") return found;

@@ -146,7 +146,7 @@ describe("fetching", () => {
     world.log.autoCommit = false;
     world.startCommit(2);
     await world.clock.runUntilIdle();
-    let offset: number | undefined;
+    let offset: number | bigint | undefined;
     void world.coordinator
       .fetchOffsets(
         {

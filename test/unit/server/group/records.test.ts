@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import { ZERO_UUID } from "../../../../src/base/ids.ts";
+import { toWideInt64 } from "../../../../src/base/int64.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import {
   decodeGroupRecord,
@@ -96,11 +97,10 @@ describe("__consumer_offsets records", () => {
     const versions = new Set<number>();
     for (const vector of vectors("internal-records.jsonl.gz", "OffsetCommitValue")) {
       const { offset, commitTimestamp, metadata } = vector.json;
-      if (![offset, commitTimestamp].every((value) => Number.isSafeInteger(Number(value))))
-        continue;
+      if (!Number.isSafeInteger(Number(commitTimestamp))) continue;
       const record = decodeGroupRecord(key, Buffer.from(vector.prefixedHex, "hex"));
       expect(record!.value).toMatchObject({
-        offset: Number(offset),
+        offset: toWideInt64(BigInt(String(offset))),
         commitTimestampMs: Number(commitTimestamp),
         metadata,
       });

@@ -5,6 +5,8 @@ import {
   batchBaseSequence,
   batchCompression,
   batchDeleteHorizonMs,
+  batchExactMaxTimestamp,
+  batchExactProducerId,
   batchLastOffset,
   batchLastSequence,
   batchMaxTimestamp,
@@ -269,4 +271,17 @@ test("rejects a batch with malformed records instead of rewriting it", async () 
   const batch = batchOf(["a=1"]);
   batch.writeInt32BE(2, 57);
   await expect(compact(batch)).rejects.toMatchObject({ code: 2 });
+});
+
+test("keeps timestamps and a producer id beyond 2^53 exactly when it sets a delete horizon", async () => {
+  const [min, max] = [-(2n ** 63n), 2n ** 63n - 1n];
+  const timestamps = [max, min, max - 1n];
+  const batch = batchOf([], {
+    records: records("a=1", "b", "c=3").map((each, i) => ({ ...each, timestamp: timestamps[i]! })),
+    producerId: max,
+  });
+  const remaining = await compact(batch, { newest: { a: 200 } });
+  expect(await read(remaining)).toEqual([`101 b @${min}`, `102 c=3 @${max - 1n}`]);
+  expect(batchExactMaxTimestamp(remaining!)).toBe(max - 1n);
+  expect(batchExactProducerId(remaining!)).toBe(max);
 });

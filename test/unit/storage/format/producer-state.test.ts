@@ -202,3 +202,17 @@ test("ignores implausibly large producer ids when tracking the max", () => {
   }
   expect(state.maxProducerId).toBe(700);
 });
+
+test("tells neighboring producer ids beyond 2^53 apart, also after a snapshot", () => {
+  const ids = [2n ** 63n - 1n, 2n ** 63n - 2n, 2n ** 53n, 2 ** 53 - 1];
+  const batches = ids.map((producerId, baseOffset) =>
+    batchOf(1, 5, { producerId, producerEpoch: 0, baseSequence: 0, baseOffset }),
+  );
+  const state = new ProducerState();
+  for (const batch of batches) state.update(batch, 0, 0);
+  const entries = decodeProducerSnapshot(encodeProducerSnapshot(state.snapshot()));
+  expect(entries.map(({ producerId }) => producerId)).toEqual(ids);
+  const restored = ProducerState.restore(entries, 0);
+  expect(batches.map((batch) => restored.check(batch)?.baseOffset)).toEqual([0, 1, 2, 3]);
+  expect(restored.maxProducerId).toBe(-1);
+});

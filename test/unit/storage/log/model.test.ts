@@ -118,8 +118,8 @@ class Model {
       if (completed?.isAborted === true) aborted.push(completed);
     }
     for (const entry of this.#producers.snapshot()) {
-      this.#sequences.set(entry.producerId, entry.lastSequence + 1);
-      if (entry.currentTxnFirstOffset >= 0) this.#open.add(entry.producerId);
+      this.#sequences.set(Number(entry.producerId), entry.lastSequence + 1);
+      if (entry.currentTxnFirstOffset >= 0) this.#open.add(Number(entry.producerId));
     }
     return { aborted };
   }
@@ -246,8 +246,8 @@ class Run {
     expect(log.failure).toBeNull();
     expect(await readAll(log)).toEqual(model.visible);
     // The producer state must match, however much of it was loaded from a snapshot.
-    const byProducer = (state: { producerId: number }[]): unknown =>
-      state.toSorted((a, b) => a.producerId - b.producerId);
+    const byProducer = (state: { producerId: number | bigint }[]): unknown =>
+      state.toSorted((a, b) => Number(a.producerId) - Number(b.producerId));
     expect(byProducer([...log.producerEntries()])).toEqual(byProducer(model.producers.snapshot()));
     // Every offset must map to the leader epoch of its batch.
     for (const batch of model.visible) {

@@ -75,3 +75,28 @@ test("a lookup never returns a corrupt batch, and still finds the others", async
   });
   expect(good.length).toBeGreaterThan(30);
 });
+
+test("finds timestamps beyond 2^53 exactly, across segments and after a restart", async () => {
+  const offload = await InlineOffload.open();
+  const world = logWorld();
+  const config = { ...CONFIG, timestampAfterMaxMs: Infinity };
+  const log = await world.open(config);
+  const times = Array.from({ length: COUNT }, (_, i) => 2n ** 62n + BigInt(timeOf(i)));
+  for (const timestamp of times) {
+    const records = [{ key: null, value: Buffer.alloc(100), timestamp }];
+    log.append(batchOf(1, 0, { records }), CLIENT);
+  }
+  await log.close();
+  const opened = await world.open(config, { isClean: true });
+  const firstAtOrAfter = (target: bigint) => {
+    const offset = times.findIndex((time) => time >= target);
+    return { offset, timestampMs: times[offset] };
+  };
+  for (const time of times) {
+    expect(await opened.findByTimestamp(time, COUNT, offload)).toMatchObject(firstAtOrAfter(time));
+  }
+  const max = times.reduce((a, b) => (a > b ? a : b));
+  expect(await opened.findMaxTimestamp(COUNT, offload)).toMatchObject(firstAtOrAfter(max));
+  expect(await opened.findByTimestamp(max + 1n, COUNT, offload)).toBeNull();
+  await opened.close();
+});

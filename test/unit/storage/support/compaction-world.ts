@@ -234,7 +234,7 @@ function toFoundRecord(record: Awaited<ReturnType<typeof readBatchRecords>>[numb
     offset: record.offset,
     key: String(record.key),
     value: record.value === null ? null : String(record.value),
-    timestamp: record.timestamp,
+    timestamp: Number(record.timestamp),
     header: record.headers.map(({ value }) => String(value)).join(),
   };
 }

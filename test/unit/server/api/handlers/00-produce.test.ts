@@ -85,7 +85,7 @@ async function partitionsOf(sent: Sent): Promise<
 
 async function errorOf(sent: Sent): Promise<string> {
   const [partition] = await partitionsOf(sent);
-  expect(partition).toMatchObject({ baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 });
+  expect(partition).toMatchObject({ baseOffset: -1, logAppendTimeMs: -1 });
   return partition!.error;
 }
 
@@ -516,4 +516,13 @@ describe("Produce in a multi-node cluster", () => {
       expect(lookups).toEqual([{ topic: "t", partitionIndex: 1, listenerName: "PLAINTEXT" }]);
     },
   );
+});
+
+test("an error includes the log start offset only if a well-framed batch was invalid", async () => {
+  const node = await lead();
+  const rejected = async (records: Buffer) =>
+    (await partitionsOf(send(node, [["t", 0, records]])))[0];
+  const error = "INVALID_RECORD";
+  expect(await rejected(batch(1, { baseOffset: 1 }))).toMatchObject({ error, logStartOffset: 0 });
+  expect(await rejected(batch().subarray(0, -1))).toMatchObject({ error, logStartOffset: -1 });
 });

@@ -86,3 +86,16 @@ test("honors the request's retention time in versions 2 to 4", async () => {
   await world.clock.advance(600_000);
   expect(await world.fetchAll()).toEqual(["topic-1=11"]);
 });
+
+test.each([2n ** 63n - 1n, 2n ** 53n + 1n, -(2n ** 63n)])(
+  "stores offset %s exactly, also for the next coordinator",
+  async (committedOffset) => {
+    const { world, call } = await openHandler();
+    const body = request(9, 0);
+    const partitions = [{ ...body.topics[0]!.partitions[0]!, committedOffset }];
+    const topics = [{ ...body.topics[0]!, partitions }];
+    expect(await call(9, { ...body, topics })).toEqual([["NONE"]]);
+    expect(await world.fetch()).toBe(committedOffset);
+    expect(await (await GroupWorld.open({}, world.log)).fetch()).toBe(committedOffset);
+  },
+);

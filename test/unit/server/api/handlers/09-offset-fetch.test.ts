@@ -159,3 +159,12 @@ test("returns NOT_COORDINATOR for the group, or for each partition in v1", async
     }
   }
 });
+
+test("returns an offset of 2^63 - 1 exactly in every version", async () => {
+  const { world, handler, call } = await openHandler();
+  await world.commit(2n ** 63n - 1n);
+  for (const version of versionsOf(handler)) {
+    const [group] = await call(version, { groupId: "group", topics: REQUESTED_TOPICS });
+    expect(group!.topics[0]!.partitions[0]!.committedOffset).toBe(2n ** 63n - 1n);
+  }
+});

@@ -12,7 +12,7 @@ type Result = [error: string, lowWatermark: number];
 /** Deletes the records below `offsets[i]` in partition i of one topic. */
 async function remove(
   node: Node,
-  offsets: readonly number[],
+  offsets: readonly (number | bigint)[],
   { topic = "t", version = 2 } = {},
 ): Promise<Result[]> {
   const response = await call(deleteRecordsHandler(node), new FakeContext(version), {
@@ -159,3 +159,10 @@ describe("DeleteRecords", () => {
     },
   );
 });
+
+test.each([2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)])(
+  "offset %s is out of range",
+  async (offset) => {
+    expect(await remove(await lead(), [offset])).toEqual([["OFFSET_OUT_OF_RANGE", -1]]);
+  },
+);

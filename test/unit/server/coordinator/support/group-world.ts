@@ -1,6 +1,7 @@
 import type { Offload } from "../../../../../src/base/offload.ts";
 import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import { ZERO_UUID } from "../../../../../src/base/ids.ts";
+import type { WideInt64 } from "../../../../../src/base/int64.ts";
 import { SeededRandom } from "../../../../../src/base/random.ts";
 import { type ErrorName, errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { decompressSync } from "../../../../../src/protocol/records/compression.ts";
@@ -201,7 +202,7 @@ export class GroupWorld {
   }
 
   /** Starts committing `offset` for partition 0 of "topic", unless `request` overrides that. */
-  startCommit(offset: number, request: Partial<CommitRequest> = {}) {
+  startCommit(offset: WideInt64, request: Partial<CommitRequest> = {}) {
     return watch(
       this.coordinator.commitOffsets({
         apiVersion: 9,
@@ -216,7 +217,7 @@ export class GroupWorld {
     );
   }
 
-  async commit(offset: number, request: Partial<CommitRequest> = {}): Promise<ErrorName[]> {
+  async commit(offset: WideInt64, request: Partial<CommitRequest> = {}): Promise<ErrorName[]> {
     const result = this.startCommit(offset, request);
     await this.clock.runUntilIdle();
     const { value } = result;
@@ -228,7 +229,7 @@ export class GroupWorld {
    * Returns the committed offset of partition 0 of "topic", or -1. Throws an Error whose message is
    * the Kafka error name.
    */
-  async fetch(groupId = "group", requireStable = false): Promise<number> {
+  async fetch(groupId = "group", requireStable = false): Promise<WideInt64> {
     const result = watch(
       this.coordinator.fetchOffsets(
         { groupId, topics: [{ topic: "topic", topicId: ZERO_UUID, partitionIndexes: [0] }] },
@@ -292,7 +293,7 @@ export function member(response: JoinGroupResponse): Member {
   return { memberId: response.memberId, generationId: response.generationId };
 }
 
-export function offsetOf(topic: string, partitionIndex: number, offset: number, metadata = "") {
+export function offsetOf(topic: string, partitionIndex: number, offset: WideInt64, metadata = "") {
   return { topic, topicId: ZERO_UUID, partitionIndex, offset, leaderEpoch: -1, metadata };
 }
 
