@@ -6,6 +6,7 @@ import {
   type ListenerLimitKey,
   parseIpOverrides,
 } from "./config/connection-limits.ts";
+import { metadataLogDirOf } from "./config/directories.ts";
 import type { BrokerConfig } from "./config/keys.ts";
 import { isSingleNodeCluster } from "./config/quorum.ts";
 import { peerTlsOf } from "./config/tls.ts";
@@ -28,6 +29,7 @@ const MINUTE_MS = 60 * 1000;
 export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
   return {
     logDirs: config["log.dirs"],
+    metadataLogDir: metadataLogDirOf(config),
     nodeId: config["node.id"],
     clusterId: config["holdfast.cluster.id"],
     mayGenerateClusterId: isSingleNodeCluster(config, config.hostName),

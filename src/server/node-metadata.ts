@@ -62,7 +62,7 @@ export interface NodeMetadata {
 }
 
 /**
- * Opens the metadata log in the first log directory, connects to the other nodes if there are any,
+ * Opens the metadata log in metadata.log.dir, connects to the other nodes if there are any,
  * and replays the committed metadata. In a new cluster it waits until the quorum has formed (rule
  * `quorum-bootstrap`).
  *
@@ -105,7 +105,7 @@ export async function openNodeMetadata(
     };
     const self = {
       nodeId,
-      directoryId: metadataDirectory(logs).directoryId,
+      directoryId: logs.metadataDirectory.directoryId,
       endpoints: [endpoint],
     };
     void autoJoinQuorum({ raft, metadata, timers, logger, signal: dependencies.signal }, self);
@@ -143,7 +143,7 @@ async function openPeers(
 ): Promise<NodePeers> {
   const { clock, random, logger, openRpc } = ports;
   const { clusterId } = logs;
-  const { directoryId } = metadataDirectory(logs);
+  const { directoryId } = logs.metadataDirectory;
   const peers = await NodePeers.open(
     { clock, logger, openRpc, timers, random: random.fork("peers") },
     options,
@@ -184,7 +184,7 @@ async function openRaft(
   node: LateComponents,
 ): Promise<RaftDriver> {
   const { disk, clock, logger, random } = ports;
-  const { path: logDirectory, directoryId } = metadataDirectory(logs);
+  const { path: logDirectory, directoryId } = logs.metadataDirectory;
   const raftOptions = {
     logDirectory,
     nodeId,
@@ -231,17 +231,6 @@ function peerValidators(node: LateComponents): Pick<RaftPeers, "isRegistered" | 
     isRegistered: ({ nodeId, directoryId }) =>
       node.metadata?.pendingImage.brokers.get(nodeId)?.logDirs.includes(directoryId) === true,
     validateRecord: (value) => void decodeMetadataRecord(value),
-  };
-}
-
-function metadataDirectory(logs: LogManager) {
-  const { path, directoryId } = must(
-    logs.directories[0],
-    "at least one log directory must be configured",
-  );
-  return {
-    path,
-    directoryId: must(directoryId, "the first log directory must have a directory id"),
   };
 }
 

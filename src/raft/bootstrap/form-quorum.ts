@@ -26,7 +26,7 @@ export interface FormQuorumPorts {
 }
 
 export interface FormQuorumOptions {
-  /** The first of the node's log directories, which holds the metadata log. */
+  /** The log directory that holds the metadata log. */
   readonly logDirectory: string;
   readonly self: ReplicaKey;
   readonly clusterId: string;

@@ -28,9 +28,7 @@ export function validateValues(values: BrokerValues): BrokerValues {
     throw new ConfigError(`${key}=0: must be at least 1, or negative to retain records forever`);
   }
   parseIpOverrides(values["max.connections.per.ip.overrides"]);
-  const checked = { ...values, "log.dirs": directoriesOf(values) };
-  checkMetadataDirectory(checked);
-  return checked;
+  return { ...values, "log.dirs": directoriesOf(values) };
 }
 
 /**
@@ -78,13 +76,4 @@ function directoriesOf(values: BrokerValues): readonly string[] {
     throw new ConfigError("log.dirs is empty. Set it to a data directory.");
   }
   return directories;
-}
-
-function checkMetadataDirectory(values: BrokerValues): void {
-  const directory = values["metadata.log.dir"];
-  if (directory === null || directory === values["log.dirs"][0]) return;
-  throw new ConfigError(
-    `metadata.log.dir=${directory}: the metadata log must be in the first directory of log.dirs. ` +
-      `Remove metadata.log.dir, or list ${directory} first in log.dirs.`,
-  );
 }

@@ -85,7 +85,7 @@ export const NODE_KEYS = {
       "If not set, consumers always fetch from the leader.",
   ),
   "metadata.log.dir": optionalString(
-    "The directory of the metadata log. If set, it must be the first directory in log.dirs.",
+    "The directory of the metadata log. It holds partitions only if log.dirs lists it too. If not set, the first directory in log.dirs is used.",
   ),
 } as const;
 

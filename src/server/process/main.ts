@@ -9,6 +9,7 @@ import { DirectoryError } from "../../storage/manager/log-manager.ts";
 import type { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
 import { type Broker, createBroker } from "../broker.ts";
 import { type CommandLine, EXIT_CODES } from "./command-line.ts";
+import { metadataLogDirOf } from "../config/directories.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
 import { AdminHttp, openAdminPort } from "../http/admin-http.ts";
@@ -57,8 +58,8 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     limits: maxOpenFiles === null ? {} : { maxOpenFiles },
     onMetadataLost: (error: DiskError) => void lifecycle.metadataLost(error),
   };
-  const [directory = ""] = config["log.dirs"];
   const adminAddress = config["holdfast.admin.address"];
+  const directory = metadataLogDirOf(config);
   try {
     const admin =
       adminAddress === "" ? null : await AdminHttp.load(() => lifecycle.broker, ports.clock);
@@ -285,7 +286,7 @@ function isBadConfiguration(error: unknown): boolean {
       "OTHER_CLUSTER",
       "NO_CLUSTER_ID",
       "NOT_WRITABLE",
-      "NOT_FIRST",
+      "MISPLACED_METADATA_LOG",
       "LISTED_TWICE",
     ].includes(error.code)
   );

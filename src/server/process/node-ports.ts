@@ -7,6 +7,7 @@ import { SystemRandom } from "../../base/random.ts";
 import { NodeDisk } from "../../storage/disk/node-disk.ts";
 import { restorePageCache } from "../../storage/disk/page-cache-image.ts";
 import { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
+import { allDirectoriesOf } from "../config/directories.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { votersOf } from "../config/quorum.ts";
 import { DiskFaults } from "./disk-faults.ts";
@@ -46,7 +47,7 @@ export async function nodePorts(
   const peerFaults = maybePeerFaults(config, { clock, logger });
   if (peerFaults !== null) onFaults(peerFaults);
   const nodeDisk = new NodeDisk({ clock, random });
-  for (const directory of config["log.dirs"]) {
+  for (const directory of allDirectoriesOf(config)) {
     if (await restorePageCache(nodeDisk, directory)) {
       logger.info({ directory }, "Restored the emulated page cache saved by the previous process");
     }
@@ -93,7 +94,7 @@ function maybeVolatile(
 ): VolatileDisk | null {
   if (config["holdfast.disk.page.cache"] === "os") return null;
   return new VolatileDisk(dependencies, {
-    directories: config["log.dirs"],
+    directories: allDirectoriesOf(config),
     ageMs: config["holdfast.disk.page.cache.age.ms"].value,
     capacityBytes: config["holdfast.disk.page.cache.bytes"].value,
   });

@@ -1,3 +1,4 @@
+import { allDirectoriesOf } from "../config/directories.ts";
 import { readCommandLine } from "./command-line.ts";
 import { main } from "./main.ts";
 
@@ -12,7 +13,7 @@ export async function run(commandLine: readonly string[]): Promise<void> {
     process.exitCode = command.code;
     return;
   }
-  const directoryCount = command.loaded.config["log.dirs"].length;
+  const directoryCount = allDirectoriesOf(command.loaded.config).length;
   process.env["UV_THREADPOOL_SIZE"] ??= String(8 * directoryCount + 8);
   await main(command);
 }

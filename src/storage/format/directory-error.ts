@@ -9,7 +9,7 @@ export type DirectoryErrorCode =
   | "NO_CLUSTER_ID"
   | "NOT_WRITABLE"
   | "NO_SPACE"
-  | "NOT_FIRST"
+  | "MISPLACED_METADATA_LOG"
   | "CORRUPT_METADATA"
   | "PAGE_CACHE";
 

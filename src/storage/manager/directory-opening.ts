@@ -11,9 +11,11 @@ export interface UnusableDirectory {
   readonly error: DirectoryError;
 }
 
-/** The result of opening all of log.dirs. */
+/** The result of opening all of log.dirs and metadata.log.dir. */
 export interface OpenedDirectories {
   readonly clusterId: string;
+  /** The directory of the metadata log. It is also in `usable` if log.dirs lists it. */
+  readonly metadata: LogDirectory;
   /** The directories that are locked, verified and loaded, in log.dirs order. */
   readonly usable: readonly LogDirectory[];
   readonly unusable: readonly UnusableDirectory[];
@@ -21,6 +23,8 @@ export interface OpenedDirectories {
 
 export interface DirectoryOpeningOptions {
   readonly logDirs: readonly string[];
+  /** Default: the first of `logDirs`. */
+  readonly metadataLogDir?: string;
   readonly nodeId: number;
   readonly clusterId: string | null;
   /**
@@ -36,9 +40,9 @@ export interface DirectoryOpeningDependencies extends LogDirectoryDependencies {
 
 /**
  * Locks, formats (if new) and loads all log directories. As in Kafka, a directory that fails with a
- * disk error is logged and skipped, except for the first, which holds the metadata log. A directory
- * that belongs to another node or cluster is a configuration error. Throws DirectoryError, after
- * releasing all locks.
+ * disk error is logged and skipped, unless it holds the metadata log or no other is left. A
+ * directory that belongs to another node or cluster is a configuration error. Throws
+ * DirectoryError, after releasing all locks.
  */
 export async function openDirectories(
   dependencies: DirectoryOpeningDependencies,
@@ -46,8 +50,7 @@ export async function openDirectories(
 ): Promise<OpenedDirectories> {
   const locked: LogDirectory[] = [];
   const unusable: UnusableDirectory[] = [];
-  const logDirs = options.logDirs.map(withoutTrailingSlash);
-  const first = must(logDirs[0], "at least one log directory is required");
+  const { logDirs, metadataPath } = pathsOf(options);
   /** Runs one step of opening a directory. Returns false if the directory is unusable. */
   const attempt = async (path: string, step: () => Promise<void>): Promise<boolean> => {
     try {
@@ -58,7 +61,7 @@ export async function openDirectories(
       const isDiskError =
         directoryError instanceof DirectoryError &&
         ["NOT_WRITABLE", "NO_SPACE"].includes(directoryError.code);
-      if (!isDiskError || path === first) throw directoryError;
+      if (!isDiskError || path === metadataPath) throw directoryError;
       unusable.push({ path, error: directoryError });
       const remedy =
         directoryError.code === "NO_SPACE"
@@ -73,32 +76,49 @@ export async function openDirectories(
     }
   };
   try {
-    for (const path of logDirs) {
+    for (const path of new Set([...logDirs, metadataPath])) {
       await attempt(path, async () => {
-        locked.push(await LogDirectory.open(dependencies, path, path === first));
+        locked.push(await LogDirectory.open(dependencies, path, path === metadataPath));
       });
     }
     const found = locked.find((directory) => directory.clusterId !== null)?.clusterId;
     const known = options.clusterId ?? found;
     if (known === undefined && options.mayGenerateClusterId === false) {
-      throw new DirectoryError("NO_CLUSTER_ID", noClusterId(first));
+      throw new DirectoryError("NO_CLUSTER_ID", noClusterId(metadataPath));
     }
     const clusterId = known ?? randomUuid(dependencies.random);
     for (const directory of locked) directory.checkOwner(options.nodeId, clusterId);
-    const usable: LogDirectory[] = [];
     for (const directory of [...locked]) {
       const isUsable = await attempt(directory.path, async () => {
         await directory.format(options.nodeId, clusterId);
         await directory.load(dependencies.limiter);
       });
-      if (isUsable) usable.push(directory);
-      else await release(locked, directory);
+      if (!isUsable) await release(locked, directory);
     }
-    return { clusterId, usable, unusable };
+    return { clusterId, unusable, ...byPurpose(locked, unusable, options) };
   } catch (error) {
     for (const directory of locked) await directory.unlock();
     throw error;
   }
+}
+
+/** Separates the opened directories by purpose. Throws DirectoryError if none can hold partitions. */
+function byPurpose(
+  opened: readonly LogDirectory[],
+  unusable: readonly UnusableDirectory[],
+  options: DirectoryOpeningOptions,
+): Pick<OpenedDirectories, "usable" | "metadata"> {
+  const { logDirs, metadataPath } = pathsOf(options);
+  const usable = opened.filter(({ path }) => logDirs.includes(path));
+  if (usable.length === 0) throw must(unusable[0], "a log directory must have failed").error;
+  const metadata = opened.find(({ path }) => path === metadataPath);
+  return { usable, metadata: must(metadata, "the metadata log directory must be open") };
+}
+
+function pathsOf(options: DirectoryOpeningOptions) {
+  const logDirs = options.logDirs.map(withoutTrailingSlash);
+  const first = must(logDirs[0], "at least one log directory is required");
+  return { logDirs, metadataPath: withoutTrailingSlash(options.metadataLogDir ?? first) };
 }
 
 /**

@@ -115,13 +115,13 @@ export class LogDirectory {
   }
 
   /**
-   * Creates the directory if necessary, locks it and reads `meta.properties`. `isFirst` is true for
-   * the first of log.dirs, the only one that may contain the metadata log. Throws DirectoryError.
+   * Creates the directory if necessary, locks it and reads `meta.properties`. Only one directory,
+   * for which `isForMetadata` is true, may contain the metadata log. Throws DirectoryError.
    */
   static async open(
     dependencies: LogDirectoryDependencies,
     path: string,
-    isFirst: boolean,
+    isForMetadata: boolean,
   ): Promise<LogDirectory> {
     const { disk } = dependencies;
     let lock: DiskLock | null = null;
@@ -131,7 +131,7 @@ export class LogDirectory {
       const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
       const meta = bytes === null ? null : decodeMetaProperties(bytes);
       if (meta === null) await ensureNoPartitions(disk, path);
-      else if (!isFirst) await ensureNoMetadataLog(disk, path);
+      else if (!isForMetadata) await ensureNoMetadataLog(disk, path);
       return new LogDirectory(dependencies, path, lock, meta);
     } catch (error) {
       await lock?.release();
@@ -350,16 +350,16 @@ export class LogDirectory {
 }
 
 /**
- * Throws DirectoryError if a directory other than the first contains a metadata log. The broker
+ * Throws DirectoryError if a directory other than metadata.log.dir has a metadata log. The broker
  * would otherwise start with empty metadata and know none of its topics.
  */
 async function ensureNoMetadataLog(disk: Disk, path: string): Promise<void> {
   const metadataPath = `${path}/${partitionDirectoryName(METADATA_LOG, 0)}`;
   if ((await listUnlessMissing(disk, metadataPath)) === null) return;
   throw new DirectoryError(
-    "NOT_FIRST",
-    `log directory ${path} contains a metadata log, which must be in the first of log.dirs: ` +
-      `list ${path} first, or remove ${metadataPath} if the first directory has the correct one`,
+    "MISPLACED_METADATA_LOG",
+    `log directory ${path} contains a metadata log, which must be in metadata.log.dir (by default the first of log.dirs): ` +
+      `set metadata.log.dir=${path}, or remove ${metadataPath} if the configured directory has the correct one`,
   );
 }
 

@@ -65,8 +65,7 @@ const PRODUCER_CHECK_INTERVAL_MS = 600_000;
  * A failed write or fsync takes its directory and all logs in it offline until restart (rule
  * `fsync-failure-is-final`), whereas a full directory recovers automatically. Other directories are
  * unaffected, and the process keeps running even if none is left. The exception is a node of a
- * multi-node cluster, which exits if the first directory fails, because that one holds the metadata
- * log.
+ * multi-node cluster, which exits if the directory of the metadata log fails.
  */
 export class LogManager {
   readonly clusterId: string;
@@ -78,7 +77,9 @@ export class LogManager {
 
   readonly #dependencies: LogManagerDependencies;
   readonly #options: LogManagerOptions;
+  /** The directories of log.dirs, which hold the partitions. */
   readonly #directories: LogDirectory[];
+  readonly #metadataDirectory: LogDirectory;
   readonly #unusable: UnusableDirectories;
   readonly #placement: LogPlacement;
   readonly #health: DirectoryHealth;
@@ -104,7 +105,7 @@ export class LogManager {
   private constructor(
     dependencies: LogManagerDependencies,
     options: LogManagerOptions,
-    { usable, unusable, clusterId }: OpenedDirectories,
+    { usable, unusable, metadata, clusterId }: OpenedDirectories,
     limiter: Limiter,
   ) {
     this.#dependencies = dependencies;
@@ -118,6 +119,7 @@ export class LogManager {
     const share = Math.floor((options.maxOpenFiles ?? Infinity) * OPEN_SEGMENTS_SHARE);
     this.#segmentCache = new SegmentCache(Math.min(MAX_OPEN_SEGMENTS, share));
     this.#directories = [...usable];
+    this.#metadataDirectory = metadata;
     this.clusterId = clusterId;
     const owner = { nodeId: options.nodeId, clusterId };
     this.#unusable = new UnusableDirectories(
@@ -164,7 +166,7 @@ export class LogManager {
    * Locks and formats the log directories, loads their checkpoints and durably deletes the clean
    * shutdown markers. Opens no logs. A directory with a disk error stays offline while the others
    * are served, and a full one is opened once it has space. Throws DirectoryError, after releasing
-   * all locks, if the first directory fails or the configuration is wrong.
+   * all locks, if the metadata log's directory fails or the configuration is wrong.
    */
   static async open(
     dependencies: LogManagerDependencies,
@@ -175,6 +177,12 @@ export class LogManager {
     const manager = new LogManager(dependencies, options, opened, limiter);
     manager.#start();
     return manager;
+  }
+
+  /** The directory of the metadata log. It is among `directories` only if log.dirs lists it. */
+  get metadataDirectory(): { readonly path: string; readonly directoryId: Uuid } {
+    const { path, directoryId } = this.#metadataDirectory;
+    return { path, directoryId };
   }
 
   get directories(): readonly LogDirectoryState[] {
@@ -254,7 +262,7 @@ export class LogManager {
    * recovers with that directory.
    */
   adopt(log: DirectoryLog & { readonly directory: string }): void {
-    const found = this.#directories.find(({ path }) => log.directory.startsWith(`${path}/`));
+    const found = this.#allDirectories().find(({ path }) => log.directory.startsWith(`${path}/`));
     if (found === undefined) return;
     this.#adopted.set(found, log);
     if (found.failure !== null) log.fail(found.failure);
@@ -262,7 +270,7 @@ export class LogManager {
 
   /** Reports a disk error in the log directory at `path`, which may mark it as full or offline. */
   onDiskFailure(path: string, error: DiskError): void {
-    const directory = this.#directories.find((each) => each.path === path);
+    const directory = this.#allDirectories().find((each) => each.path === path);
     if (directory !== undefined) this.#health.failed(directory, error);
   }
 
@@ -441,6 +449,12 @@ export class LogManager {
       }
       await directory.unlock();
     }
+    if (!this.#directories.includes(this.#metadataDirectory))
+      await this.#metadataDirectory.unlock();
+  }
+
+  #allDirectories(): readonly LogDirectory[] {
+    return [...new Set([this.#metadataDirectory, ...this.#directories])];
   }
 
   async #openLog(key: string, id: PartitionId, config: LogConfig): Promise<Log> {

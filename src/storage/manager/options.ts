@@ -23,6 +23,11 @@ export interface LogManagerDependencies {
 /** The broker configs of the LogManager. */
 export interface LogManagerOptions {
   readonly logDirs: readonly string[];
+  /**
+   * metadata.log.dir. Unless it is also in `logDirs`, it holds no partitions. Default: the first of
+   * `logDirs`.
+   */
+  readonly metadataLogDir?: string;
   readonly nodeId: number;
   /** The expected cluster id, or null to use the stored one or generate a new one. */
   readonly clusterId: string | null;

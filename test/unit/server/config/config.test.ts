@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type CommandLine, readCommandLine } from "../../../../src/server/process/command-line.ts";
+import { allDirectoriesOf, metadataLogDirOf } from "../../../../src/server/config/directories.ts";
 import { configFromEnvironment } from "../../../../src/server/config/environment.ts";
 import { ConfigError } from "../../../../src/server/config/error.ts";
 import { KEYS_WITHOUT_EFFECT } from "../../../../src/server/config/kafka-keys.ts";
@@ -429,11 +430,17 @@ describe("a single-node cluster", () => {
       },
     ]);
   });
+});
 
-  test("rejects a metadata.log.dir that is not the first log directory", () => {
-    expect(messageOf(() => resolve({ "metadata.log.dir": "/elsewhere" }))).toContain(
-      "metadata.log.dir",
-    );
+describe("metadata.log.dir", () => {
+  test.each([
+    ["", "/a", ["/a", "/b"]],
+    ["/b/../b/", "/b", ["/a", "/b"]],
+    ["/meta/", "/meta", ["/a", "/b", "/meta"]],
+  ])("resolves %j to %s", (text, metadataLogDir, all) => {
+    const { config } = resolve({ "log.dirs": "/a,/b", "metadata.log.dir": text });
+    expect(metadataLogDirOf(config)).toBe(metadataLogDir);
+    expect(allDirectoriesOf(config)).toEqual(all);
   });
 });
 

@@ -48,6 +48,63 @@ async function codeOf(opening: Promise<unknown>): Promise<string> {
   return "opened";
 }
 
+describe("metadata.log.dir", () => {
+  const SEPARATE = { metadataLogDir: "/meta" };
+
+  test("holds no partitions unless log.dirs lists it", async () => {
+    const { start } = managerWorld();
+    const manager = await start(SEPARATE);
+    expect(manager.directories.map(({ path }) => path)).toEqual(["/data"]);
+    for (const index of [0, 1]) await manager.openLog(partition(index), CONFIG);
+    expect([0, 1].map((index) => manager.pathOf("topic", index))).toEqual(["/data", "/data"]);
+    await manager.close(null);
+  });
+
+  test("is locked, and keeps its directory id and the clean shutdown across a restart", async () => {
+    const { start, disk } = managerWorld();
+    const first = await start(SEPARATE);
+    const intruder = managerWorld(disk).start({ ...SEPARATE, logDirs: ["/other"] });
+    expect(await codeOf(intruder)).toMatch(/^LOCKED: .*\/meta is in use/);
+    await first.close(7);
+    const second = await start(SEPARATE);
+    expect(second.metadataDirectory).toEqual(first.metadataDirectory);
+    expect(second.previousBrokerEpoch).toBe(7);
+    await second.close(8);
+  });
+
+  test("may be any directory of log.dirs", async () => {
+    const { start, disk } = managerWorld();
+    await (await start()).close(7);
+    await disk.memory.mkdir("/data/__cluster_metadata-0");
+    const manager = await start({ logDirs: ["/new", "/data"], metadataLogDir: "/data" });
+    expect(manager.directories[1]).toMatchObject(manager.metadataDirectory);
+    await manager.close(8);
+  });
+
+  test("is rejected while the metadata log is still in another directory", async () => {
+    const { start, disk } = managerWorld();
+    await (await start()).close(7);
+    await disk.memory.mkdir("/data/__cluster_metadata-0");
+    expect(await codeOf(start(SEPARATE))).toMatch(/^MISPLACED_METADATA_LOG/);
+  });
+
+  test("fails the metadata log on a disk error, and no other directory", async () => {
+    const manager = await managerWorld().start(SEPARATE);
+    const failures: DiskError[] = [];
+    manager.adopt({
+      directory: "/meta/__cluster_metadata-0",
+      failure: null,
+      fail: (error) => void failures.push(error),
+      recover: () => Promise.resolve(),
+    });
+    const error = new DiskError("EIO", "/meta/__cluster_metadata-0", "datasync");
+    manager.onDiskFailure("/meta", error);
+    expect(failures).toEqual([error]);
+    expect(manager.directories).toMatchObject([{ path: "/data", isOnline: true }]);
+    await manager.close(null);
+  });
+});
+
 describe("log directory identity", () => {
   test("durably formats an empty directory before using it", async () => {
     const { disk, start } = managerWorld();
@@ -134,7 +191,7 @@ describe("log directory identity", () => {
     await (await start()).close(7);
     await disk.memory.mkdir("/data/__cluster_metadata-0");
     const opening = managerWorld(disk).start({ logDirs: ["/new", "/data"] });
-    expect(await codeOf(opening)).toMatch(/^NOT_FIRST: .*list \/data first/);
+    expect(await codeOf(opening)).toMatch(/^MISPLACED_METADATA_LOG: .*set metadata.log.dir=\/data/);
     const again = await managerWorld(disk).start({ logDirs: ["/data", "/new"] });
     await again.close(8);
   });
