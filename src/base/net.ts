@@ -65,3 +65,11 @@ export interface Net {
     onConnection: (connection: Connection) => void,
   ): Promise<Listener>;
 }
+
+/**
+ * Returns the `host` option for Node's `server.listen`. As in Kafka, an empty host and 0.0.0.0 both
+ * bind all IPv4 and IPv6 interfaces, which Node does only if it is given no host.
+ */
+export function bindHostOf(host: string): { readonly host?: string } {
+  return host === "" || host === "0.0.0.0" ? {} : { host };
+}

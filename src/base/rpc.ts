@@ -4,6 +4,8 @@ import type { Listener } from "./net.ts";
 export interface RpcAddress {
   readonly host: string;
   readonly port: number;
+  /** The config that supplied the address, for the warning that the node cannot be reached. */
+  readonly source?: string;
 }
 
 /**

@@ -71,7 +71,9 @@ export function nodeOptionsOf(options: ClusterOptions): readonly NodeOptions[] {
         "holdfast.disk.page.cache": "process",
         ...overrides,
         listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${peerPort}`,
-        "controller.quorum.voters": voters.join(","),
+        // Without a quorum config, a single node does not store its min.insync.replicas as the
+        // cluster-wide default, which would still apply after the cluster has grown.
+        "controller.quorum.voters": nodeCount === 1 ? "" : voters.join(","),
         "holdfast.admin.address": `127.0.0.1:${adminPort}`,
         "holdfast.peer.faults": join(dataDirectory, "peer-faults.json"),
       },

@@ -9,7 +9,7 @@ import {
 } from "@grpc/grpc-js";
 import { assert } from "../base/assert.ts";
 import type { Clock, Timer } from "../base/clock.ts";
-import type { Listener } from "../base/net.ts";
+import { bindHostOf, type Listener } from "../base/net.ts";
 import {
   ENDED,
   LOST,
@@ -73,7 +73,7 @@ export class GrpcListener implements Listener {
     await new Promise<void>((resolve, reject) => {
       // The handler stays: a later error, such as EMFILE, loses one connection but not the listener.
       netServer.on("error", reject);
-      netServer.listen({ ...(host === "" ? {} : { host }), port, backlog: BACKLOG }, resolve);
+      netServer.listen({ ...bindHostOf(host), port, backlog: BACKLOG }, resolve);
     });
     return new GrpcListener(dependencies, options, netServer);
   }

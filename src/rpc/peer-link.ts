@@ -37,6 +37,9 @@ export interface PeerLinkListener {
 /** The reconnect backoff starts low, so that a restarted node is found quickly, and then doubles. */
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
+/** How long attempts must fail before the peer is logged as unreachable. A quick restart is not. */
+const UNREACHABLE_AFTER_MS = 5_000;
+const UNREACHABLE_REPEAT_MS = 60_000;
 
 /**
  * A stream to one node that reconnects whenever it ends. After a stream that was open for a while, the first
@@ -54,6 +57,8 @@ export class PeerLink {
   #retry: Timer | null = null;
   /** The last rejection that was logged, so that retries do not repeat it. */
   #lastWarning = "";
+  /** When to log the peer as unreachable next. Null until a stream has ended or failed to open. */
+  #unreachableWarningMs: number | null = null;
   #isClosed = false;
 
   constructor(
@@ -134,6 +139,7 @@ export class PeerLink {
     this.#peer = peer;
     this.#openedAtMs = this.#dependencies.clock.nowMs();
     this.#lastWarning = "";
+    this.#unreachableWarningMs = null;
     this.#listener.onOpen?.(peer);
   }
 
@@ -152,6 +158,7 @@ export class PeerLink {
       return;
     }
     if (end.kind === "rejected") this.#warnOnce(end.message);
+    else this.#maybeWarnUnreachable(end.message);
     this.#listener.onEnd(end);
     if (!this.#isClosed) this.#retryLater(end);
   }
@@ -170,6 +177,24 @@ export class PeerLink {
     this.#lastWarning = message;
     const { logger } = this.#dependencies;
     const { address } = this.#options;
-    logger.warn({ address }, `Cannot open a stream to ${addressText(address)}: ${message}`);
+    logger.warn({ address }, `Cannot open a stream to ${describeAddress(address)}: ${message}`);
   }
+
+  #maybeWarnUnreachable(cause: string): void {
+    const { clock, logger } = this.#dependencies;
+    const { address, nodeId, service } = this.#options;
+    const nowMs = clock.nowMs();
+    this.#unreachableWarningMs ??= nowMs + UNREACHABLE_AFTER_MS;
+    if (nowMs < this.#unreachableWarningMs) return;
+    this.#unreachableWarningMs = nowMs + UNREACHABLE_REPEAT_MS;
+    const peer = nodeId === null ? "a controller" : `node ${nodeId}`;
+    logger.warn(
+      { peerId: nodeId, address, service, cause },
+      `Cannot reach ${peer} at ${describeAddress(address)}. Check that the node is running and that the address is correct.`,
+    );
+  }
+}
+
+function describeAddress(address: RpcAddress): string {
+  return addressText(address) + (address.source === undefined ? "" : ` (from ${address.source})`);
 }

@@ -8,7 +8,7 @@ import {
 } from "./config/connection-limits.ts";
 import { metadataLogDirOf } from "./config/directories.ts";
 import type { BrokerConfig } from "./config/keys.ts";
-import { isSingleNodeCluster } from "./config/quorum.ts";
+import { isOnlyVoter } from "./config/quorum.ts";
 import { peerTlsOf } from "./config/tls.ts";
 import { listenersOf } from "./config/config.ts";
 import type { GroupCoordinatorOptions } from "./group/coordinator.ts";
@@ -32,7 +32,7 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
     metadataLogDir: metadataLogDirOf(config),
     nodeId: config["node.id"],
     clusterId: config["holdfast.cluster.id"],
-    mayGenerateClusterId: isSingleNodeCluster(config, config.hostName),
+    mayGenerateClusterId: isOnlyVoter(config, config.hostName),
     checkpointIntervalMs: config["log.flush.offset.checkpoint.interval.ms"],
     highWatermarkCheckpointIntervalMs:
       config["replica.high.watermark.checkpoint.interval.ms"].value,
@@ -162,6 +162,7 @@ function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOption
     bootstrap,
     timing,
     fetchMaxBytes,
+    otherListeners: peers.otherListeners,
     autoJoin: isController && peers.autoJoin,
     listen: { host: listener.host, port: listener.port },
     advertised: { host: listener.advertisedHost, port: listener.advertisedPort },

@@ -11,6 +11,7 @@ import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
 import type { SnapshotConfig } from "../raft/log/snapshot-manager.ts";
 import type { LogManager } from "../storage/manager/log-manager.ts";
+import type { EndPoint } from "./config/listeners.ts";
 import { autoJoinQuorum } from "./lifecycle/auto-join.ts";
 import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import { activeBrokers } from "./metadata/image-queries.ts";
@@ -22,6 +23,8 @@ import { NodePeers, type NodePeersOptions } from "./peers/node-peers.ts";
 export interface QuorumOptions extends NodePeersOptions {
   /** The listener name under which voters publish their endpoints (KIP-853). */
   readonly controllerListenerName: string;
+  /** The controller listeners to open in addition to the peer listener. */
+  readonly otherListeners: readonly EndPoint[];
   readonly isController: boolean;
   /** Whether this controller asks to join the voter set when it is not a voter. */
   readonly autoJoin: boolean;
@@ -173,6 +176,11 @@ async function openPeers(
     throw isController
       ? listenError({ name: controllerListenerName, ...listen }, error)
       : listenError({ name: "PEER", ...listen }, error, "holdfast.peer.listener");
+  }
+  for (const endPoint of options.otherListeners) {
+    await peers.listen(endPoint).catch((error: unknown) => {
+      throw listenError(endPoint, error);
+    });
   }
   return peers;
 }

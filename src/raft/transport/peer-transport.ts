@@ -90,6 +90,11 @@ export class PeerTransport implements RaftTransport {
     return [...this.#bootstrapLinks.values()].filter((nodeId) => nodeId !== null);
   }
 
+  /** Returns the bootstrap address at which the node was found, or null if there is none. */
+  bootstrapAddressOf(nodeId: number): RpcAddress | null {
+    return [...this.#bootstrapLinks].find(([, id]) => id === nodeId)?.[0].address ?? null;
+  }
+
   /**
    * Whether the last connection attempt to the node was refused, which means that its process is
    * down.

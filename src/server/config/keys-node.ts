@@ -93,7 +93,7 @@ export const LISTENER_KEYS = {
   listeners: perBroker(
     list(
       "PLAINTEXT://:9092",
-      "The addresses to listen on, as NAME://host:port. An empty host binds all interfaces.",
+      "The addresses to listen on, as NAME://host:port. An empty host or 0.0.0.0 binds all IPv4 and IPv6 interfaces.",
     ),
   ),
   "advertised.listeners": withoutDefault(
@@ -109,7 +109,7 @@ export const LISTENER_KEYS = {
     ),
   ),
   "inter.broker.listener.name": optionalString(
-    "The listener whose host a broker-only node uses for traffic between nodes, unless holdfast.peer.listener is set. If not set, the first client listener is used.",
+    "The listener whose host a broker-only node uses for traffic between nodes, unless holdfast.peer.listener is set. If not set, the listener named PLAINTEXT is used, or else the first client listener.",
   ),
   "security.inter.broker.protocol": oneOf(
     "PLAINTEXT",
@@ -119,7 +119,7 @@ export const LISTENER_KEYS = {
   "controller.listener.names": withoutDefault(
     list(
       "",
-      "The names of the controller listeners. All traffic between nodes uses the first. A single-node cluster does not open them.",
+      "The names of the controller listeners. All traffic between nodes uses the security protocol of the first, and listeners with another protocol are not opened.",
     ),
   ),
 } as const;

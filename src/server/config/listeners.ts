@@ -85,9 +85,10 @@ export function advertisedEndPoints(raw: RawListenerConfig): readonly EndPoint[]
   return raw.advertised.map((text) => parse("advertised.listeners", text));
 }
 
-/** Returns the entries of `listeners` that are named in `controller.listener.names`. */
+/** Returns the entries of `listeners` that `controller.listener.names` lists, in its order. */
 export function controllerEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
-  return allEndPoints(raw).filter(({ name }) => raw.controllerNames.includes(name));
+  const all = allEndPoints(raw);
+  return raw.controllerNames.flatMap((wanted) => all.filter(({ name }) => name === wanted));
 }
 
 /**

@@ -3,7 +3,7 @@ import { allKeys, type BrokerConfig, type BrokerValues, isConfigKey, specOf } fr
 import { ignoredKeysMessage } from "./kafka-keys.ts";
 import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
-import { isSingleNodeCluster } from "./quorum.ts";
+import { isSingleNodeCluster, otherControllerListenersOf } from "./quorum.ts";
 import { isUnsupportedKey } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
@@ -24,7 +24,9 @@ export function noticesOf(
   const singleNodeNotices = [...unusedControllerListeners(config), ...replicationFactors(config)];
   return [
     ...withoutEffect(given),
-    ...(isSingleNodeCluster(config, config.hostName) ? singleNodeNotices : []),
+    ...(isSingleNodeCluster(config, config.hostName)
+      ? singleNodeNotices
+      : closedControllerListeners(config)),
   ];
 }
 
@@ -83,8 +85,19 @@ function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
 function unusedControllerListeners(values: BrokerValues): readonly Notice[] {
   return controllerEndPoints(rawListenerConfig(values)).map(({ name, host, port }) => ({
     level: "info",
-    message: `Not opening controller listener ${name}://${host}:${port}: a single-node cluster does not need it`,
+    message: `Not opening controller listener ${name}://${host}:${port}: no other node can join without controller.quorum.voters or controller.quorum.bootstrap.servers`,
   }));
+}
+
+function closedControllerListeners(values: BrokerValues): readonly Notice[] {
+  const opened = otherControllerListenersOf(values).map(({ name }) => name);
+  const [, ...others] = controllerEndPoints(rawListenerConfig(values));
+  return others
+    .filter(({ name }) => !opened.includes(name))
+    .map(({ name }) => ({
+      level: "warn",
+      message: `Not opening controller listener ${name}: its security protocol differs from that of the first controller listener`,
+    }));
 }
 
 /**

@@ -1,12 +1,14 @@
 import type { RpcAddress } from "../../base/rpc.ts";
 import { DEFAULT_TIMING, type RaftTiming } from "../../raft/core/state.ts";
 import type { BrokerConfig } from "./keys.ts";
-import type { ListenerConfig } from "./listeners.ts";
+import type { EndPoint, ListenerConfig } from "./listeners.ts";
 import {
   bootstrapOf,
   isBroker,
   isController,
+  isOnlyVoter,
   isSingleNodeCluster,
+  otherControllerListenersOf,
   peerListenerOf,
   type VoterAddress,
   votersOf,
@@ -21,9 +23,11 @@ export interface PeerOptions {
   readonly clusterId: string | null;
   /** The listener for all traffic between nodes. */
   readonly listener: ListenerConfig;
+  /** Further controller listeners, through which other nodes may connect as well. */
+  readonly otherListeners: readonly EndPoint[];
   /**
-   * The voters from `controller.quorum.voters`, possibly including this node. Empty if the quorum
-   * is discovered through the bootstrap servers.
+   * The initial voters, possibly including this node. Empty if the quorum is discovered through the
+   * bootstrap servers.
    */
   readonly voters: readonly VoterAddress[];
   readonly bootstrap: readonly RpcAddress[];
@@ -39,13 +43,17 @@ export interface PeerOptions {
 export function peerOptionsOf(config: BrokerConfig): PeerOptions | null {
   const hostName = config.hostName;
   if (isSingleNodeCluster(config, hostName)) return null;
+  const nodeId = config["node.id"];
+  const listener = peerListenerOf(config, hostName);
+  const self = { nodeId, host: listener.advertisedHost, port: listener.advertisedPort };
   return {
-    nodeId: config["node.id"],
+    nodeId,
     isBroker: isBroker(config),
     isController: isController(config),
     clusterId: config["holdfast.cluster.id"],
-    listener: peerListenerOf(config, hostName),
-    voters: votersOf(config),
+    listener,
+    otherListeners: otherControllerListenersOf(config),
+    voters: isOnlyVoter(config, hostName) ? [self] : votersOf(config),
     bootstrap: bootstrapOf(config),
     timing: {
       ...DEFAULT_TIMING,

@@ -6,6 +6,7 @@ import {
   advertisedEndPoints,
   allEndPoints,
   controllerEndPoints,
+  type EndPoint,
   type ListenerConfig,
   rawListenerConfig,
   protocolOf,
@@ -64,17 +65,27 @@ export function bootstrapOf(values: BrokerValues): readonly Address[] {
 }
 
 /**
- * Whether this node is a single-node cluster: it has both roles, and no voter or bootstrap server
- * refers to another node.
+ * Whether this node is a controller whose config refers to no other controller. It creates the
+ * cluster by itself, like a Kafka controller that was formatted with `--standalone`.
  */
-export function isSingleNodeCluster(values: BrokerValues, hostName: string): boolean {
+export function isOnlyVoter(values: BrokerValues, hostName: string): boolean {
   const nodeId = values["node.id"];
   return (
     isController(values) &&
-    isBroker(values) &&
     votersOf(values).every((voter) => voter.nodeId === nodeId) &&
     bootstrapOf(values).every((address) => isOwnAddress(values, address, hostName))
   );
+}
+
+/**
+ * Whether this node is a single-node cluster, which opens no port for other nodes: it has both
+ * roles, is the only voter, and configures no controller listener or no quorum. With both
+ * configured, as Kafka requires, brokers may join at any time.
+ */
+export function isSingleNodeCluster(values: BrokerValues, hostName: string): boolean {
+  const hasQuorumConfig = votersOf(values).length + bootstrapOf(values).length > 0;
+  const isJoinable = hasQuorumConfig && controllerEndPoints(rawListenerConfig(values)).length > 0;
+  return isBroker(values) && isOnlyVoter(values, hostName) && !isJoinable;
 }
 
 export function isBroker(values: BrokerValues): boolean {
@@ -109,6 +120,18 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
     advertisedHost: isWildcard ? advertisedHost : address.host,
     advertisedPort: address.port,
   };
+}
+
+/**
+ * Returns the controller listeners after the first that use the same security protocol. The others
+ * stay closed, because a node has one TLS config for all traffic between nodes.
+ */
+export function otherControllerListenersOf(values: BrokerValues): readonly EndPoint[] {
+  const raw = rawListenerConfig(values);
+  const [first, ...others] = controllerEndPoints(raw);
+  if (first === undefined) return [];
+  const protocol = protocolOf(raw.protocolMap, first.name);
+  return others.filter(({ name }) => protocolOf(raw.protocolMap, name) === protocol);
 }
 
 /** Whether traffic between nodes uses TLS. */
@@ -249,24 +272,25 @@ function controllerListener(values: BrokerValues, hostName: string): ListenerCon
     controllerEndPoints(raw)[0],
     "a controller must have a controller listener",
   );
-  const advertisedAs =
-    advertisedEndPoints(raw).find(({ name }) => name === listener.name) ??
-    votersOf(values).find(({ nodeId }) => nodeId === values["node.id"]) ??
-    listener;
-  if (WILDCARD_HOSTS.has(advertisedAs.host)) {
+  const advertised = advertisedEndPoints(raw).find(({ name }) => name === listener.name);
+  if (advertised?.host === "0.0.0.0") {
     throw new ConfigError(
-      `Controller listener ${listener.name} needs an advertised address, because other nodes cannot connect to ` +
-        `${advertisedAs.host}. Set advertised.listeners=${listener.name}://<reachable host>:${advertisedAs.port}.`,
+      `Controller listener ${listener.name} cannot advertise 0.0.0.0, because other nodes cannot connect to it. ` +
+        `Set advertised.listeners=${listener.name}://<reachable host>:${advertised.port}.`,
     );
   }
-  const advertisedHost = advertisedAs.host === "" ? hostName : advertisedAs.host;
-  return { ...listener, advertisedHost, advertisedPort: advertisedAs.port };
+  const { host, port } =
+    advertised ?? votersOf(values).find(({ nodeId }) => nodeId === values["node.id"]) ?? listener;
+  const advertisedHost = host === "" || WILDCARD_HOSTS.has(host) ? hostName : host;
+  return { ...listener, advertisedHost, advertisedPort: port };
 }
 
 function interBrokerListener(values: BrokerValues, hostName: string): ListenerConfig {
   const listeners = resolveListeners(rawListenerConfig(values), hostName);
   const wanted = values["inter.broker.listener.name"]?.toUpperCase();
-  const found = listeners.find(({ name }) => wanted === undefined || name === wanted);
+  const found =
+    listeners.find(({ name }) => name === (wanted ?? "PLAINTEXT")) ??
+    (wanted === undefined ? listeners[0] : undefined);
   if (found !== undefined) return found;
   throw new ConfigError(
     `inter.broker.listener.name=${wanted ?? ""} must name a listener in listeners that is not a controller listener`,

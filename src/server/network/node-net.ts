@@ -1,6 +1,13 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { assert, must } from "../../base/assert.ts";
-import type { Connection, ConnectionListener, Listener, Net, OnSent } from "../../base/net.ts";
+import {
+  bindHostOf,
+  type Connection,
+  type ConnectionListener,
+  type Listener,
+  type Net,
+  type OnSent,
+} from "../../base/net.ts";
 import { SocketWriter } from "./socket-writer.ts";
 
 /**
@@ -26,9 +33,7 @@ export class NodeNet implements Net {
     );
     return new Promise((resolve, reject) => {
       server.once("error", reject);
-      // As in Kafka, an empty host binds all IPv4 and IPv6 interfaces.
-      const host = address.host === "" ? {} : { host: address.host };
-      server.listen({ ...host, port: address.port, backlog: BACKLOG }, () => {
+      server.listen({ ...bindHostOf(address.host), port: address.port, backlog: BACKLOG }, () => {
         server.removeListener("error", reject);
         resolve(new NodeListener(server));
       });

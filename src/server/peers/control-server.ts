@@ -56,6 +56,8 @@ export interface ControlServerOptions {
    * redirect.
    */
   readonly leader: () => LeaderAndEpoch;
+  /** Returns the address at which to probe a broker. Default: the one that it advertises. */
+  readonly addressOf?: (brokerId: number, advertised: RpcAddress) => RpcAddress;
   /** Executes a request on the controller. Rejects with KafkaError or ProtocolError. */
   readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerResponse>;
   readonly onSessionLost: (session: LostSession) => void;
@@ -236,7 +238,8 @@ export class ControlServer {
     this.#probe(address, { brokerId: nodeId, brokerEpoch, how });
   }
 
-  #probe(address: RpcAddress, session: LostSession): void {
+  #probe(advertised: RpcAddress, session: LostSession): void {
+    const address = this.#options.addressOf?.(session.brokerId, advertised) ?? advertised;
     const opening = encodeHello(this.#options.hello());
     const probe = new Probe(this.#dependencies, { address, opening }, (isGone) => {
       this.#probes.delete(session.brokerId);

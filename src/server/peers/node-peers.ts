@@ -98,7 +98,9 @@ export class NodePeers {
   readonly #options: NodePeersOptions;
   readonly #server: ControlServer;
   #port: number;
-  #listener: Listener | null = null;
+  /** The addresses of the other nodes in `controller.quorum.voters`, by node id. */
+  readonly #configuredAddresses: ReadonlyMap<number, RpcAddress>;
+  readonly #listeners: Listener[] = [];
   #replication: RpcService | null = null;
   #logEnds: LogEndsSource | null = null;
   #missing: MissingBatchesSource | null = null;
@@ -122,20 +124,37 @@ export class NodePeers {
     };
     const { hello } = this;
     const others = options.voters.filter(({ nodeId }) => nodeId !== options.nodeId);
-    const addresses = new Map(others.map(({ nodeId, host, port }) => [nodeId, { host, port }]));
-    this.transport = new PeerTransport(link, { hello, addresses, bootstrap: options.bootstrap });
+    const addresses = new Map(
+      others.map(({ nodeId, host, port }) => [
+        nodeId,
+        { host, port, source: "controller.quorum.voters" },
+      ]),
+    );
+    this.#configuredAddresses = addresses;
+    const bootstrap = options.bootstrap.map(({ host, port }) => ({
+      host,
+      port,
+      source: "controller.quorum.bootstrap.servers",
+    }));
+    this.transport = new PeerTransport(link, { hello, addresses, bootstrap });
     const leader = (): LeaderAndEpoch => state().leader;
     this.channel = new ControlClient(link, {
       hello,
       leader,
       // Never connect to ourselves. A hint may name this node before it learns that it is the
       // leader.
-      addressOf: (nodeId) =>
-        nodeId === options.nodeId ? null : (addresses.get(nodeId) ?? state().voterAddress(nodeId)),
+      addressOf: (nodeId) => {
+        if (nodeId === options.nodeId) return null;
+        const address = addresses.get(nodeId) ?? state().voterAddress(nodeId);
+        // The voter set of a former single-node cluster has no address for that node.
+        if (address === null) return this.transport.bootstrapAddressOf(nodeId);
+        return this.#voterAddress(nodeId, address);
+      },
     });
     this.#server = new ControlServer(link, {
       hello,
       leader,
+      addressOf: (brokerId, advertised) => this.brokerAddress(brokerId, advertised),
       serve: (request) => service.serve(request),
       onSessionLost: (session) => service.brokerGone(session),
     });
@@ -151,8 +170,28 @@ export class NodePeers {
     return new NodePeers(dependencies, options, rpc, parts);
   }
 
-  /** Binds the peer listener. Rejects with the system error, such as EADDRINUSE, if that fails. */
-  async listen(): Promise<void> {
+  /**
+   * Returns the address at which this node reaches a broker that has registered `advertised`.
+   *
+   * This node's own `controller.quorum.voters` takes precedence. With static voters Kafka never
+   * connects to an advertised controller address, so a working config may have a wrong one.
+   */
+  brokerAddress(brokerId: number, { host, port }: RpcAddress): RpcAddress {
+    const source = `advertised.listeners or holdfast.peer.listener of node ${brokerId}`;
+    return this.#configuredAddresses.get(brokerId) ?? { host, port, source };
+  }
+
+  /** Like `brokerAddress`, for a voter's endpoint in the metadata log's voter set. */
+  #voterAddress(nodeId: number, { host, port }: RpcAddress): RpcAddress {
+    const source = `the voter set, which recorded advertised.listeners or controller.quorum.voters when node ${nodeId} joined`;
+    return this.#configuredAddresses.get(nodeId) ?? { host, port, source };
+  }
+
+  /**
+   * Binds the peer listener, or on later calls a further controller listener. Rejects with the
+   * system error, such as EADDRINUSE, if that fails.
+   */
+  async listen(address = this.#options.listen): Promise<void> {
     const services = new Map([
       [RAFT_SERVICE, this.transport.service],
       [CONTROL_SERVICE, this.#server.service],
@@ -170,8 +209,9 @@ export class NodePeers {
         ),
       ],
     ]);
-    this.#listener = await this.rpc.listen(this.#options.listen, services);
-    if (this.#port === 0) this.#port = this.#listener.port;
+    const listener = await this.rpc.listen(address, services);
+    this.#listeners.push(listener);
+    if (this.#port === 0) this.#port = listener.port;
   }
 
   /** Starts accepting replication streams. Until then followers are rejected and retry. */
@@ -198,7 +238,7 @@ export class NodePeers {
     if (brokerId === this.#options.nodeId) return this.#logEndsOf(request);
     const opening = encodeHello(this.hello());
     const call = { service: LOG_ENDS_SERVICE, opening, message: encodeLogEndsRequest(request) };
-    return decodeLogEnds(await callOnce(this.rpc, address, call));
+    return decodeLogEnds(await callOnce(this.rpc, this.brokerAddress(brokerId, address), call));
   }
 
   #logEndsOf(request: readonly TopicIdPartition[]): LogEnds {
@@ -215,14 +255,15 @@ export class NodePeers {
    * `repair-from-replica`). Rejects with RpcError or ProtobufError.
    */
   async fetchMissingBatches(
-    { address }: Pick<ActiveBroker, "address">,
+    { brokerId, address }: Pick<ActiveBroker, "brokerId" | "address">,
     request: MissingBatchesRequest,
     signal: AbortSignal,
   ): Promise<FetchedBatches | null> {
     const opening = encodeHello(this.hello());
     const message = encodeMissingBatchesRequest(request);
     const call = { service: MISSING_BATCHES_SERVICE, opening, message, signal };
-    return decodeFetchedBatches(await callOnce(this.rpc, address, call), request.offset);
+    const response = await callOnce(this.rpc, this.brokerAddress(brokerId, address), call);
+    return decodeFetchedBatches(response, request.offset);
   }
 
   async #missingOf(request: MissingBatchesRequest): Promise<Buffer> {
@@ -242,7 +283,7 @@ export class NodePeers {
     for (const { nodeId, endpoints } of voters) {
       const [endpoint] = endpoints;
       if (endpoint !== undefined && !isConfigured(nodeId))
-        this.transport.setAddress(nodeId, endpoint);
+        this.transport.setAddress(nodeId, this.#voterAddress(nodeId, endpoint));
     }
     this.channel.follow();
   }
@@ -261,7 +302,6 @@ export class NodePeers {
     this.channel.close();
     this.#server.close();
     await this.transport.close();
-    await this.#listener?.close();
-    this.#listener = null;
+    for (const listener of this.#listeners.splice(0)) await listener.close();
   }
 }

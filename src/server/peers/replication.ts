@@ -76,13 +76,13 @@ export class NodeReplication {
   constructor(parts: NodeReplicationParts, options: NodeReplicationOptions) {
     this.#parts = parts;
     this.#options = options;
-    const { peers, metadata, clock, random, logger } = parts;
+    const { peers, clock, random, logger } = parts;
     this.#leaders = new LeaderStreams(
       { rpc: peers.rpc, clock, random, logger },
       {
         hello: peers.hello,
         throttle: options.throttles.follower,
-        addressOf: (brokerId) => addressOf(metadata, brokerId),
+        addressOf: (brokerId) => addressOf(parts, brokerId),
       },
     );
     this.replication = replicationOf(parts, this.#leaders, options);
@@ -157,11 +157,11 @@ export class NodeReplication {
   }
 }
 
-/** Returns the peer address from a broker's registration, or null if it has none. */
-function addressOf(metadata: MetadataManager, brokerId: number): RpcAddress | null {
+/** Returns a broker's peer address, or null if it has not registered one. */
+function addressOf({ metadata, peers }: NodeReplicationParts, brokerId: number): RpcAddress | null {
   const broker = metadata.image.brokers.get(brokerId);
   const endPoint = broker?.endPoints.find(({ name }) => name === PEER_ENDPOINT);
-  return endPoint === undefined ? null : { host: endPoint.host, port: endPoint.port };
+  return endPoint === undefined ? null : peers.brokerAddress(brokerId, endPoint);
 }
 
 function replicationOf(

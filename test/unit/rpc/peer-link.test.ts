@@ -4,6 +4,7 @@ import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { encodeHello, type Hello, checkHello } from "../../../src/rpc/hello.ts";
 import { PeerLink } from "../../../src/rpc/peer-link.ts";
 import { SimNodes } from "../../support/sim-nodes.ts";
+import { RecordingLogger } from "../server/support/recording-logger.ts";
 
 const ADDRESS = { host: "there", port: 9093 };
 
@@ -38,4 +39,24 @@ test.each([
   server = helloOf(1);
   await nodes.runFor(5_000);
   expect(link.peer?.nodeId ?? null).toBe(foundId);
+});
+
+test("logs an unreachable peer once a minute, with the config that supplied its address", async () => {
+  const nodes = new SimNodes();
+  const logger = new RecordingLogger();
+  const { rpc, clock } = nodes.process("here");
+  const address = { ...ADDRESS, source: "controller.quorum.voters" };
+  new PeerLink(
+    { rpc, clock, random: nodes.random, logger },
+    { service: "s", address, nodeId: 1, hello: () => helloOf(2) },
+    { onMessage: () => undefined, onEnd: () => undefined },
+  ).start();
+  await nodes.runFor(4_000);
+  expect(logger.lines).toEqual([]);
+  await nodes.runFor(50_000);
+  expect(logger.lines.map(({ message }) => message)).toEqual([
+    expect.stringContaining("Cannot reach node 1 at there:9093 (from controller.quorum.voters)"),
+  ]);
+  await nodes.runFor(20_000);
+  expect(logger.lines).toHaveLength(2);
 });

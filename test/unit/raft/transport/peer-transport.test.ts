@@ -122,6 +122,7 @@ describe("PeerTransport", () => {
     one.transport.send(2, fetch(5));
     await nodes.runFor(100);
     expect(two.received).toHaveLength(1);
+    expect([2, 3].map((id) => one.transport.bootstrapAddressOf(id))).toEqual([addressOf(2), null]);
     // Node 3 was never reached, so there is no id to report as unreachable.
     expect(one.unreachable).toEqual([]);
     two.kill();

@@ -410,14 +410,12 @@ describe("a single-node cluster", () => {
     expect(resolve({ [key]: value }).config.given.get(key)).toBe("3");
   });
 
-  test("accepts a controller listener but does not open it", () => {
+  test("does not open a controller listener if no quorum is configured", () => {
     const { config, notices } = resolve({
       "process.roles": "broker,controller",
       "offsets.topic.replication.factor": 1,
       listeners: "PLAINTEXT://:9092,CONTROLLER://:9093",
       "controller.listener.names": "CONTROLLER",
-      "controller.quorum.voters": "1@localhost:9093",
-      "controller.quorum.bootstrap.servers": "localhost:9093",
       "advertised.listeners": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
       "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
     });
@@ -426,7 +424,7 @@ describe("a single-node cluster", () => {
       {
         level: "info",
         message:
-          "Not opening controller listener CONTROLLER://:9093: a single-node cluster does not need it",
+          "Not opening controller listener CONTROLLER://:9093: no other node can join without controller.quorum.voters or controller.quorum.bootstrap.servers",
       },
     ]);
   });

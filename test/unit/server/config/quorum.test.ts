@@ -170,6 +170,7 @@ describe("multi-node config", () => {
       everywhere,
       bootstrap,
       { ...bootstrap, listeners: "PLAINTEXT://:9092,CONTROLLER://:9093" },
+      { ...bootstrap, listeners: "PLAINTEXT://:9092,CONTROLLER://0.0.0.0:9093" },
     ].map((values) => {
       const { advertisedHost, advertisedPort } = peerOptionsOf(configOf(values))!.listener;
       return `${advertisedHost}:${advertisedPort}`;
@@ -179,8 +180,9 @@ describe("multi-node config", () => {
       "10.0.0.1:9093",
       "10.0.0.1:9093",
       "host.example:9093",
+      "host.example:9093",
     ]);
-    const nowhere = { ...bootstrap, listeners: "PLAINTEXT://:9092,CONTROLLER://0.0.0.0:9093" };
+    const nowhere = { ...bootstrap, "advertised.listeners": "CONTROLLER://0.0.0.0:9093" };
     expect(messageOf(() => configOf(nowhere))).toContain("advertised.listeners=CONTROLLER://");
   });
 
@@ -239,16 +241,45 @@ describe("multi-node config", () => {
 
   test.each([
     [without(THREE, "controller.quorum.voters")],
-    [{ ...THREE, "controller.quorum.voters": "1@anywhere:9093" }],
-    [
-      {
-        ...without(THREE, "controller.quorum.voters"),
-        "controller.quorum.bootstrap.servers": "localhost:9093",
-      },
-    ],
+    [{ "node.id": 1, "controller.quorum.voters": "1@anywhere:9093" }],
     [{ "node.id": 1 }],
   ])("treats %j as a single-node cluster", (values) => {
     expect(peerOptionsOf(configOf(values))).toBeNull();
+  });
+
+  test.each([
+    ["a combined node", "controller.quorum.voters", "1@10.0.0.1:9093", THREE],
+    ["a combined node", "controller.quorum.bootstrap.servers", "localhost:9093", THREE],
+    ["a controller", "controller.quorum.bootstrap.servers", "localhost:9093", CONTROLLER],
+  ])("%s with %s=%s is the only voter and listens for other nodes", (_name, key, value, base) => {
+    const config = configOf({ ...without(base, "controller.quorum.voters"), [key]: value });
+    expect(peerOptionsOf(config)).toMatchObject({
+      listener: { name: "CONTROLLER", port: 9093 },
+      voters: [{ nodeId: 1, host: "10.0.0.1", port: 9093 }],
+    });
+  });
+
+  test("opens every controller listener that has the security protocol of the first", () => {
+    const config = configOf({
+      ...CONTROLLER,
+      listeners: "SECURE://:9095,SECOND://:9094,CONTROLLER://:9093",
+      "controller.listener.names": "CONTROLLER,SECOND,SECURE",
+      "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,SECOND:PLAINTEXT,SECURE:SSL",
+    });
+    expect(peerOptionsOf(config)).toMatchObject({
+      listener: { name: "CONTROLLER", port: 9093 },
+      otherListeners: [{ name: "SECOND", port: 9094 }],
+    });
+  });
+
+  test("a broker-only node takes its peer host from the PLAINTEXT listener, as Kafka does", () => {
+    const config = configOf({
+      ...BROKER,
+      listeners: "OUTSIDE://localhost:9092,PLAINTEXT://inside:19092",
+      "listener.security.protocol.map":
+        "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT",
+    });
+    expect(peerOptionsOf(config)?.listener.advertisedHost).toBe("inside");
   });
 
   test("does not treat a node as a single-node cluster if its only bootstrap server is another node", () => {

@@ -71,3 +71,11 @@ test("pausing and resuming at any moment neither adds nor loses bytes", async ()
   }
   expect(events.join("") === `first${text}<end>`).toBe(true);
 });
+
+test("binds 0.0.0.0 like an empty host, which includes IPv6 if the machine has it", async () => {
+  const listeners = await Promise.all(
+    ["0.0.0.0", ""].map((host) => new NodeNet().listen({ host, port: 0 }, () => undefined)),
+  );
+  for (const listener of listeners) await listener.close();
+  expect(listeners[0]?.host).toBe(listeners[1]?.host);
+});
