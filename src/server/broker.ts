@@ -33,6 +33,7 @@ import { PEER_ENDPOINT } from "./metadata/image-queries.ts";
 import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
+import { leaseMsOf } from "./config/quorum.ts";
 import { NodeReplication } from "./peers/replication.ts";
 import { replicaRoleOf } from "./lifecycle/local-loss.ts";
 import { BrokerMetadataPublisher, type PublisherDependencies } from "./lifecycle/publisher.ts";
@@ -421,7 +422,7 @@ class NodeBroker implements Broker {
         nodeId,
         throttles: replicationThrottles(clock, () => node.metadata.image, this.#config),
         lagMaxMs: this.#config["replica.lag.time.max.ms"].value,
-        sessionTimeoutMs: this.#config["broker.session.timeout.ms"],
+        leaseMs: leaseMsOf(this.#config),
         isFollowerFetchEnabled: this.#config["replica.selector.class"] !== null,
       },
     );

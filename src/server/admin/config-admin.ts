@@ -15,7 +15,9 @@ import type { IncrementalAlterConfigsRequest } from "../../protocol/messages/44-
 import { validateBrokerConfigChange } from "./config-broker-changes.ts";
 import { describeConfigs, describedState, resourceLimiter } from "./config-describe.ts";
 import { specOf } from "../config/keys.ts";
-import { ignoredKeysMessage, NO_EFFECT } from "../config/kafka-keys.ts";
+import { ignoredKeysMessage } from "../config/kafka-keys.ts";
+import { noEffectDocOf } from "../config/notices.ts";
+import { tlsListenerOf } from "../config/quorum.ts";
 import type { LayeredConfig } from "../config/layers.ts";
 import { alterLoggers, checkNodeId } from "./config-loggers.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
@@ -261,8 +263,8 @@ export class ConfigAdmin {
       logger.info({ resourceType, resourceName, keys }, "Config altered by a client");
       if (resourceType !== BROKER_RESOURCE) continue;
       for (const key of keys) {
-        const { doc = "" } = specOf(key) ?? {};
-        if (doc.startsWith(NO_EFFECT)) logger.warn({}, ignoredKeysMessage([key], doc));
+        const doc = noEffectDocOf(key, tlsListenerOf(this.#dependencies.layers().config));
+        if (doc !== null) logger.warn({}, ignoredKeysMessage([key], doc));
       }
     }
   }

@@ -1,9 +1,10 @@
 import { parseIpOverrides } from "../config/connection-limits.ts";
 import { ConfigError } from "../config/error.ts";
 import { specOf } from "../config/keys.ts";
-import { isUnsupportedKey } from "../config/unsupported-keys.ts";
+import { isDisabled, supportOf } from "../config/unsupported-keys.ts";
 import type { LayeredConfig, ConfigLayer } from "../config/layers.ts";
-import { nearestKey } from "../config/notices.ts";
+import { isUnknownKey, nearestKey } from "../config/notices.ts";
+import { tlsListenerOf } from "../config/quorum.ts";
 import { ConfigValueError } from "../config/types.ts";
 
 /** Matches a listener-scoped key and captures the name after the prefix. */
@@ -93,12 +94,14 @@ function checkKeysAreClusterWide(next: ConfigLayer): string | null {
  * them.
  */
 function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string | null {
+  const tlsListener = tlsListenerOf(layers.config);
   for (const [key, text] of next) {
-    const spec = specOf(key);
-    if (isUnsupportedKey(key) && !["", "false", "0", spec?.defaultText].includes(text.trim())) {
+    const support = supportOf(key, tlsListener);
+    if (support === "unsupported" && !isDisabled(key, text)) {
       return `${key} is not supported by this broker`;
     }
-    if (spec === undefined && !isUnsupportedKey(key)) {
+    if (support === "tls" && text !== layers.text(key)) return restartRequired(key);
+    if (isUnknownKey(key, tlsListener)) {
       const nearest = nearestKey(key);
       return `Unknown broker config name: ${key}${nearest === null ? "" : `; did you mean ${nearest}?`}`;
     }
@@ -106,8 +109,11 @@ function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string
   const moved = STATIC_LISTENER_KEYS.find(
     (key) => next.has(key) && next.get(key) !== layers.text(key),
   );
-  if (moved === undefined) return null;
-  return `Cannot update ${moved} dynamically: change it in the properties file and restart the broker`;
+  return moved === undefined ? null : restartRequired(moved);
+}
+
+function restartRequired(key: string): string {
+  return `Cannot update ${key} dynamically: change it in the properties file and restart the broker`;
 }
 
 /** Checks constraints that involve several keys, with Kafka's messages. */

@@ -6,10 +6,7 @@ import type { Setting } from "./properties.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { splitList } from "./types.ts";
 
-/**
- * The retention time keys. Only the first that is set takes effect, but 0 is invalid in any of
- * them.
- */
+/** The retention time keys. Only the first that is set takes effect. */
 const RETENTION_TIMES = [
   "log.retention.ms",
   "log.retention.minutes",
@@ -23,8 +20,8 @@ const RETENTION_TIMES = [
 export function validateValues(values: BrokerValues): BrokerValues {
   checkNotGreater(values, "group.min.session.timeout.ms", "group.max.session.timeout.ms");
   checkNotGreater(values, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
-  for (const key of RETENTION_TIMES) {
-    if (numberOf(values[key]) !== 0) continue;
+  const key = RETENTION_TIMES.find((each) => values[each] !== null);
+  if (key !== undefined && numberOf(values[key]) === 0) {
     throw new ConfigError(`${key}=0: must be at least 1, or negative to retain records forever`);
   }
   parseIpOverrides(values["max.connections.per.ip.overrides"]);

@@ -3,10 +3,10 @@ import { validateValues, checkDirectoriesNotEmpty } from "./checks.ts";
 import { ConfigError } from "./error.ts";
 import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, isConfigKey, specOf } from "./keys.ts";
 import { type ListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
-import { checkQuorum } from "./quorum.ts";
-import { type Notice, noticesOf, unknownKeyMessage } from "./notices.ts";
+import { checkQuorum, tlsListenerOf } from "./quorum.ts";
+import { type Notice, noticesOf } from "./notices.ts";
 import { parseProperties, PropertiesError, type Setting } from "./properties.ts";
-import { isUnsupportedKey } from "./unsupported-keys.ts";
+import { isDisabled, supportOf, UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { ConfigValueError } from "./types.ts";
 
@@ -59,8 +59,7 @@ export function readPropertiesFile(path: string): readonly Setting[] {
  * a host. Throws ConfigError for the first invalid entry.
  */
 export function resolveConfig(settings: readonly Setting[], hostName = "localhost"): LoadedConfig {
-  const notices: Notice[] = [];
-  const given = collect(settings, notices);
+  const given = collect(settings);
   const nodeId = given.get("node.id");
   if (nodeId === undefined) {
     throw new ConfigError(
@@ -72,7 +71,8 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
     Object.entries(CONFIG_KEYS).map(([key, spec]) => [key, valueOf<unknown>(spec, given.get(key))]),
   ) as unknown as BrokerValues; // Safe: BrokerValues is derived from CONFIG_KEYS.
   const checked = validateValues(values);
-  checkQuorum(checked, given, hostName);
+  rejectUnsupported(given, tlsListenerOf(checked));
+  checkQuorum(checked, hostName);
   const listeners = resolveListeners(rawListenerConfig(checked), hostName);
   const texts = new Map([...given].map(([key, { value }]) => [key, value]));
   // Kafka reports broker.id whichever of the two keys was set.
@@ -83,7 +83,7 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
     given: texts,
     hostName,
   };
-  return { config: Object.freeze(config), notices: [...notices, ...noticesOf(config, given)] };
+  return { config: Object.freeze(config), notices: noticesOf(config, given) };
 }
 
 /** Returns the client listeners of a config that `resolveConfig` produced. */
@@ -110,19 +110,14 @@ function effectiveAdvertisedListeners(listeners: readonly ListenerConfig[], valu
   };
 }
 
-/**
- * Returns the last entry for each key. Also rejects unsupported keys, warns about unknown ones and
- * validates those that have no effect.
- */
-function collect(settings: readonly Setting[], notices: Notice[]): ReadonlyMap<string, Setting> {
+/** Returns the last entry for each key. Also validates the keys that have no effect. */
+function collect(settings: readonly Setting[]): ReadonlyMap<string, Setting> {
   const given = new Map<string, Setting>();
   for (const setting of settings) given.set(setting.key, setting);
   for (const [key, setting] of given) {
     const spec = specOf(key);
-    if (isUnsupportedKey(key)) rejectUnlessDisabled(setting, spec);
-    else if (spec === undefined)
-      notices.push({ level: "warn", message: unknownKeyMessage(setting) });
-    else if (!isConfigKey(key)) valueOf(spec, setting);
+    if (spec === undefined || isConfigKey(key) || Object.hasOwn(UNSUPPORTED_KEYS, key)) continue;
+    valueOf(spec, setting);
   }
   unifyNodeId(given);
   return given;
@@ -148,8 +143,10 @@ function unifyNodeId(given: Map<string, Setting>): void {
 function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null {
   const text = setting?.value ?? spec.defaultText ?? spec.fallbackText;
   if (text === undefined) return null;
+  // Kafka drops repeated items from a list.
+  const items = spec.type.kind === "list" ? new Set(text.trim().split(/\s*,\s*/)) : [text];
   try {
-    return spec.type.parse(setting?.key ?? "default value", text);
+    return spec.type.parse(setting?.key ?? "default value", [...items].join(","));
   } catch (error) {
     if (!(error instanceof ConfigValueError) || setting === undefined) throw error;
     throw new ConfigError(
@@ -159,10 +156,12 @@ function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null
   }
 }
 
-function rejectUnlessDisabled({ key, value, where }: Setting, spec?: ConfigSpec<unknown>): void {
-  if (["", "false", "0", spec?.defaultText].includes(value)) return;
-  throw new ConfigError(
-    `${key} (${where}) is not supported. Remove it. The broker does not ignore this key, because ` +
-      "it affects security or where data is stored.",
-  );
+function rejectUnsupported(given: ReadonlyMap<string, Setting>, tlsListener: string | null): void {
+  for (const { key, value, where } of given.values()) {
+    if (supportOf(key, tlsListener) !== "unsupported" || isDisabled(key, value)) continue;
+    throw new ConfigError(
+      `${key} (${where}) is not supported. Remove it. The broker does not ignore this key, because ` +
+        "it affects security or where data is stored.",
+    );
+  }
 }

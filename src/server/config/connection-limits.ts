@@ -17,10 +17,6 @@ export function listenerLimitOf(key: string): ListenerLimitKey | null {
   return LISTENER_LIMITS.find((limit) => limit === rest) ?? null;
 }
 
-export function isListenerLimitKey(key: string): boolean {
-  return listenerLimitOf(key) !== null;
-}
-
 /** Builds the listener-prefixed form of a connection limit key. */
 export function listenerKey(listenerName: string, key: ListenerLimitKey): string {
   return `listener.name.${listenerName.toLowerCase()}.${key}`;

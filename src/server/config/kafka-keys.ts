@@ -1,6 +1,7 @@
 import {
   anyCase,
   boolean,
+  className,
   clusterWide,
   type ConfigSpec,
   double,
@@ -8,10 +9,14 @@ import {
   internal,
   list,
   long,
+  optionalClass,
   optionalInt,
   optionalString,
+  password,
+  perBroker,
   short,
   string,
+  withoutDefault,
 } from "./spec.ts";
 
 /** The prefix of the documentation of every ignored key. The reason follows it. */
@@ -130,6 +135,7 @@ const TRANSACTIONS = keys("transactions are not supported yet", {
   "transaction.state.log.num.partitions": int(50, { min: 1 }),
   "transaction.state.log.replication.factor": short(3, { min: 1 }),
   "transaction.state.log.segment.bytes": int(104857600, { min: 1 }),
+  "transaction.two.phase.commit.enable": boolean(false),
   "transactional.id.expiration.ms": int(604800000, { min: 1 }),
 });
 
@@ -216,10 +222,72 @@ const SHARE_GROUPS = keys("share groups are not supported yet", {
   "share.coordinator.write.timeout.ms": int(5000, { min: 1 }),
 });
 
+const SASL = keys("no listener uses SASL, which is not supported yet", {
+  "connections.max.reauth.ms": long(0, {}),
+  "sasl.client.callback.handler.class": optionalClass(),
+  "sasl.enabled.mechanisms": perBroker(list("GSSAPI")),
+  "sasl.jaas.config": perBroker(password()),
+  "sasl.kerberos.kinit.cmd": perBroker(string("/usr/bin/kinit")),
+  "sasl.kerberos.min.time.before.relogin": perBroker(long(60000, {})),
+  "sasl.kerberos.principal.to.local.rules": perBroker(list("DEFAULT")),
+  "sasl.kerberos.service.name": perBroker(optionalString()),
+  "sasl.kerberos.ticket.renew.jitter": perBroker(double(0.05, {})),
+  "sasl.kerberos.ticket.renew.window.factor": perBroker(double(0.8, {})),
+  "sasl.login.callback.handler.class": optionalClass(),
+  "sasl.login.class": optionalClass(),
+  "sasl.login.connect.timeout.ms": optionalInt({}),
+  "sasl.login.read.timeout.ms": optionalInt({}),
+  "sasl.login.refresh.buffer.seconds": perBroker(short(300, {})),
+  "sasl.login.refresh.min.period.seconds": perBroker(short(60, {})),
+  "sasl.login.refresh.window.factor": perBroker(double(0.8, {})),
+  "sasl.login.refresh.window.jitter": perBroker(double(0.05, {})),
+  "sasl.login.retry.backoff.max.ms": long(10000, {}),
+  "sasl.login.retry.backoff.ms": long(100, {}),
+  "sasl.mechanism.controller.protocol": string("GSSAPI"),
+  "sasl.mechanism.inter.broker.protocol": perBroker(string("GSSAPI")),
+  "sasl.oauthbearer.assertion.algorithm": anyCase("RS256", ["ES256", "RS256"]),
+  "sasl.oauthbearer.assertion.claim.aud": optionalString(),
+  "sasl.oauthbearer.assertion.claim.exp.seconds": int(300, { min: 0, max: 86400 }),
+  "sasl.oauthbearer.assertion.claim.iss": optionalString(),
+  "sasl.oauthbearer.assertion.claim.jti.include": boolean(false),
+  "sasl.oauthbearer.assertion.claim.nbf.seconds": int(60, { min: 0, max: 3600 }),
+  "sasl.oauthbearer.assertion.claim.sub": optionalString(),
+  "sasl.oauthbearer.assertion.file": optionalString(),
+  "sasl.oauthbearer.assertion.private.key.file": optionalString(),
+  "sasl.oauthbearer.assertion.private.key.passphrase": password(),
+  "sasl.oauthbearer.assertion.template.file": optionalString(),
+  "sasl.oauthbearer.client.credentials.client.id": optionalString(),
+  "sasl.oauthbearer.client.credentials.client.secret": password(),
+  "sasl.oauthbearer.clock.skew.seconds": int(30, {}),
+  "sasl.oauthbearer.expected.audience": list(""),
+  "sasl.oauthbearer.expected.issuer": optionalString(),
+  "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3600000, {}),
+  "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": long(10000, {}),
+  "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": long(100, {}),
+  "sasl.oauthbearer.jwks.endpoint.url": optionalString(),
+  "sasl.oauthbearer.jwt.retriever.class": className(
+    "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
+  ),
+  "sasl.oauthbearer.jwt.validator.class": className(
+    "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
+  ),
+  "sasl.oauthbearer.scope": optionalString(),
+  "sasl.oauthbearer.scope.claim.name": string("scope"),
+  "sasl.oauthbearer.sub.claim.name": string("sub"),
+  "sasl.oauthbearer.token.endpoint.url": optionalString(),
+  "sasl.server.callback.handler.class": optionalClass(),
+  "sasl.server.max.receive.size": int(524288, {}),
+});
+
+const AUTHORIZER = keys("there is no authorizer for listeners to wait for", {
+  "early.start.listeners": withoutDefault(list("")),
+});
+
 const TOKENS = keys("delegation tokens are not supported yet", {
   "delegation.token.expiry.check.interval.ms": long(3600000, { min: 1 }),
   "delegation.token.expiry.time.ms": long(86400000, { min: 1 }),
   "delegation.token.max.lifetime.ms": long(604800000, { min: 1 }),
+  "delegation.token.secret.key": password(),
 });
 
 const REMOTE = keys("tiered storage is not supported yet", {
@@ -301,6 +369,8 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...CONSUMER_GROUPS,
   ...STREAMS_GROUPS,
   ...SHARE_GROUPS,
+  ...SASL,
+  ...AUTHORIZER,
   ...TOKENS,
   ...REMOTE,
   ...SOCKETS,

@@ -53,8 +53,8 @@ export const NODE_KEYS = {
   "broker.session.timeout.ms": int(
     9000,
     { min: 1 },
-    "How long the controller waits for a heartbeat before it fences a broker. In a multi-node cluster it must exceed " +
-      "broker.heartbeat.interval.ms by at least 2000.",
+    "How long the controller waits for a heartbeat before it fences a broker. On a broker it must exceed " +
+      "broker.heartbeat.interval.ms.",
   ),
   "controlled.shutdown.enable": boolean(
     true,
@@ -105,7 +105,7 @@ export const LISTENER_KEYS = {
   "listener.security.protocol.map": perBroker(
     string(
       "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
-      "The security protocol of each listener, as NAME:PROTOCOL. Client listeners must use PLAINTEXT; the controller listener may also use SSL.",
+      "The security protocol of each listener, as NAME:PROTOCOL. Client listeners must use PLAINTEXT; the controller listener may also use SSL. If not set, and no listener is named SSL, SASL_SSL or SASL_PLAINTEXT, controller listeners use PLAINTEXT.",
     ),
   ),
   "inter.broker.listener.name": optionalString(

@@ -95,7 +95,7 @@ export const QUORUM_KEYS = {
   ),
 } as const;
 
-/** TLS configs. They apply when the controller listener uses SSL and are rejected otherwise. */
+/** TLS configs. They apply when the controller listener uses SSL and have no effect otherwise. */
 export const TLS_KEYS = {
   "ssl.client.auth": perBroker(
     oneOf(

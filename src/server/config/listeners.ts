@@ -1,5 +1,6 @@
 import { ConfigError } from "./error.ts";
 import type { BrokerValues } from "./keys.ts";
+import { LISTENER_KEYS } from "./keys-node.ts";
 import { splitList } from "./types.ts";
 
 /** One parsed `NAME://host:port` entry of `listeners` or `advertised.listeners`. */
@@ -30,16 +31,17 @@ export interface RawListenerConfig {
 
 /** Extracts the listener-related configs. */
 export function rawListenerConfig(values: BrokerValues): RawListenerConfig {
+  const controllerNames = values["controller.listener.names"].map((name) => name.toUpperCase());
   return {
     listeners: values.listeners,
     advertised: values["advertised.listeners"],
-    controllerNames: values["controller.listener.names"].map((name) => name.toUpperCase()),
-    protocolMap: values["listener.security.protocol.map"],
+    controllerNames,
+    protocolMap: effectiveProtocolMap(values, controllerNames),
     hasClients: values["process.roles"].includes("broker"),
   };
 }
 
-/** The wildcard addresses. They can be bound but not advertised. */
+/** The wildcard addresses. They can be bound, but other hosts cannot connect to them. */
 export const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0:0:0:0:0:0:0:0"]);
 
 /**
@@ -55,6 +57,7 @@ export function resolveListeners(
   const endPoints = clientEndPoints(raw);
   const advertised = advertisedEndPoints(raw);
   rejectDuplicates("advertised.listeners", advertised, false);
+  if (!raw.hasClients) return [];
   for (const { name } of advertised) {
     if (raw.controllerNames.includes(name)) continue;
     if (endPoints.some((endPoint) => endPoint.name === name)) continue;
@@ -65,19 +68,29 @@ export function resolveListeners(
   }
   return endPoints.map((endPoint) => {
     const advertisedAs = advertised.find(({ name }) => name === endPoint.name) ?? endPoint;
-    if (WILDCARD_HOSTS.has(advertisedAs.host))
+    const { host, port } = advertisedAs;
+    // Kafka does not check the host of a listener that advertised.listeners leaves out.
+    const isLeftOut = advertisedAs === endPoint && advertised.length > 0;
+    if (host === "0.0.0.0" && !isLeftOut)
       throw notRoutable(advertisedAs, advertisedAs === endPoint);
-    return {
-      ...endPoint,
-      advertisedHost: advertisedAs.host === "" ? hostName : advertisedAs.host,
-      advertisedPort: advertisedAs.port,
-    };
+    const advertisedHost = host === "" || host === "0.0.0.0" ? hostName : host;
+    return { ...endPoint, advertisedHost, advertisedPort: port };
   });
 }
 
 /** Parses `listeners`, including the controller listeners. */
 export function allEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
   return raw.listeners.map((text) => parse("listeners", text));
+}
+
+/**
+ * Parses `host:port`, or returns null. The host may be empty, and as in Kafka the brackets around
+ * an IPv6 address are optional.
+ */
+export function parseHostAndPort(text: string): Omit<EndPoint, "name"> | null {
+  const [, host, digits] = /^\[?([^/[\]@\s]*)\]?:(\d{1,5})$/.exec(text) ?? [];
+  const port = Number(digits);
+  return host !== undefined && port <= 65_535 ? { host, port } : null;
 }
 
 /** Parses `advertised.listeners`. */
@@ -97,6 +110,18 @@ export function controllerEndPoints(raw: RawListenerConfig): readonly EndPoint[]
  */
 export function protocolOf(protocolMap: string, listenerName: string): string | null {
   return parseProtocolMap(protocolMap).get(listenerName) ?? null;
+}
+
+/**
+ * Returns `listener.security.protocol.map` with Kafka's derived default: if the map is not
+ * customized and no listener is named after SSL or SASL, the controller listeners are PLAINTEXT.
+ */
+function effectiveProtocolMap(values: BrokerValues, controllerNames: readonly string[]): string {
+  const key = "listener.security.protocol.map";
+  const names = [...controllerNames, ...values.listeners.map((text) => text.split("://")[0] ?? "")];
+  const isSecured = names.some((name) => /^(SSL|SASL_SSL|SASL_PLAINTEXT)$/i.test(name));
+  if (isSecured || values[key] !== LISTENER_KEYS[key].defaultText) return values[key];
+  return [values[key], ...controllerNames.map((name) => `${name}:PLAINTEXT`)].join(",");
 }
 
 function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
@@ -147,15 +172,15 @@ function parseProtocolMap(text: string): ReadonlyMap<string, string> {
 }
 
 function parse(key: string, text: string): EndPoint {
-  const match = /^([A-Za-z0-9_.-]+):\/\/(?:\[([0-9a-fA-F:.]+)\]|([^:/[\]]*)):(\d{1,5})$/.exec(text);
+  const match = /^([^:/\s]+):\/\/(.*)$/.exec(text);
   const name = match?.[1];
-  const port = Number(match?.[4]);
-  if (name === undefined || !(port <= 65535)) {
+  const address = parseHostAndPort(match?.[2] ?? "");
+  if (name === undefined || address === null) {
     throw new ConfigError(
       `Invalid entry "${text}" in ${key}: must be NAME://host:port, for example PLAINTEXT://127.0.0.1:9092`,
     );
   }
-  return { name: name.toUpperCase(), host: match?.[2] ?? match?.[3] ?? "", port };
+  return { name: name.toUpperCase(), ...address };
 }
 
 function rejectDuplicates(key: string, endPoints: readonly EndPoint[], withPorts: boolean): void {

@@ -1,10 +1,9 @@
-import { isListenerLimitKey } from "./connection-limits.ts";
-import { allKeys, type BrokerConfig, type BrokerValues, isConfigKey, specOf } from "./keys.ts";
-import { ignoredKeysMessage } from "./kafka-keys.ts";
+import { allKeys, type BrokerConfig, type BrokerValues, specOf } from "./keys.ts";
+import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
 import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
-import { isSingleNodeCluster, otherControllerListenersOf } from "./quorum.ts";
-import { isUnsupportedKey } from "./unsupported-keys.ts";
+import { isSingleNodeCluster, otherControllerListenersOf, tlsListenerOf } from "./quorum.ts";
+import { supportOf, UNSUPPORTED_KEYS, withoutListenerPrefix } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
 /** A message about the configuration that is logged once at startup. */
@@ -12,6 +11,8 @@ export interface Notice {
   readonly level: "info" | "warn";
   readonly message: string;
 }
+
+const UNUSED_SECURITY_DOC = `${NO_EFFECT}TLS and SASL configs apply only to listeners that use them; client connections are neither encrypted nor authenticated.`;
 
 /**
  * Returns the startup messages for a valid config: keys without effect, and values that do not suit
@@ -23,7 +24,7 @@ export function noticesOf(
 ): readonly Notice[] {
   const singleNodeNotices = [...unusedControllerListeners(config), ...replicationFactors(config)];
   return [
-    ...withoutEffect(given),
+    ...ignoredKeys(given, tlsListenerOf(config)),
     ...(isSingleNodeCluster(config, config.hostName)
       ? singleNodeNotices
       : closedControllerListeners(config)),
@@ -51,7 +52,7 @@ export function overriddenConfigNotice(layers: LayeredConfig): string | null {
 }
 
 /** Returns the warning for an unknown key, with a suggestion if it looks like a typo. */
-export function unknownKeyMessage({ key, where }: Setting): string {
+function unknownKeyMessage({ key, where }: Setting): string {
   const nearest = nearestKey(key);
   const hint = nearest === null ? "" : `; did you mean ${nearest}?`;
   return `Ignoring unknown config ${key} (${where})${hint}`;
@@ -60,26 +61,49 @@ export function unknownKeyMessage({ key, where }: Setting): string {
 /** Returns the known key with the most similar spelling, or null if none is close. */
 export function nearestKey(key: string): string | null {
   const [nearest] = [...allKeys()]
-    .filter(([name, { isInternal }]) => !isInternal && !isUnsupportedKey(name))
+    .filter(([name, { isInternal }]) => !isInternal && !Object.hasOwn(UNSUPPORTED_KEYS, name))
     .map(([name]) => ({ name, distance: editDistance(key, name) }))
     .sort((a, b) => a.distance - b.distance);
   const isNear = nearest !== undefined && nearest.distance <= Math.max(2, key.length / 4);
   return isNear ? nearest.name : null;
 }
 
-/** Lists the configured keys that have no effect, one message per reason. */
-function withoutEffect(given: ReadonlyMap<string, Setting>): readonly Notice[] {
+/**
+ * Returns the documentation of a key that has no effect, which gives the reason. Returns null for
+ * any other key.
+ */
+export function noEffectDocOf(key: string, tlsListener: string | null): string | null {
+  if (supportOf(key, tlsListener) === "unused") return UNUSED_SECURITY_DOC;
+  const doc = specOf(withoutListenerPrefix(key))?.doc;
+  return doc?.startsWith(NO_EFFECT) === true ? doc : null;
+}
+
+/** Whether a key is neither a config nor a form of one that applies to a listener. */
+export function isUnknownKey(key: string, tlsListener: string | null): boolean {
+  const isKnown = specOf(key) !== undefined || noEffectDocOf(key, tlsListener) !== null;
+  return !isKnown && supportOf(key, tlsListener) === "other";
+}
+
+/** Lists the configured keys that are unknown, then those without effect, one message per reason. */
+function ignoredKeys(
+  given: ReadonlyMap<string, Setting>,
+  tlsListener: string | null,
+): readonly Notice[] {
+  const notices: Notice[] = [];
   const keysByReason = new Map<string, string[]>();
-  for (const key of given.keys()) {
-    const spec = specOf(key);
-    if (spec === undefined || isConfigKey(key) || isUnsupportedKey(key)) continue;
-    if (isListenerLimitKey(key)) continue;
-    keysByReason.set(spec.doc, [...(keysByReason.get(spec.doc) ?? []), key]);
+  for (const [key, setting] of given) {
+    const doc = noEffectDocOf(key, tlsListener);
+    if (doc !== null) keysByReason.set(doc, [...(keysByReason.get(doc) ?? []), key]);
+    if (isUnknownKey(key, tlsListener)) {
+      notices.push({ level: "warn", message: unknownKeyMessage(setting) });
+    }
   }
-  return [...keysByReason].map(([doc, keys]) => ({
-    level: "info",
-    message: ignoredKeysMessage(keys, doc),
-  }));
+  for (const [doc, keys] of keysByReason) {
+    // An operator who sets security configs may believe that the node is protected.
+    const level = doc === UNUSED_SECURITY_DOC ? "warn" : "info";
+    notices.push({ level, message: ignoredKeysMessage(keys, doc) });
+  }
+  return notices;
 }
 
 function unusedControllerListeners(values: BrokerValues): readonly Notice[] {

@@ -1,19 +1,18 @@
 import { must } from "../../base/assert.ts";
 import { ConfigError } from "./error.ts";
 import type { BrokerValues } from "./keys.ts";
-import { TLS_KEYS } from "./keys-quorum.ts";
 import {
   advertisedEndPoints,
   allEndPoints,
   controllerEndPoints,
   type EndPoint,
   type ListenerConfig,
+  parseHostAndPort,
   rawListenerConfig,
   protocolOf,
   resolveListeners,
   WILDCARD_HOSTS,
 } from "./listeners.ts";
-import type { Setting } from "./properties.ts";
 
 /** One entry of `controller.quorum.voters`. */
 export interface VoterAddress {
@@ -28,17 +27,29 @@ type Address = Omit<VoterAddress, "nodeId">;
  * How much earlier than the broker session a leader's lease expires. The leader stops acknowledging
  * writes before the controller can elect another one (rule `leader-lease`).
  */
-export const LEASE_MARGIN_MS = 2_000;
+const LEASE_MARGIN_MS = 2_000;
 
 const LOOPBACK_HOSTS: readonly string[] = ["localhost", "127.0.0.1", "::1"];
+
+/**
+ * Returns the duration of the leader lease. If the session is too short for the full margin, the
+ * lease ends halfway between the next heartbeat and the end of the session.
+ */
+export function leaseMsOf(values: BrokerValues): number {
+  const sessionMs = values["broker.session.timeout.ms"];
+  const slackMs = sessionMs - values["broker.heartbeat.interval.ms"];
+  return sessionMs - (slackMs >= LEASE_MARGIN_MS ? LEASE_MARGIN_MS : slackMs / 2);
+}
 
 /** Parses `controller.quorum.voters`. Throws ConfigError. */
 export function votersOf(values: BrokerValues): readonly VoterAddress[] {
   const key = "controller.quorum.voters";
   const voters = values[key].map((text) => {
     const [, id = "", hostAndPort = ""] = /^(\d{1,10})@(.*)$/.exec(text) ?? [];
-    const address = parseAddress(hostAndPort);
-    if (id === "" || address === null) {
+    // A node never connects to itself, so its own entry may have an empty host or port 0.
+    const isOwn = Number(id) === values["node.id"];
+    const address = parseAddress(hostAndPort) ?? (isOwn ? parseHostAndPort(hostAndPort) : null);
+    if (id === "" || address === null || (address.port === 0 && !isOwn)) {
       throw new ConfigError(
         `Invalid entry "${text}" in ${key}: must be id@host:port, for example 1@localhost:9093`,
       );
@@ -57,7 +68,7 @@ export function bootstrapOf(values: BrokerValues): readonly Address[] {
   const key = "controller.quorum.bootstrap.servers";
   return values[key].map((text) => {
     const address = parseAddress(text);
-    if (address !== null) return address;
+    if (address !== null && address.port !== 0) return address;
     throw new ConfigError(
       `Invalid entry "${text}" in ${key}: must be host:port, for example localhost:9093`,
     );
@@ -107,7 +118,7 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
   const brokers = interBrokerListener(values, hostName);
   const { host, advertisedHost } = brokers;
   if (text === null) return { name: "PEER", host, port: 0, advertisedHost, advertisedPort: 0 };
-  const address = parseAddress(text, true);
+  const address = parseHostAndPort(text);
   if (address === null) {
     throw new ConfigError(
       `holdfast.peer.listener=${text}: must be host:port, for example 10.0.0.7:9094`,
@@ -134,25 +145,20 @@ export function otherControllerListenersOf(values: BrokerValues): readonly EndPo
   return others.filter(({ name }) => protocolOf(raw.protocolMap, name) === protocol);
 }
 
-/** Whether traffic between nodes uses TLS. */
-export function hasPeerTls(values: BrokerValues): boolean {
+/** Returns the name of the first controller listener if it uses SSL, or else null. */
+export function tlsListenerOf(values: BrokerValues): string | null {
   const { controllerNames, protocolMap } = rawListenerConfig(values);
   const [name] = controllerNames;
-  return name !== undefined && protocolOf(protocolMap, name) === "SSL";
+  return name !== undefined && protocolOf(protocolMap, name) === "SSL" ? name : null;
 }
 
 /**
  * Validates the roles, listeners and timeouts that the nodes need to form a cluster. Throws
  * ConfigError.
  */
-export function checkQuorum(
-  values: BrokerValues,
-  given: ReadonlyMap<string, Setting>,
-  hostName: string,
-): void {
+export function checkQuorum(values: BrokerValues, hostName: string): void {
   const voters = votersOf(values);
   const bootstrap = bootstrapOf(values);
-  rejectUnusedTls(values, given);
   if (isSingleNodeCluster(values, hostName)) return;
   if (voters.length + bootstrap.length === 0) {
     throw new ConfigError(
@@ -239,31 +245,11 @@ function checkListeners(values: BrokerValues): void {
 function checkHeartbeatInterval(values: BrokerValues): void {
   const heartbeatMs = values["broker.heartbeat.interval.ms"];
   const sessionMs = values["broker.session.timeout.ms"];
-  if (heartbeatMs <= sessionMs - LEASE_MARGIN_MS) return;
+  if (!isBroker(values) || heartbeatMs < sessionMs) return;
   throw new ConfigError(
-    `broker.heartbeat.interval.ms=${heartbeatMs} must be at least ${LEASE_MARGIN_MS} ms less than ` +
+    `broker.heartbeat.interval.ms=${heartbeatMs} must be less than ` +
       `broker.session.timeout.ms=${sessionMs}, or leaders would stop acknowledging writes between heartbeats`,
   );
-}
-
-/**
- * Rejects TLS configs unless the controller listener uses SSL. A security config must never be
- * ignored silently.
- */
-function rejectUnusedTls(values: BrokerValues, given: ReadonlyMap<string, Setting>): void {
-  if (hasPeerTls(values)) return;
-  for (const [key, spec] of Object.entries(TLS_KEYS)) {
-    const setting = given.get(key);
-    if (setting === undefined || isOff(setting.value, spec.defaultText)) continue;
-    throw new ConfigError(
-      `${key} (${setting.where}) is set, but TLS is supported only on the controller listener. ` +
-        "Remove it, or map the controller listener to SSL in listener.security.protocol.map.",
-    );
-  }
-}
-
-function isOff(text: string, defaultText: string | null): boolean {
-  return ["", "false", "0", defaultText].includes(text);
 }
 
 function controllerListener(values: BrokerValues, hostName: string): ListenerConfig {
@@ -306,11 +292,8 @@ function isOwnAddress(values: BrokerValues, address: Address, hostName: string):
   return isLocalHost && (own.length === 0 || own.some(({ port }) => port === address.port));
 }
 
-function parseAddress(text: string, allowWildcard = false): Address | null {
-  const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:/[\]@\s]*)):(\d{1,5})$/.exec(text);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  if (host === undefined || !(port <= 65_535)) return null;
-  if (!allowWildcard && (host === "" || port === 0)) return null;
-  return { host, port };
+/** Parses the address of a controller. As in Kafka, a `NAME://` prefix is ignored. */
+function parseAddress(text: string): Address | null {
+  const address = parseHostAndPort(text.replace(/^[\w%.-]*:\/\//, ""));
+  return address?.host === "" ? null : address;
 }

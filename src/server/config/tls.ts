@@ -2,8 +2,9 @@ import { createPrivateKey } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { RpcTls } from "../../base/rpc.ts";
 import { ConfigError } from "./error.ts";
-import type { BrokerValues } from "./keys.ts";
-import { hasPeerTls } from "./quorum.ts";
+import type { BrokerConfig, BrokerValues } from "./keys.ts";
+import { TLS_KEYS } from "./keys-quorum.ts";
+import { tlsListenerOf } from "./quorum.ts";
 
 const KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*-----END [A-Z ]*PRIVATE KEY-----/;
 const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
@@ -13,8 +14,10 @@ const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/
  * in the config or in files (KIP-651). Returns null if traffic between nodes is plaintext. Throws
  * ConfigError.
  */
-export function peerTlsOf(values: BrokerValues): RpcTls | null {
-  if (!hasPeerTls(values)) return null;
+export function peerTlsOf(config: BrokerConfig): RpcTls | null {
+  const listenerName = tlsListenerOf(config);
+  if (listenerName === null) return null;
+  const values = withListenerOverrides(config, listenerName);
   const store = readStore(values, "ssl.keystore.location");
   const key = values["ssl.keystore.key"] ?? KEY.exec(store)?.[0];
   const chain = values["ssl.keystore.certificate.chain"] ?? certificates(store);
@@ -33,6 +36,15 @@ export function peerTlsOf(values: BrokerValues): RpcTls | null {
     );
   }
   return { authorities, certificateChain: chain, privateKey: decryptKey(key, values) };
+}
+
+/** Applies the TLS configs that are set as `listener.name.<name>.<key>`, which take precedence. */
+function withListenerOverrides(config: BrokerConfig, listenerName: string): BrokerValues {
+  const overrides = Object.keys(TLS_KEYS).flatMap((key) => {
+    const text = config.given.get(`listener.name.${listenerName.toLowerCase()}.${key}`)?.trim();
+    return text === undefined || text === "" ? [] : [[key, text] as const];
+  });
+  return { ...config, ...Object.fromEntries(overrides) };
 }
 
 function readStore(

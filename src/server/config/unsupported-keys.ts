@@ -1,23 +1,15 @@
-import { isListenerLimitKey } from "./connection-limits.ts";
 import { TLS_KEYS } from "./keys-quorum.ts";
 import {
-  anyCase,
   boolean,
   className,
   clusterWide,
   type ConfigSpec,
-  double,
-  int,
   list,
-  long,
   optionalClass,
-  optionalInt,
   optionalString,
   password,
   perBroker,
-  short,
   string,
-  withoutDefault,
 } from "./spec.ts";
 
 /**
@@ -27,7 +19,7 @@ import {
  */
 
 const TLS = keys(
-  "TLS between nodes cannot be customized, and TLS for clients is not supported yet",
+  "TLS between nodes cannot be customized. The key has no effect unless the controller listener uses SSL",
   {
     "ssl.allow.dn.changes": boolean(false),
     "ssl.allow.san.changes": boolean(false),
@@ -46,63 +38,6 @@ const TLS = keys(
   },
 );
 
-const SASL = keys("SASL is not supported yet", {
-  "connections.max.reauth.ms": long(0, {}),
-  "sasl.client.callback.handler.class": optionalClass(),
-  "sasl.enabled.mechanisms": perBroker(list("GSSAPI")),
-  "sasl.jaas.config": perBroker(password()),
-  "sasl.kerberos.kinit.cmd": perBroker(string("/usr/bin/kinit")),
-  "sasl.kerberos.min.time.before.relogin": perBroker(long(60000, {})),
-  "sasl.kerberos.principal.to.local.rules": perBroker(list("DEFAULT")),
-  "sasl.kerberos.service.name": perBroker(optionalString()),
-  "sasl.kerberos.ticket.renew.jitter": perBroker(double(0.05, {})),
-  "sasl.kerberos.ticket.renew.window.factor": perBroker(double(0.8, {})),
-  "sasl.login.callback.handler.class": optionalClass(),
-  "sasl.login.class": optionalClass(),
-  "sasl.login.connect.timeout.ms": optionalInt({}),
-  "sasl.login.read.timeout.ms": optionalInt({}),
-  "sasl.login.refresh.buffer.seconds": perBroker(short(300, {})),
-  "sasl.login.refresh.min.period.seconds": perBroker(short(60, {})),
-  "sasl.login.refresh.window.factor": perBroker(double(0.8, {})),
-  "sasl.login.refresh.window.jitter": perBroker(double(0.05, {})),
-  "sasl.login.retry.backoff.max.ms": long(10000, {}),
-  "sasl.login.retry.backoff.ms": long(100, {}),
-  "sasl.mechanism.controller.protocol": string("GSSAPI"),
-  "sasl.mechanism.inter.broker.protocol": perBroker(string("GSSAPI")),
-  "sasl.oauthbearer.assertion.algorithm": anyCase("RS256", ["ES256", "RS256"]),
-  "sasl.oauthbearer.assertion.claim.aud": optionalString(),
-  "sasl.oauthbearer.assertion.claim.exp.seconds": int(300, { min: 0, max: 86400 }),
-  "sasl.oauthbearer.assertion.claim.iss": optionalString(),
-  "sasl.oauthbearer.assertion.claim.jti.include": boolean(false),
-  "sasl.oauthbearer.assertion.claim.nbf.seconds": int(60, { min: 0, max: 3600 }),
-  "sasl.oauthbearer.assertion.claim.sub": optionalString(),
-  "sasl.oauthbearer.assertion.file": optionalString(),
-  "sasl.oauthbearer.assertion.private.key.file": optionalString(),
-  "sasl.oauthbearer.assertion.private.key.passphrase": password(),
-  "sasl.oauthbearer.assertion.template.file": optionalString(),
-  "sasl.oauthbearer.client.credentials.client.id": optionalString(),
-  "sasl.oauthbearer.client.credentials.client.secret": password(),
-  "sasl.oauthbearer.clock.skew.seconds": int(30, {}),
-  "sasl.oauthbearer.expected.audience": list(""),
-  "sasl.oauthbearer.expected.issuer": optionalString(),
-  "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3600000, {}),
-  "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": long(10000, {}),
-  "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": long(100, {}),
-  "sasl.oauthbearer.jwks.endpoint.url": optionalString(),
-  "sasl.oauthbearer.jwt.retriever.class": className(
-    "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
-  ),
-  "sasl.oauthbearer.jwt.validator.class": className(
-    "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
-  ),
-  "sasl.oauthbearer.scope": optionalString(),
-  "sasl.oauthbearer.scope.claim.name": string("scope"),
-  "sasl.oauthbearer.sub.claim.name": string("sub"),
-  "sasl.oauthbearer.token.endpoint.url": optionalString(),
-  "sasl.server.callback.handler.class": optionalClass(),
-  "sasl.server.max.receive.size": int(524288, {}),
-});
-
 const OTHERS = keys(
   "this feature is not supported yet, and it affects security or where data is stored",
   {
@@ -112,36 +47,54 @@ const OTHERS = keys(
     "config.providers": clusterWide(list("")),
     "cordoned.log.dirs": perBroker(list("")),
     "create.topic.policy.class.name": optionalClass(),
-    "delegation.token.secret.key": password(),
-    "early.start.listeners": withoutDefault(list("")),
     "principal.builder.class": perBroker(
       className("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"),
     ),
     "remote.log.storage.system.enable": boolean(false),
     "security.providers": optionalString(),
-    "transaction.two.phase.commit.enable": boolean(false),
   },
 );
 
-const UNSUPPORTED_PREFIXES = ["ssl.", "sasl.", "listener.name."];
+/** Splits a key into its optional listener name and the rest. */
+const SCOPED_KEY = /^(?:listener\.name\.([^.]+)\.)?(.*)$/s;
 
 /** Every unsupported Kafka config, by key. */
 export const UNSUPPORTED_KEYS: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...TLS,
-  ...SASL,
   ...OTHERS,
 };
 
 /**
- * Whether a key must be rejected if it is set. Also matches listener-prefixed and plug-in keys that
- * are in no table.
+ * Classifies a key, with or without a listener prefix, by what setting it would do in Kafka.
+ * `tlsListener` names the controller listener if it uses SSL. No other listener can use SSL or SASL.
+ *
+ * - `unused`: a TLS or SASL config that applies to no listener, so Kafka ignores it too.
+ * - `tls`: a supported config of `tlsListener`.
+ * - `unsupported`: it would change Kafka's behavior in a way that Holdfast cannot follow.
+ * - `other`: any other key.
  */
-export function isUnsupportedKey(key: string): boolean {
-  if (isListenerLimitKey(key) || Object.hasOwn(TLS_KEYS, key)) return false;
-  return (
-    Object.hasOwn(UNSUPPORTED_KEYS, key) ||
-    UNSUPPORTED_PREFIXES.some((prefix) => key.startsWith(prefix))
-  );
+export function supportOf(
+  key: string,
+  tlsListener: string | null,
+): "unused" | "tls" | "unsupported" | "other" {
+  const [, listener, name = ""] = SCOPED_KEY.exec(key) ?? [];
+  // A SASL key may have the mechanism as a further prefix, as in plain.sasl.jaas.config.
+  if (/^([^.]+\.)?(sasl\.|connections\.max\.reauth\.ms$)/.test(name)) return "unused";
+  if (!name.startsWith("ssl.")) return Object.hasOwn(OTHERS, name) ? "unsupported" : "other";
+  if (tlsListener === null || (listener?.toUpperCase() ?? tlsListener) !== tlsListener)
+    return "unused";
+  return Object.hasOwn(TLS_KEYS, name) ? "tls" : "unsupported";
+}
+
+/** Returns a key without its `listener.name.<name>.` prefix. */
+export function withoutListenerPrefix(key: string): string {
+  return SCOPED_KEY.exec(key)?.[2] ?? key;
+}
+
+/** Whether the value of an unsupported key leaves its feature off. */
+export function isDisabled(key: string, text: string): boolean {
+  const defaultText = UNSUPPORTED_KEYS[withoutListenerPrefix(key)]?.defaultText;
+  return ["", "false", "0", defaultText].includes(text.trim());
 }
 
 function keys(

@@ -11,7 +11,6 @@ import { Repairs } from "../../replica/repairs.ts";
 import { LeaderStreams } from "../../replica/stream/leader-streams.ts";
 import type { ReplicaManager, Replication } from "../../replica/manager.ts";
 import { StuckLeaders } from "../../replica/stuck-leaders.ts";
-import { LEASE_MARGIN_MS } from "../config/quorum.ts";
 import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
 import { hasBecomeLastInSync, markVanishedLogEnds } from "../lifecycle/local-loss.ts";
 import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
@@ -53,7 +52,8 @@ export interface NodeReplicationOptions {
   readonly throttles: ReplicationThrottles;
   readonly nodeId: number;
   readonly lagMaxMs: number;
-  readonly sessionTimeoutMs: number;
+  /** The duration of the leader lease (rule `leader-lease`). */
+  readonly leaseMs: number;
   /** Whether consumers may be directed to fetch from followers (KIP-392). */
   readonly isFollowerFetchEnabled: boolean;
 }
@@ -167,9 +167,8 @@ function addressOf({ metadata, peers }: NodeReplicationParts, brokerId: number):
 function replicationOf(
   { metadata, lifecycle, clock }: NodeReplicationParts,
   streams: LeaderStreams,
-  { nodeId, lagMaxMs, sessionTimeoutMs }: NodeReplicationOptions,
+  { nodeId, lagMaxMs, leaseMs }: NodeReplicationOptions,
 ): Replication {
-  const leaseMs = sessionTimeoutMs - LEASE_MARGIN_MS;
   const brokers: BrokerIncarnations = {
     brokerEpoch: (brokerId) => metadata.pendingImage.brokers.get(brokerId)?.brokerEpoch ?? null,
     isActive: (brokerId) => {

@@ -295,10 +295,21 @@ describe("ConfigAdmin", () => {
     ]);
   });
 
+  test.each([
+    ["sasl.kerberos.min.time.before.relogin", "70000"],
+    ["listener.name.plaintext.ssl.keystore.location", "/x"],
+  ])("accepts %s, which no listener uses, with a warning", async (key, value) => {
+    const node = await ConfigNode.start();
+    expect(await node.set([4, "1"], { [key]: value })).toEqual([null]);
+    expect(node.logger.lines.map(({ message }) => message)).toContainEqual(
+      expect.stringContaining(`Ignoring ${key}`),
+    );
+  });
+
   test("rejects unsupported, listener and misspelled keys", async () => {
     const node = await ConfigNode.start();
-    expect(await node.set([4, "1"], { "sasl.enabled.mechanisms": "PLAIN" })).toEqual([
-      "sasl.enabled.mechanisms is not supported by this broker",
+    expect(await node.set([4, "1"], { "cordoned.log.dirs": "/data/kafka" })).toEqual([
+      "cordoned.log.dirs is not supported by this broker",
     ]);
     expect(await node.set([4, "1"], { listeners: "PLAINTEXT://:1" })).toEqual([
       "Cannot update listeners dynamically: change it in the properties file and restart the broker",

@@ -286,17 +286,22 @@ describe("unknown, ignored and unsupported keys", () => {
     );
   });
 
-  test("accepts an unsupported security key at Kafka's default", () => {
-    expect(noticesOf({ "sasl.enabled.mechanisms": "GSSAPI", "ssl.client.auth": "none" })).toEqual(
-      [],
-    );
+  test("warns about TLS and SASL keys that no listener uses", () => {
+    const unused = {
+      "sasl.enabled.mechanisms": "PLAIN",
+      "ssl.keystore.location": "x.jks",
+      "ssl.keystore.password": "secret",
+      "listener.name.outside.plain.sasl.jaas.config": "secret",
+      "listener.name.plaintext.ssl.keystore.location": "x.jks",
+    };
+    const notices = noticesOf(unused);
+    expect(notices.map(({ level }) => level)).toEqual(["warn"]);
+    expect(notices[0]?.message).toContain(`Ignoring ${Object.keys(unused).join(", ")}: TLS and`);
   });
 
   test.each([
-    "sasl.enabled.mechanisms",
-    "ssl.keystore.location",
     "authorizer.class.name",
-    "listener.name.plaintext.ssl.keystore.location",
+    "listener.name.plaintext.principal.builder.class",
     "remote.log.storage.system.enable",
   ])("rejects the unsupported key %s unless it is disabled", (key) => {
     expect(messageOf(() => resolve({ [key]: "x" }))).toContain(`${key} (test:`);

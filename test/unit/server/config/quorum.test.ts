@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readCommandLine } from "../../../../src/server/process/command-line.ts";
 import { ConfigError } from "../../../../src/server/config/error.ts";
+import { leaseMsOf } from "../../../../src/server/config/quorum.ts";
 import { peerTlsOf } from "../../../../src/server/config/tls.ts";
 import {
   listenersOf,
@@ -143,6 +144,26 @@ describe("multi-node config", () => {
     expect(peerOptionsOf(config)?.listener).toMatchObject(listener);
   });
 
+  test("defaults the controller listener to PLAINTEXT if there is no protocol map", () => {
+    for (const values of [THREE, BROKER, CONTROLLER]) {
+      expect(peerTlsOf(configOf(without(values, "listener.security.protocol.map")))).toBeNull();
+    }
+  });
+
+  test.each([
+    [9000, 2000, 7000],
+    [2000, 500, 1250],
+  ])(
+    "a session of %i ms with heartbeats every %i ms gives a lease of %i ms",
+    (session, heartbeat, lease) => {
+      const timeouts = {
+        "broker.session.timeout.ms": session,
+        "broker.heartbeat.interval.ms": heartbeat,
+      };
+      expect(leaseMsOf(configOf({ ...THREE, ...timeouts }))).toBe(lease);
+    },
+  );
+
   test("accepts bootstrap servers instead of voters", () => {
     const values = { ...without(THREE, "controller.quorum.voters") };
     const config = configOf({
@@ -202,7 +223,7 @@ describe("multi-node config", () => {
     ],
     [{ ...THREE, "controller.quorum.voters": "a:1" }, "must be id@host:port"],
     [{ ...THREE, "controller.quorum.voters": "1@a:1,1@b:1" }, "contains node id 1 more than once"],
-    [{ ...THREE, "controller.quorum.voters": "1@a:0,2@b:1" }, "must be id@host:port"],
+    [{ ...THREE, "controller.quorum.voters": "1@a:1,2@b:0" }, "must be id@host:port"],
     [{ ...THREE, "controller.quorum.bootstrap.servers": "a" }, "must be host:port"],
     [{ ...THREE, "node.id": 9 }, "node.id=9 must be listed in controller.quorum.voters"],
     [{ ...BROKER, "node.id": 2 }, "node.id=2 must not be listed in controller.quorum.voters"],
@@ -231,7 +252,7 @@ describe("multi-node config", () => {
     [{ ...BROKER, "holdfast.peer.listener": "a" }, "must be host:port"],
     [{ ...BROKER, "inter.broker.listener.name": "INSIDE" }, "must name a listener in listeners"],
     [
-      { ...THREE, "broker.heartbeat.interval.ms": 7001 },
+      { ...THREE, "broker.heartbeat.interval.ms": 9000 },
       "less than broker.session.timeout.ms=9000",
     ],
     [{ ...THREE, "broker.session.timeout.ms": 2000 }, "leaders would stop acknowledging writes"],
@@ -367,12 +388,16 @@ describe("TLS between nodes", () => {
     expect(messageOf(() => peerTlsOf(configOf(values)))).toContain(mentioned);
   });
 
-  test.each([
-    ["ssl.keystore.location", "x.pem"],
-    ["ssl.client.auth", "required"],
-  ])("rejects %s if the controller listener is PLAINTEXT", (name, value) => {
-    expect(messageOf(() => configOf({ ...THREE, [name]: value }))).toContain(
-      "only on the controller listener",
-    );
+  test("prefers the configs with the controller listener's prefix", () => {
+    const prefixed = { "listener.name.controller.ssl.truststore.certificates": chain };
+    expect(peerTlsOf(configOf({ ...INLINE, ...prefixed }))?.authorities).toBe(chain.trim());
   });
+
+  test.each(["ssl.cipher.suites", "listener.name.controller.ssl.cipher.suites"])(
+    "rejects %s only if the controller listener uses SSL",
+    (name) => {
+      expect(messageOf(() => configOf({ ...INLINE, [name]: "x" }))).toContain("is not supported");
+      expect(() => configOf({ ...THREE, [name]: "x" })).not.toThrow();
+    },
+  );
 });
