@@ -1,6 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { NewFaultRule } from "../../storage/disk/fault-rules.ts";
+import { waitFor } from "./convergence.ts";
 import type { ClusterNode } from "./node.ts";
 import type { ClusterWorld } from "./world.ts";
 
@@ -55,9 +56,19 @@ export const FSYNC_FAILS: readonly NewFaultRule[] = [
 export interface FaultOptions {
   /** The faults to choose from, by name. */
   readonly faults: Readonly<Record<string, Fault>>;
+  /** The names to draw from, repeated according to their weights. Default: every fault once. */
+  readonly mix?: readonly string[];
   /** Whether one controller may lose its disk permanently. */
   readonly mayWipe: boolean;
 }
+
+/** Faults continue for at least this long, and until the workload has done enough. */
+const FAULTY_MS = 60_000;
+const MIN_FAULTS = 3;
+/** A workload that has not done enough after this long is making no progress. */
+const MAX_FAULTY_MS = 240_000;
+/** The time without any fault in which a cluster recovers and its clients catch up. */
+const CALM_MS = 10_000;
 
 /**
  * Injects randomly chosen, possibly overlapping faults into a cluster, and repairs everything at
@@ -86,22 +97,27 @@ export class FaultSchedule {
     return randomBelow(this.#random, bound);
   }
 
-  /** Injects faults at random intervals until `isEnough` returns true. */
-  async run(isEnough: () => boolean): Promise<void> {
-    const { faults } = this.#options;
-    const names = Object.keys(faults);
-    while (!isEnough()) {
+  /**
+   * Injects faults at random intervals for a minute, and then until `isEnough` returns true. Returns
+   * false if that does not happen.
+   */
+  async run(isEnough: () => boolean): Promise<boolean> {
+    const { clock } = this.world;
+    const { faults, mix = Object.keys(faults) } = this.#options;
+    const beganMs = clock.nowMs;
+    const isOverdue = (): boolean => clock.nowMs - beganMs >= FAULTY_MS;
+    const isDone = (): boolean => isOverdue() && this.count >= MIN_FAULTS && isEnough();
+    while (!isDone() && clock.nowMs - beganMs < MAX_FAULTY_MS) {
       await this.world.sleep(300 + this.below(4_000));
-      const name = must(names[this.below(names.length)], "the index selects a fault");
-      this.world.result.logEvent(name);
-      this.world.trace.add("fault", name);
-      this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
-      const undone = must(faults[name], "the fault name is known")(this);
-      this.#pending.add(undone);
-      void undone.then(() => this.#pending.delete(undone));
+      this.#inject(must(mix[this.below(mix.length)], "the index selects a fault"));
       // Sometimes wait until all faults are undone, so that the cluster can make progress.
       if (this.below(4) === 0) await this.#allUndone();
+      if (!isOverdue() || isDone()) continue;
+      // A mix of only severe faults may leave no time for progress.
+      await this.#allUndone();
+      await waitFor(this.world, isEnough, CALM_MS);
     }
+    return isDone();
   }
 
   /**
@@ -356,6 +372,15 @@ export class FaultSchedule {
     this.world.start(node);
     await this.world.sleep(3_000 + this.below(5_000));
     this.world.start(node);
+  }
+
+  #inject(name: string): void {
+    this.world.result.logEvent(name);
+    this.world.trace.add("fault", name);
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
+    const undone = must(this.#options.faults[name], "the fault name is known")(this);
+    this.#pending.add(undone);
+    void undone.then(() => this.#pending.delete(undone));
   }
 
   #mayLoseVoter(): boolean {

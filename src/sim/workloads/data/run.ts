@@ -16,18 +16,15 @@ import { FaultSchedule } from "../../cluster/faults.ts";
 import { GroupClients } from "../../cluster/groups.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { PlannedTopic } from "../../cluster/plan.ts";
+import { drawFaultMix } from "../../cluster/swarm.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import { dataFaults } from "./faults.ts";
 import { type DataPlan, planOf } from "./plan.ts";
 import { compareReplicas, ReplicaChecks } from "./replica-checks.ts";
 
-/** Faults continue for at least this long, and until `MIN_ACKED` and `MIN_FAULTS` are reached. */
-const FAULTY_MS = 60_000;
+/** Faults continue until this many produce operations have been acknowledged. */
 const MIN_ACKED = 500;
-const MIN_FAULTS = 3;
-/** A run that has not reached the minimums after this long is reported as making no progress. */
-const MAX_FAULTY_MS = 240_000;
 /**
  * Time allowed to fence a killed broker: two refused connections within 300 ms, plus the
  * controller's commit.
@@ -127,7 +124,8 @@ class DataScenario {
     };
     this.#admin = new TopicAdmin(world, "admin");
     const faults = dataFaults(plan, this.#admin);
-    this.faults = new FaultSchedule(world, { faults, mayWipe: false }, random.fork("faults"));
+    const mix = drawFaultMix(Object.keys(faults), random.fork("mix"));
+    this.faults = new FaultSchedule(world, { faults, mix, mayWipe: false }, random.fork("faults"));
   }
 
   async run(script: DataScript | undefined): Promise<void> {
@@ -138,7 +136,7 @@ class DataScenario {
     if (!(await until(world, isInSync, "the new topics to be in sync"))) return;
     const clients = this.#startClients();
     const beganMs = clock.nowMs;
-    if (script === undefined) await this.#injectFaults(beganMs);
+    if (script === undefined) await this.#injectFaults();
     else await script({ world, faults: this.faults });
     this.faultyMs = clock.nowMs - beganMs;
     await this.faults.repairAll();
@@ -163,15 +161,9 @@ class DataScenario {
     });
   }
 
-  async #injectFaults(beganMs: number): Promise<void> {
-    const { clock, result, history } = this.#world;
-    const isEnough = (): boolean =>
-      history.ackedOperationCount >= MIN_ACKED && this.faults.count >= MIN_FAULTS;
-    await this.faults.run(() => {
-      const passedMs = clock.nowMs - beganMs;
-      return (passedMs >= FAULTY_MS && isEnough()) || passedMs >= MAX_FAULTY_MS;
-    });
-    if (isEnough()) return;
+  async #injectFaults(): Promise<void> {
+    const { result, history } = this.#world;
+    if (await this.faults.run(() => history.ackedOperationCount >= MIN_ACKED)) return;
     const { ackedOperationCount } = history;
     result.report(
       "workload",

@@ -20,14 +20,8 @@ import type { ClusterWorld } from "../../cluster/world.ts";
 import { AdminClient } from "./admin-client.ts";
 import { AdminHistory } from "./admin-history.ts";
 
-/**
- * Faults continue for at least this long, and until `MIN_COMMANDS` and `MIN_FAULTS` are reached.
- */
-const FAULTY_MS = 60_000;
+/** Faults continue until this many commands have been committed. */
 const MIN_COMMANDS = 200;
-const MIN_FAULTS = 3;
-/** A run that has not reached the minimums after this long is reported as making no progress. */
-const MAX_FAULTY_MS = 240_000;
 /** Time that each broker has to apply and serve the final committed metadata. */
 const SERVED_MS = 20_000;
 
@@ -144,17 +138,13 @@ class QuorumScenario {
       this.#client(`c${index}`).run(),
     );
     const beganMs = clock.nowMs;
-    await this.#schedule.run(() => {
-      const passedMs = clock.nowMs - beganMs;
-      const isEnough = reference.commandCount >= MIN_COMMANDS && this.#schedule.count >= MIN_FAULTS;
-      return (passedMs >= FAULTY_MS && isEnough) || passedMs >= MAX_FAULTY_MS;
-    });
+    const isEnough = await this.#schedule.run(() => reference.commandCount >= MIN_COMMANDS);
     this.faultyMs = clock.nowMs - beganMs;
     await this.#schedule.repairAll();
     this.#isOver = true;
     await Promise.all(clients);
     await this.#converge();
-    if (reference.commandCount < MIN_COMMANDS || this.#schedule.count < MIN_FAULTS) {
+    if (!isEnough) {
       result.report(
         "workload",
         `The run did too little: ${reference.commandCount} committed commands and ${this.#schedule.count} faults`,
