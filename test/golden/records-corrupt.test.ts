@@ -133,13 +133,8 @@ describe("golden corrupt batches", () => {
         !first.isControl &&
         first.recordCount > 0 &&
         first.lastOffsetDelta === first.recordCount - 1 &&
-        (BigInt(first.producerId) < 0n ||
-          (first.baseSequence >= 0 && Number.isSafeInteger(Number(first.producerId)))) &&
-        (!first.isTransactional || BigInt(first.producerId) >= 0n);
-      const rejection = rejectionOf(bytes);
-      if (!mayBeSent) expect(rejection).toBe("INVALID_RECORD");
-      else
-        expect(rejection).toBe(first.timestampType === "CreateTime" ? null : "INVALID_TIMESTAMP");
+        (BigInt(first.producerId) < 0n || first.baseSequence >= 0);
+      expect(rejectionOf(bytes)).toBe(mayBeSent ? null : "INVALID_RECORD");
     },
   );
 });

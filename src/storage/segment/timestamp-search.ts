@@ -79,11 +79,11 @@ export async function findMaxTimestamp(
   // Search newest first. The max is usually there, and the indexes then rule out the older
   // segments.
   for (const segment of segmentsIn(segments, range).reverse()) {
-    const minMs: WideInt64 = best?.timestampMs ?? 0;
+    const minMs: WideInt64 = best === null ? 0 : best.timestampMs;
     const found: TimestampedOffset | null = await withRebuild(segment, (view) =>
       searchMaxTimestamp(dependencies, segment, view, minMs, range),
     );
-    best = found ?? best;
+    if (found !== null) best = found;
   }
   return best;
 }

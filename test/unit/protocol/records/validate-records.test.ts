@@ -78,7 +78,7 @@ describe("validateRecords with valid records", () => {
 describe("validateRecords with records that violate the topic's rules", () => {
   test("lists each record's index and the allowed timestamp window", () => {
     const batch = at(NOW_MS, NOW_MS - 11, NOW_MS, NOW_MS + 21);
-    const run = (): number => validate(batch, within(10, 20));
+    const run = (): unknown => validate(batch, within(10, 20));
     expect(recordErrorsOf(run)).toEqual({ name: "INVALID_TIMESTAMP", indexes: [1, 3] });
     expect(rejectionOf(run).message).toContain(`[${NOW_MS - 10}, ${NOW_MS + 20}]`);
   });
@@ -89,7 +89,7 @@ describe("validateRecords with records that violate the topic's rules", () => {
       records: keys.map((key) => ({ key, value })),
       timestampMs: NOW_MS,
     });
-    const run = (): number => validate(batch, { needsKey: true, timestamps: null });
+    const run = (): unknown => validate(batch, { needsKey: true, timestamps: null });
     expect(recordErrorsOf(run)).toEqual({ name: "INVALID_RECORD", indexes: [1, 3] });
   });
 
