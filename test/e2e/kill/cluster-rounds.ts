@@ -98,7 +98,7 @@ export async function killClusterRounds(
   ] as const;
   const committer = new OffsetCommitter(nodes, LIBRDKAFKA);
   try {
-    const roundStats = await runRounds(nodes, producers, plan);
+    const roundStats = await runRounds(nodes, producers, committer, plan);
     const [ends] = await Promise.all([
       Promise.all(producers.map((producer) => producer.end())),
       committer.end(),
@@ -134,17 +134,23 @@ export async function killClusterRounds(
 
 /**
  * Runs the rounds, injecting each fault right after an ack to the first producer. A round ends when
- * all replicas are in sync and every producer has made progress.
+ * all replicas are in sync and every client has made progress.
  */
 async function runRounds(
   nodes: Cluster,
   producers: readonly [LibrdkafkaProducer, ...StockProducer[]],
+  committer: OffsetCommitter,
   plan: ClusterKillPlan,
 ): Promise<Pick<ClusterKillReport, "rounds" | "gapsMs" | "ackAgeMs">> {
   const [{ acks }] = producers;
   const gapsMs: Gap[] = [];
   let [ackAgeMs, ackedAtFault] = [0, 0];
-  await waitForProgress(producers, "before the first fault");
+  const waitForClients = async (when: string): Promise<void> => {
+    const { ackedCount } = committer;
+    await waitForProgress(producers, when);
+    await until(() => committer.ackedCount > ackedCount, `an offset is committed ${when}`);
+  };
+  await waitForClients("before the first fault");
   for (const { victim, fault } of plan.rounds) {
     const label = `${fault?.name ?? "kill"} ${victim}`;
     // Resolve the targets first, so that nothing is awaited between the ack and the fault.
@@ -168,7 +174,7 @@ async function runRounds(
       await fault.end(targets);
     }
     await waitForFullIsr(nodes);
-    await waitForProgress(producers, `after ${label}`);
+    await waitForClients(`after ${label}`);
     const gap = { victim, label, ms: acks.takeLongestGapMs() };
     gapsMs.push(gap);
     plan.onRound?.(gap);

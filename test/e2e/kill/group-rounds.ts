@@ -8,6 +8,7 @@ import type { GroupServers } from "./group-servers.ts";
 import { BUSY } from "./rounds.ts";
 
 export interface GroupKillPlan {
+  /** Min number of kills. They go on until every member has committed and groups were deleted. */
   readonly rounds: number;
   /**
    * Acknowledged commits that a round waits for before the kill: in total, and (next field) from
@@ -34,6 +35,8 @@ export interface GroupKillReport extends GroupReport {
 
 export const TOPIC = "work";
 const PARTITIONS = 4;
+const MEMBERS = { "worker-1": "static", "worker-2": "dynamic", "worker-3": "restless" };
+const MIN_DELETED_GROUPS = 2;
 /**
  * Max age of an ack that may trigger a kill. After an older ack the kill would be too late to test
  * anything.
@@ -70,9 +73,7 @@ export async function killGroupRounds(
   const log = new AttemptLog((groupId) => deleteGroup(bootstrap, groupId));
   const clients = [
     ["outside"],
-    ["member", "worker-1", "static", plan.strategy],
-    ["member", "worker-2", "dynamic", plan.strategy],
-    ["member", "worker-3", "restless", plan.strategy],
+    ...Object.entries(MEMBERS).map(([name, kind]) => ["member", name, kind, plan.strategy]),
   ].map(([role, ...rest]) =>
     log.follow(spawnPython("test/e2e/kill/group_clients.py", role!, bootstrap, TOPIC, ...rest)),
   );
@@ -80,8 +81,12 @@ export async function killGroupRounds(
   const ackToKillMs: number[] = [];
   const restartMs: number[] = [];
   const closeCount = () => ackToKillMs.filter((ageMs) => ageMs < CLOSE_MS).length;
+  const isDone = () =>
+    closeCount() >= plan.rounds &&
+    log.memberStats().members === Object.keys(MEMBERS).length &&
+    log.deletionCount >= MIN_DELETED_GROUPS;
   try {
-    while (closeCount() < plan.rounds && ackToKillMs.length < 2 * plan.rounds) {
+    while (!isDone()) {
       const target = await servers.next();
       await log.onFreshAck(plan, async (ageMs) => {
         const noteGone = log.noteKill();
@@ -191,15 +196,25 @@ class AttemptLog {
   #wanted: { readonly isEnough: () => boolean; readonly act: Act } | null = null;
   #acked = 0;
   #memberCommits = 0;
+  #fail: (error: unknown) => void = () => undefined;
+  /** Rejects when a client exits before it is done. */
+  readonly #clientExited = new Promise<never>((_resolve, reject) => (this.#fail = reject));
 
   constructor(deleteGroup: (groupId: string) => Promise<void>) {
     this.#deleteGroup = deleteGroup;
+    // `onFreshAck` or `finish` reports it.
+    this.#clientExited.catch(() => undefined);
   }
 
   /** The groups to check: "workers" and the three most recent others. */
   get groupIds(): string[] {
     const all = [...new Set([...this.#attempts.values()].map(({ groupId }) => groupId))];
     return ["workers", ...all.filter((groupId) => groupId !== "workers").slice(-3)];
+  }
+
+  /** Number of group deletions that have been started. */
+  get deletionCount(): number {
+    return this.#deletions.length;
   }
 
   /** Resolves when all pending group deletions have completed. */
@@ -226,9 +241,7 @@ class AttemptLog {
       });
       child.on("exit", () => reject(new Error(`A client exited: ${stderr.join("")}`)));
     });
-    // `finish()` reports the rejection. A client that exits early also shows as missing work in the
-    // report.
-    finished.catch(() => undefined);
+    finished.catch((error: unknown) => this.#fail(error));
     return {
       finish: () => {
         child.stdin.end();
@@ -242,12 +255,13 @@ class AttemptLog {
   onFreshAck(plan: GroupKillPlan, act: (ageMs: () => number) => Promise<void>): Promise<void> {
     const acked = this.#acked + plan.ackedPerRound;
     const memberCommits = this.#memberCommits + plan.memberCommitsPerRound;
-    return new Promise((resolve, reject) => {
+    const acted = new Promise<void>((resolve, reject) => {
       this.#wanted = {
         isEnough: () => this.#acked >= acked && this.#memberCommits >= memberCommits,
         act: (ageMs) => void act(ageMs).then(resolve, reject),
       };
     });
+    return Promise.race([acted, this.#clientExited]);
   }
 
   #read([word, id = "", ns = "0", groupId = "", list = ""]: readonly string[]): void {

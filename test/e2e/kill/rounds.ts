@@ -7,13 +7,14 @@ import { AckLog } from "./ack-log.ts";
 import { auditKeyed, auditPlain, type ConsumedRecord, readLog, type TopicReport } from "./audit.ts";
 
 export interface KillPlan {
+  /** Min number of kills that follow an ack closely. */
   readonly rounds: number;
   /** Acknowledged records in the non-compacted topic that a round waits for before the kill. */
   readonly ackedPerRound: number;
   readonly recordsPerSecond: number;
   /**
-   * Whether to wait for compaction before reading the logs. The kills keep interrupting the
-   * cleaner.
+   * Whether the kills go on until retention and DeleteRecords have both removed records, and the
+   * logs are read only after compaction. The kills keep interrupting the cleaner.
    */
   readonly isCleaned: boolean;
 }
@@ -71,6 +72,9 @@ export const BUSY = {
   "log.cleaner.backoff.ms": 50,
 };
 
+/** Overrides `BUSY` so that nothing is fsynced in the background, as a roll would do. */
+export const NO_ROLLING = { "log.roll.ms": 3_600_000 };
+
 /** A round counts only if the kill came within this time of an ack. */
 const CLOSE_MS = 50;
 /**
@@ -100,8 +104,8 @@ export async function killRounds(options: BrokerOptions, plan: KillPlan): Promis
   const restartMs: number[] = [];
   try {
     const isDone = () =>
-      ackToKillMs.filter((ageMs) => ageMs < CLOSE_MS).length >= plan.rounds ||
-      ackToKillMs.length >= 2 * plan.rounds;
+      ackToKillMs.filter((ageMs) => ageMs < CLOSE_MS).length >= plan.rounds &&
+      (!plan.isCleaned || starts.isRaisedByBoth);
     let hasProducerEnded = false;
     while (!isDone() && !hasProducerEnded) {
       const target = broker;
@@ -200,6 +204,11 @@ class LogStarts {
 
   constructor(bootstrap: string) {
     this.#bootstrap = bootstrap;
+  }
+
+  /** Whether both retention and DeleteRecords have raised the log start offset. */
+  get isRaisedByBoth(): boolean {
+    return this.#byRetention > 0 && this.#completed > 0;
   }
 
   /** Reads the log start offset after a restart and records a violation if it has moved back. */
