@@ -69,6 +69,7 @@ const RULE_OF: Readonly<Record<Loss, Rule>> = {
   "deposed-leader-ack": "leader-lease",
 };
 const OLD_LEADER_SURVIVES: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
+const LOSES_UNSYNCED: ReadonlySet<FaultKind> = new Set(["power-loss-leader", "fsync-error"]);
 /** Tolerance on time bounds, for one fsync and the delivery of an ack. */
 const SLACK_MS = 200;
 
@@ -122,11 +123,26 @@ function classifyLoss(observation: PartitionObservation, { ackedBy, ackedMs }: A
   const { config, fault, faultMs, successor } = observation;
   if (fault.kind === "bit-flip")
     return successor === null ? "corrupt-only-copy" : "unreplicated-tail";
-  if (successor === null || fault.variant === "all nodes return") return "unsynced";
+  if (successor === null || isBestLogElection(observation)) return "unsynced";
   if (OLD_LEADER_SURVIVES.has(fault.kind) && ackedBy === "L" && ackedMs > faultMs + 1)
     return "deposed-leader-ack";
   if (!isEligible(observation, successor)) return "unclean-election";
   return config.acks === 1 || fault.kind !== "power-loss-all" ? "unreplicated-tail" : "unsynced";
+}
+
+/**
+ * Whether the new leader was chosen by comparing all logs (rule `best-log-election`). With unclean
+ * election off, that is the only way for a replica to be elected after a full outage, or after a
+ * power loss has destroyed the log of the last in-sync replica.
+ */
+function isBestLogElection(observation: PartitionObservation): boolean {
+  const { config, fault, successor } = observation;
+  if (fault.variant === "all nodes return") return true;
+  if (config.isUncleanElectionEnabled) return false;
+  if (fault.variant in FIRST_TO_RETURN) return true;
+  return (
+    LOSES_UNSYNCED.has(fault.kind) && successor !== null && !isEligible(observation, successor)
+  );
 }
 
 /** Whether the replica was in the ISR or the ELR. */
@@ -157,15 +173,12 @@ function violationOf(
 }
 
 /**
- * Returns the offset below which fsynced records must survive. After a full outage the most
- * complete log is elected (rule `best-log-election`), unless an unclean election comes first.
- * Otherwise only the new leader's log counts.
+ * Returns the offset below which fsynced records must survive: that of the most complete log after
+ * a best-log election, and otherwise that of the new leader's log.
  */
 function survivingSyncedEndOffset(observation: PartitionObservation): number {
-  const { syncedEndOffsets, config, fault, successor } = observation;
+  const { syncedEndOffsets, successor } = observation;
   if (syncedEndOffsets === undefined) return 0;
-  const isAwaited = fault.variant in FIRST_TO_RETURN && !config.isUncleanElectionEnabled;
-  if (fault.variant === "all nodes return" || isAwaited)
-    return Math.max(...Object.values(syncedEndOffsets));
+  if (isBestLogElection(observation)) return Math.max(...Object.values(syncedEndOffsets));
   return syncedEndOffsets[successor ?? "L"];
 }

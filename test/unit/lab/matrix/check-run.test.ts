@@ -81,6 +81,29 @@ describe("checkRun", () => {
     expect(violations).toEqual([expect.stringMatching(violation)]);
   });
 
+  test.each<[string, Partial<PartitionObservation>]>([
+    [
+      "a follower that returned first waited for the others",
+      {
+        config: { ...config, acks: 1 },
+        fault: { kind: "power-loss-all", variant: "only the freshest follower returns" },
+      },
+    ],
+    [
+      "the last in-sync replica came back with an empty log",
+      {
+        config: { ...config, minInsyncReplicas: 1 },
+        startIsr: 1,
+        fault: { kind: "power-loss-leader", variant: "default" },
+      },
+    ],
+  ])("requires the best log to be elected if %s", (_name, changes) => {
+    const run = observation({ found: LOST_LAST, successor: "F1", ...changes });
+    expect(checkRun(run)).toMatchObject({ lost: [{ loss: "unsynced" }], violations: [] });
+    const { violations } = checkRun({ ...run, syncedEndOffsets: { L: 3, F1: 0, F2: 0 } });
+    expect(violations).toEqual([expect.stringMatching(/had fsynced it/)]);
+  });
+
   test("reports a moved or duplicate record under any configuration", () => {
     const moved = new Map([...LOST_LAST, [7, "r2"]]);
     expect(checkRun(observation({ found: moved })).violations).toEqual([
