@@ -111,7 +111,8 @@ export type RpcService = (opening: RpcOpening) => RpcAdmission;
 
 /**
  * The transport between nodes: streams of opaque messages (docs/internals/architecture.md). A
- * message larger than `maxMessageBytes` ends its stream.
+ * listener ends a stream on a message larger than `maxMessageBytes`. Its own messages have no limit,
+ * because a response can hold a record batch of any size.
  */
 export interface Rpc {
   /**

@@ -91,16 +91,13 @@ export class GrpcCall implements RpcStream {
 }
 
 /** The grpc-js options that the client and the server have in common. */
-export function commonOptions(maxMessageBytes: number): ChannelOptions {
-  return {
-    "grpc.max_receive_message_length": maxMessageBytes,
-    "grpc.max_send_message_length": -1,
-    "grpc.keepalive_time_ms": PING_MS,
-    "grpc.keepalive_timeout_ms": PING_MS,
-    "grpc.keepalive_permit_without_calls": 1,
-    "grpc.enable_channelz": 0,
-  };
-}
+export const COMMON_OPTIONS: ChannelOptions = {
+  "grpc.max_send_message_length": -1,
+  "grpc.keepalive_time_ms": PING_MS,
+  "grpc.keepalive_timeout_ms": PING_MS,
+  "grpc.keepalive_permit_without_calls": 1,
+  "grpc.enable_channelz": 0,
+};
 
 /** Builds the metadata that carries a handshake. */
 export function helloMetadata(hello: Buffer): Metadata {

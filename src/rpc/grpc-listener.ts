@@ -18,7 +18,7 @@ import {
   type RpcService,
   type RpcTls,
 } from "../base/rpc.ts";
-import { commonOptions, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
+import { COMMON_OPTIONS, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
 import { NOT_A_NODE } from "./hello.ts";
 
 /** A connection is unverified while it carries no accepted stream. It is closed after this long. */
@@ -90,7 +90,8 @@ export class GrpcListener implements Listener {
     this.#clock = dependencies.clock;
     this.#netServer = netServer;
     this.#server = new Server({
-      ...commonOptions(options.maxMessageBytes),
+      ...COMMON_OPTIONS,
+      "grpc.max_receive_message_length": options.maxMessageBytes,
       "grpc.max_concurrent_streams": MAX_STREAMS_PER_CONNECTION,
     });
     for (const [name, service] of options.services) {

@@ -26,20 +26,21 @@ import {
   type RpcTls,
   OPEN_TIMED_OUT,
 } from "../base/rpc.ts";
-import { commonOptions, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
+import { COMMON_OPTIONS, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
 import { GrpcListener } from "./grpc-listener.ts";
 
 export interface GrpcRpcOptions {
   /** Null for plaintext. */
   readonly tls: RpcTls | null;
-  /** Receiving a larger message ends the stream. */
+  /** A listener that receives a larger message ends the stream. */
   readonly maxMessageBytes?: number;
 }
 
-/** Larger than a request of the default socket.request.max.bytes, which is 100 MiB. */
+/** Larger than a forwarded request of the default socket.request.max.bytes, which is 100 MiB. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
 const CLIENT_OPTIONS: ChannelOptions = {
+  "grpc.max_receive_message_length": -1,
   // The flow control window from server to client, the direction in which records travel. The other
   // direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops reading
   // while a write is pending, so two ends that both filled their socket buffers would deadlock.
@@ -120,7 +121,7 @@ export class GrpcRpc implements Rpc {
     const host = address.host.replaceAll(/[^!-~]/g, " ") || "localhost";
     // The scheme is explicit because a host may be named like one, such as "unix".
     const target = `dns:///${addressText({ host, port: address.port })}`;
-    const options = { ...commonOptions(this.#maxMessageBytes), ...CLIENT_OPTIONS };
+    const options = { ...COMMON_OPTIONS, ...CLIENT_OPTIONS };
     const tls = this.#tls;
     if (tls === null) return new Client(target, credentials.createInsecure(), options);
     const ssl = credentials.createSsl(

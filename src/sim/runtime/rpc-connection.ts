@@ -70,12 +70,19 @@ export class SimRpcConnection {
     const there = new Pipe(dependencies, owner.machine, address.host);
     const back = new Pipe(dependencies, address.host, owner.machine);
     const shared = {
-      maxMessageBytes: options.maxMessageBytes,
       onOver: () => this.#maybeOver(),
       hasPower: options.hasPower,
     };
-    this.opener = new StreamEnd(there, { ...shared, remote: addressText(address) });
-    this.#accepting = new StreamEnd(back, { ...shared, remote: owner.machine });
+    this.opener = new StreamEnd(there, {
+      ...shared,
+      maxSentBytes: options.maxMessageBytes,
+      remote: addressText(address),
+    });
+    this.#accepting = new StreamEnd(back, {
+      ...shared,
+      maxSentBytes: Infinity,
+      remote: owner.machine,
+    });
     this.opener.join(this.#accepting);
     this.#accepting.join(this.opener);
     this.opener.listen(listener);
@@ -190,7 +197,8 @@ export class SimRpcConnection {
 
 interface EndOptions {
   readonly remote: string;
-  readonly maxMessageBytes: number;
+  /** The peer ends the stream if this end sends a larger message. */
+  readonly maxSentBytes: number;
   readonly onOver: () => void;
   readonly hasPower: (machine: string) => boolean;
 }
@@ -252,9 +260,9 @@ class StreamEnd implements RpcStream {
 
   send(message: Buffer): void {
     if (this.#state !== "open") return;
-    const { maxMessageBytes } = this.#options;
+    const { maxSentBytes } = this.#options;
     this.#out.push(message.length, () => {
-      if (message.length > maxMessageBytes) this.peer.#rejectOversized();
+      if (message.length > maxSentBytes) this.peer.#rejectOversized();
       else this.peer.#receive(message);
     });
   }

@@ -270,17 +270,21 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       await expect(second).rejects.toMatchObject({ code: "EADDRINUSE" });
     });
 
-    test.each(["near", "far"] as const)(
-      "ends the stream on an oversized message from the %s side",
-      async (who) => {
-        await start();
-        const { near, far } = await connected();
-        const [sender, other] = who === "near" ? [near, far] : [far, near];
-        sender.stream!.send(Buffer.alloc(CONTRACT_MAX_MESSAGE_BYTES + 1));
-        await world.until(() => near.ends.length === 1 && far.ends.length === 1);
-        expect(other.messages).toEqual([]);
-      },
-    );
+    test("ends the stream when the listener receives an oversized message", async () => {
+      await start();
+      const { near, far } = await connected();
+      near.stream!.send(Buffer.alloc(CONTRACT_MAX_MESSAGE_BYTES + 1));
+      await world.until(() => near.ends.length === 1 && far.ends.length === 1);
+      expect(far.messages).toEqual([]);
+    });
+
+    test("delivers a response of any size", async () => {
+      await start();
+      const { near, far } = await connected();
+      far.stream!.send(Buffer.alloc(CONTRACT_MAX_MESSAGE_BYTES + 1));
+      await world.until(() => near.messages.length === 1);
+      expect(near.ends).toEqual([]);
+    });
 
     test("never calls the listener synchronously from open, send or destroy", async () => {
       await start();
