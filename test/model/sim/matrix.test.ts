@@ -3,7 +3,8 @@ import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { columnsOf, selectCells, eventsOf } from "../../../src/sim/workloads/matrix/grid.ts";
 import { type ColumnRun, runColumn } from "../../../src/sim/workloads/matrix/run.ts";
 
-const TIMEOUT = { timeout: 120_000 };
+const TIMEOUT = { timeout: 240_000 };
+const MAX_SEEDS = 10;
 
 let offload: InlineOffload;
 beforeAll(async () => {
@@ -29,35 +30,48 @@ function losing(runs: readonly ColumnRun[]): readonly string[] {
   );
 }
 
-test("only flush.messages=1 keeps every record when all nodes lose power", TIMEOUT, async () => {
-  // With this seed all nodes return. If the leader stayed down, acks=1 could lose records despite
-  // the fsync.
-  const runs = await run("acks=all,min-isr=2,flush=1/power-loss-all", 13);
-  const lost = losing(runs);
-  expect(lost).toContain("acks=all,min-isr=2,flush=never");
-  // No row that fsyncs before every ack has lost a record.
-  expect(lost.filter((name) => name.endsWith("flush=1"))).toEqual([]);
-  const [again] = await run("acks=all,min-isr=2,flush=1/power-loss-all", 13);
-  expect(again?.hash).toBe(runs[0]?.hash);
-  // The event log includes only the selected row's topic.
-  const events = eventsOf(again!, selectCells("acks=all,min-isr=2,flush=1/power-loss-all")).join(
-    "\n",
-  );
-  expect(events).toMatch(
-    / acks-all_min-isr-2_flush-1: .* injected power-loss-all .* acks-all_min-isr-2_flush-1: /s,
-  );
-  expect(events).not.toContain(" acks-0: ");
-});
+/**
+ * Runs seeds until the row loses records, and returns all runs so far. A power loss may spare the
+ * unsynced data, so a single seed need not show a loss.
+ */
+async function runUntilLoss(row: string, fault: string): Promise<readonly ColumnRun[]> {
+  const runs: ColumnRun[] = [];
+  for (let seed = 1; seed <= MAX_SEEDS && !losing(runs).includes(row); seed += 1) {
+    runs.push(...(await run(`${row}/${fault}`, seed)));
+  }
+  expect(losing(runs)).toContain(row);
+  return runs;
+}
+
+test(
+  "flush.messages=1 keeps the records that a power loss of all nodes loses",
+  TIMEOUT,
+  async () => {
+    const runs = await runUntilLoss("acks=all,min-isr=2,flush=never", "power-loss-all");
+    // The rows of a column share one cluster, so this one went through the same power losses.
+    const durable = "acks=all,min-isr=2,flush=1";
+    expect(runs.flatMap(({ cells }) => cells.map(({ row }) => row.name))).toContain(durable);
+    expect(losing(runs)).not.toContain(durable);
+  },
+);
 
 test(
   "eligible leader replicas keep the records when the last in-sync replica loses power",
   TIMEOUT,
   async () => {
-    const lost = losing([
-      ...(await run("acks=all,min-isr=2,flush=never,isr=1/power-loss-leader", 1)),
-      ...(await run("acks=all,min-isr=2,flush=never,isr=1,elr=off/power-loss-leader", 1)),
-    ]);
-    expect(lost).toContain("acks=all,min-isr=2,flush=never,isr=1,elr=off");
-    expect(lost).not.toContain("acks=all,min-isr=2,flush=never,isr=1");
+    const row = "acks=all,min-isr=2,flush=never,isr=1";
+    await runUntilLoss(`${row},elr=off`, "power-loss-leader");
+    expect(losing(await run(`${row}/power-loss-leader`, 1))).not.toContain(row);
   },
 );
+
+test("repeats a run exactly, and lists only the selected row's events", TIMEOUT, async () => {
+  const cell = "acks=all,min-isr=2,flush=1/power-loss-all";
+  const [[first], [again]] = [await run(cell, 1), await run(cell, 1)];
+  expect(again!.hash).toBe(first!.hash);
+  const events = eventsOf(again!, selectCells(cell)).join("\n");
+  expect(events).toMatch(
+    / acks-all_min-isr-2_flush-1: .* injected power-loss-all .* acks-all_min-isr-2_flush-1: /s,
+  );
+  expect(events).not.toContain(" acks-0: ");
+});
