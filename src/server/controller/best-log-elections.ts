@@ -6,6 +6,7 @@ import type { TopicIdPartition, LogEnds } from "../../replica/partition/log-ends
 import type { ActiveController } from "./active-controller.ts";
 import {
   type AwaitedPartition,
+  type BestLog,
   bestLogOptions,
   chooseBestLeader,
   electBestLog,
@@ -67,8 +68,10 @@ const MAX_PARTITIONS_PER_REQUEST = 10_000;
 const WARN_AFTER_MS = 5_000;
 /** Interval between repetitions of an unchanged warning. */
 const WARN_INTERVAL_MS = 60_000;
-/** Max partitions listed in one warning. */
+/** Max partitions listed in one log line. */
 const MAX_LOGGED_PARTITIONS = 20;
+
+const ELECTED = "Elected the replica with the most complete log because the ISR and ELR are empty";
 
 /**
  * Recovers partitions whose ISR and ELR are both empty. It asks the last known ELR members for
@@ -201,6 +204,7 @@ export class BestLogElections {
     const { controller, topicConfigs, logger, waitMs } = this.#dependencies;
     const rulesOf = partitionRules(image, topicConfigs);
     const waits: Wait[] = [];
+    const elected: string[] = [];
     for (const { topic, partition } of awaited) {
       const key = keyOf({ topic, partition });
       const pending = this.#pending.get(key);
@@ -222,16 +226,13 @@ export class BestLogElections {
         if (response !== null) continue;
         this.#pending.delete(key);
       } catch (error) {
-        if (error instanceof KafkaError) return waits;
+        if (error instanceof KafkaError) break;
         throw error;
       }
-      const mayLoseData = best.kind !== "elect" || best.mayLoseData;
-      const fields = { topic: topic.name, partitionIndex, ...best, logEnds: [...logEnds] };
-      const message =
-        "Elected the replica with the most complete log because the ISR and ELR are empty";
-      if (mayLoseData) logger.warn(fields, `${message}; acknowledged records may have been lost`);
-      else logger.info(fields, message);
+      elected.push(`${topic.name}-${partitionIndex}`);
+      logElection(logger, { topic, partition }, best, logEnds);
     }
+    logElections(logger, elected);
     return waits;
   }
 
@@ -258,6 +259,25 @@ export class BestLogElections {
       logWait(this.#dependencies.logger, brokers, group);
     }
   }
+}
+
+/** Logs the log ends that decided an election, as a warning if it may have lost records. */
+function logElection(
+  logger: Logger,
+  { topic, partition: { partitionIndex } }: AwaitedPartition,
+  best: BestLog,
+  logEnds: PendingElection["logEnds"],
+): void {
+  const fields = { topic: topic.name, partitionIndex, ...best, logEnds: [...logEnds] };
+  const mayLoseData = best.kind !== "elect" || best.mayLoseData;
+  if (mayLoseData) logger.warn(fields, `${ELECTED}; acknowledged records may have been lost`);
+  else logger.debug(fields, ELECTED);
+}
+
+function logElections(logger: Logger, partitions: readonly string[]): void {
+  if (partitions.length === 0) return;
+  const examples = partitions.slice(0, MAX_LOGGED_PARTITIONS);
+  logger.info({ partitions: examples, partitionCount: partitions.length }, ELECTED);
 }
 
 function logWait(logger: Logger, brokers: string, group: readonly Wait[]): void {
