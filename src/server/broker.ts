@@ -29,7 +29,7 @@ import { createHandlers } from "./api/handlers/registry.ts";
 import { type HealthCheck, healthChecks } from "./http/health.ts";
 import type { LogLevels } from "../base/log-levels.ts";
 import { brokerOverrides, clusterOverrides, type MetadataImage } from "./metadata/image.ts";
-import { PEER_ENDPOINT } from "./metadata/image-queries.ts";
+import { endPointNameOf, PEER_ENDPOINT } from "./metadata/image-queries.ts";
 import type { MetadataManager } from "./lifecycle/metadata-manager.ts";
 import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
@@ -438,7 +438,11 @@ class NodeBroker implements Broker {
    */
   async #register(parts: Parts, timers: TimerQueue): Promise<void> {
     const { logs, metadata, lifecycle, replicas, coordinator, peers } = parts;
-    const clientEndPoints = this.#listeners.bound;
+    const clientEndPoints = this.#listeners.bound.map(({ name, host, port }) => ({
+      name: endPointNameOf(name),
+      host,
+      port,
+    }));
     const address = peers?.hello().address ?? null;
     const endPoints =
       address === null

@@ -29,9 +29,23 @@ export function findPartition(
   return topicsById.get(topicId)?.partitions[partitionIndex];
 }
 
-/** Returns the broker's endpoint for the named listener, or null if it has no such listener. */
+/**
+ * Returns the name under which a broker registers a client listener. Listener names are in upper
+ * case, so a listener named like the peer endpoint can be told apart by using lower case.
+ */
+export function endPointNameOf(listenerName: string): string {
+  return listenerName === PEER_ENDPOINT ? listenerName.toLowerCase() : listenerName;
+}
+
+/** Returns the broker's endpoint for the named client listener, or null if it has no such listener. */
 export function endPointOf(broker: BrokerImage, listenerName: string): EndPointImage | null {
-  return broker.endPoints.find(({ name }) => name === listenerName) ?? null;
+  const wanted = endPointNameOf(listenerName);
+  return broker.endPoints.find(({ name }) => name === wanted) ?? null;
+}
+
+/** Returns the broker's endpoint for other nodes, or null in a single-node cluster. */
+export function peerEndPointOf(broker: BrokerImage): EndPointImage | null {
+  return broker.endPoints.find(({ name }) => name === PEER_ENDPOINT) ?? null;
 }
 
 /**
@@ -142,7 +156,7 @@ export interface ActiveBroker {
 export function activeBrokers({ brokers }: MetadataImage): ActiveBroker[] {
   return [...brokers.values()].flatMap((broker) => {
     const { brokerId, brokerEpoch, isFenced } = broker;
-    const endPoint = endPointOf(broker, PEER_ENDPOINT);
+    const endPoint = peerEndPointOf(broker);
     if (isFenced || endPoint === null) return [];
     const { host, port } = endPoint;
     return [{ brokerId, brokerEpoch, address: { host, port } }];

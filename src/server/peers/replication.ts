@@ -15,7 +15,7 @@ import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
 import { hasBecomeLastInSync, markVanishedLogEnds } from "../lifecycle/local-loss.ts";
 import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
-import { findPartition, PEER_ENDPOINT } from "../metadata/image-queries.ts";
+import { findPartition, peerEndPointOf } from "../metadata/image-queries.ts";
 import { RECOVERING } from "../controller/leader-election.ts";
 import { ALTER_PARTITION } from "../controller/partition-commands.ts";
 import type { Disk } from "../../base/disk.ts";
@@ -160,8 +160,8 @@ export class NodeReplication {
 /** Returns a broker's peer address, or null if it has not registered one. */
 function addressOf({ metadata, peers }: NodeReplicationParts, brokerId: number): RpcAddress | null {
   const broker = metadata.image.brokers.get(brokerId);
-  const endPoint = broker?.endPoints.find(({ name }) => name === PEER_ENDPOINT);
-  return endPoint === undefined ? null : peers.brokerAddress(brokerId, endPoint);
+  const endPoint = broker === undefined ? null : peerEndPointOf(broker);
+  return endPoint === null ? null : peers.brokerAddress(brokerId, endPoint);
 }
 
 function replicationOf(

@@ -290,3 +290,37 @@ test("three dedicated controllers and two dedicated brokers form a cluster", asy
     }, "the restarted controller has caught up");
   });
 });
+
+/** Creates two combined nodes and a broker, whose client listener has the name of the peer endpoint. */
+async function listenersNamedPeer(folder: string): Promise<LocalNodes> {
+  const ports = await freePorts(5);
+  return testNodes(
+    [1, 2, 3].map((nodeId): NodeOptions => {
+      const port = ports[nodeId + 2];
+      const controllerListener = port === undefined ? "" : `,CONTROLLER://127.0.0.1:${port}`;
+      return {
+        nodeId,
+        file: "config/node-1.properties",
+        dataDirectory: join(folder, `node-${nodeId}`),
+        overrides: {
+          "process.roles": port === undefined ? "broker" : "broker,controller",
+          listeners: `PEER://127.0.0.1:${ports[nodeId - 1]!}${controllerListener}`,
+          "listener.security.protocol.map": "PEER:PLAINTEXT,CONTROLLER:PLAINTEXT",
+          "controller.quorum.voters": `1@127.0.0.1:${ports[3]!},2@127.0.0.1:${ports[4]!}`,
+          "min.insync.replicas": 3,
+        },
+      };
+    }),
+  );
+}
+
+test("two combined nodes and a broker replicate although their client listener is named PEER", async () => {
+  await withNodes(listenersNamedPeer, async (nodes) => {
+    await nodes.start();
+    const producer = kafkaClient(...nodes.bootstrap.split(",")).producer();
+    await producer.connect();
+    const results = await producer.send({ topic: "orders", acks: -1, messages: [{ value: "a" }] });
+    await producer.disconnect();
+    expect(results).toMatchObject([{ errorCode: 0 }]);
+  });
+});
