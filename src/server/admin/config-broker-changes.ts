@@ -129,7 +129,7 @@ function checkCrossKeyConstraints(layers: LayeredConfig, next: ConfigLayer): str
     required(rollMs >= 1, "log.roll.ms must be greater than or equal to 1") ??
     required(jitterMs >= 0, "log.roll.jitter.ms must be greater than or equal to 0") ??
     required(
-      retentionMs >= 1 || retentionMs === -1,
+      retentionMs !== 0,
       "log.retention.ms must be unlimited (-1) or, greater than or equal to 1",
     ) ??
     required(

@@ -3,7 +3,8 @@ import { validateValues, checkDirectoriesNotEmpty } from "./checks.ts";
 import { ConfigError } from "./error.ts";
 import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, isConfigKey, specOf } from "./keys.ts";
 import { type ListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
-import { checkQuorum, tlsListenerOf } from "./quorum.ts";
+import { tlsListenerOf } from "./quorum.ts";
+import { checkListenerReferences, checkQuorum } from "./quorum-checks.ts";
 import { type Notice, noticesOf } from "./notices.ts";
 import { parseProperties, PropertiesError, type Setting } from "./properties.ts";
 import { isDisabled, supportOf, UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
@@ -74,6 +75,7 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
   rejectUnsupported(given, tlsListenerOf(checked));
   checkQuorum(checked, hostName);
   const listeners = resolveListeners(rawListenerConfig(checked), hostName);
+  checkListenerReferences(checked, given);
   const texts = new Map([...given].map(([key, { value }]) => [key, value]));
   // Kafka reports broker.id whichever of the two keys was set.
   texts.set("broker.id", nodeId.value);
@@ -132,7 +134,7 @@ function unifyNodeId(given: Map<string, Setting>): void {
   const nodeId = given.get("node.id");
   if (brokerId === undefined || brokerId.value === "-1") return;
   if (nodeId === undefined) given.set("node.id", brokerId);
-  else if (nodeId.value !== brokerId.value) {
+  else if (Number(nodeId.value) !== Number(brokerId.value)) {
     throw new ConfigError(
       `node.id=${nodeId.value} (${nodeId.where}) conflicts with broker.id=${brokerId.value} (${brokerId.where}). ` +
         "Remove broker.id, or set both to the same value.",

@@ -174,7 +174,7 @@ export const RETENTION_KEYS = {
   ),
   "log.retention.ms": clusterWide(
     optionalLong(
-      { min: -1 },
+      {},
       "How long a segment is retained after its newest timestamp, or -1 for no limit. If not set, log.retention.minutes is used.",
     ),
   ),
@@ -190,7 +190,7 @@ export const RETENTION_KEYS = {
   "log.retention.bytes": clusterWide(
     long(
       -1,
-      { min: -1 },
+      {},
       "The maximum size of a partition before its oldest segments are deleted, or -1 for no limit.",
     ),
   ),

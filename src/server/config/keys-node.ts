@@ -167,7 +167,7 @@ export const CONNECTION_KEYS = {
     "-1",
     long(
       268435456,
-      { min: -1 },
+      {},
       "The memory budget for in-flight requests and unsent responses. The broker stops reading requests while it is exceeded. Use -1 for no limit.",
     ),
   ),

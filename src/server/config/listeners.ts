@@ -54,25 +54,18 @@ export function resolveListeners(
   raw: RawListenerConfig,
   hostName: string,
 ): readonly ListenerConfig[] {
-  const endPoints = clientEndPoints(raw);
-  const advertised = advertisedEndPoints(raw);
-  rejectDuplicates("advertised.listeners", advertised, false);
+  checkEndPoints(raw);
   if (!raw.hasClients) return [];
-  for (const { name } of advertised) {
-    if (raw.controllerNames.includes(name)) continue;
-    if (endPoints.some((endPoint) => endPoint.name === name)) continue;
-    throw new ConfigError(
-      `advertised.listeners contains ${name}, which is not defined in listeners. ` +
-        "Add it to listeners, or remove it from advertised.listeners.",
-    );
-  }
-  return endPoints.map((endPoint) => {
-    const advertisedAs = advertised.find(({ name }) => name === endPoint.name) ?? endPoint;
-    const { host, port } = advertisedAs;
+  const advertised = advertisedEndPoints(raw);
+  return clientEndPoints(raw).map((endPoint) => {
+    const { host, port } = advertised.find(({ name }) => name === endPoint.name) ?? endPoint;
     // Kafka does not check the host of a listener that advertised.listeners leaves out.
-    const isLeftOut = advertisedAs === endPoint && advertised.length > 0;
-    if (host === "0.0.0.0" && !isLeftOut)
-      throw notRoutable(advertisedAs, advertisedAs === endPoint);
+    if (host === "0.0.0.0" && advertised.length === 0) {
+      throw new ConfigError(
+        `Listener ${endPoint.name}://${host}:${port} needs an advertised address, because ` +
+          `clients cannot connect to ${host}. ${advertiseRemedy(endPoint)}`,
+      );
+    }
     const advertisedHost = host === "" || host === "0.0.0.0" ? hostName : host;
     return { ...endPoint, advertisedHost, advertisedPort: port };
   });
@@ -112,6 +105,16 @@ export function protocolOf(protocolMap: string, listenerName: string): string | 
   return parseProtocolMap(protocolMap).get(listenerName) ?? null;
 }
 
+/** Like `protocolOf`, but throws ConfigError if the map has no entry for the listener. */
+export function requireProtocol(protocolMap: string, listenerName: string): string {
+  const protocol = protocolOf(protocolMap, listenerName);
+  if (protocol !== null) return protocol;
+  throw new ConfigError(
+    `No security protocol is defined for listener ${listenerName}. ` +
+      `Add ${listenerName}:PLAINTEXT to listener.security.protocol.map.`,
+  );
+}
+
 /**
  * Returns `listener.security.protocol.map` with Kafka's derived default: if the map is not
  * customized and no listener is named after SSL or SASL, the controller listeners are PLAINTEXT.
@@ -124,25 +127,39 @@ function effectiveProtocolMap(values: BrokerValues, controllerNames: readonly st
   return [values[key], ...controllerNames.map((name) => `${name}:PLAINTEXT`)].join(",");
 }
 
+/** Checks the rules for `listeners` and `advertised.listeners` that apply to every role. */
+function checkEndPoints(raw: RawListenerConfig): void {
+  const [bound, advertised] = [allEndPoints(raw), advertisedEndPoints(raw)];
+  rejectRepeatedNames("listeners", bound);
+  rejectRepeatedNames("advertised.listeners", advertised);
+  rejectSharedPorts(bound);
+  const unroutable = advertised.find(({ host }) => host === "0.0.0.0");
+  if (unroutable !== undefined) {
+    throw new ConfigError(
+      "advertised.listeners contains 0.0.0.0, which clients and other nodes cannot connect to. " +
+        advertiseRemedy(unroutable),
+    );
+  }
+  const definedNames = [...bound.map(({ name }) => name), ...raw.controllerNames];
+  const unbound = advertised.find(({ name }) => !definedNames.includes(name));
+  if (raw.hasClients && unbound !== undefined) {
+    throw new ConfigError(
+      `advertised.listeners contains ${unbound.name}, which is not defined in listeners. ` +
+        "Add it to listeners, or remove it from advertised.listeners.",
+    );
+  }
+  for (const { name } of [...bound, ...advertised]) requireProtocol(raw.protocolMap, name);
+}
+
 function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
-  const all = allEndPoints(raw);
-  rejectDuplicates("listeners", all, true);
-  const protocols = parseProtocolMap(raw.protocolMap);
-  const endPoints = all.filter(({ name }) => !raw.controllerNames.includes(name));
-  if (!raw.hasClients) return endPoints;
+  const endPoints = allEndPoints(raw).filter(({ name }) => !raw.controllerNames.includes(name));
   if (endPoints.length === 0) {
     throw new ConfigError(
       "listeners contains no client listener. Add one, for example listeners=PLAINTEXT://127.0.0.1:9092.",
     );
   }
   for (const { name } of endPoints) {
-    const protocol = protocols.get(name);
-    if (protocol === undefined) {
-      throw new ConfigError(
-        `No security protocol is defined for listener ${name}. ` +
-          `Add ${name}:PLAINTEXT to listener.security.protocol.map.`,
-      );
-    }
+    const protocol = requireProtocol(raw.protocolMap, name);
     if (protocol !== "PLAINTEXT") {
       throw new ConfigError(
         `Listener ${name} uses ${protocol}, which is not supported for clients yet. ` +
@@ -183,26 +200,33 @@ function parse(key: string, text: string): EndPoint {
   return { name: name.toUpperCase(), ...address };
 }
 
-function rejectDuplicates(key: string, endPoints: readonly EndPoint[], withPorts: boolean): void {
+function rejectRepeatedNames(key: string, endPoints: readonly EndPoint[]): void {
   const names = endPoints.map(({ name }) => name);
   const name = names.find((item, index) => names.indexOf(item) !== index);
   if (name !== undefined)
     throw new ConfigError(`${key} contains the listener name ${name} more than once`);
-  if (!withPorts) return;
-  const addresses = endPoints
-    .filter(({ port }) => port !== 0)
-    .map(({ host, port }) => `${host}:${port}`);
-  const address = addresses.find((item, index) => addresses.indexOf(item) !== index);
-  if (address !== undefined)
-    throw new ConfigError(`${key} contains the address ${address} more than once`);
 }
 
-function notRoutable(endPoint: EndPoint, isBindAddress: boolean): ConfigError {
-  const remedy = `advertised.listeners=${endPoint.name}://<reachable host>:${endPoint.port}`;
-  return new ConfigError(
-    isBindAddress
-      ? `Listener ${endPoint.name}://${endPoint.host}:${endPoint.port} needs an advertised address, because ` +
-          `clients cannot connect to ${endPoint.host}. Set ${remedy}.`
-      : `advertised.listeners contains ${endPoint.host}, which clients cannot connect to. Set ${remedy}.`,
-  );
+/** Two listeners may share a port only if one binds an IPv4 and the other an IPv6 address (KIP-797). */
+function rejectSharedPorts(endPoints: readonly EndPoint[]): void {
+  for (const { port } of endPoints) {
+    const ipVersions = endPoints
+      .filter((each) => each.port === port)
+      .map(({ host }) => ipVersionOf(host));
+    const isDualStack = ipVersions.length === 2 && ipVersions.includes(4) && ipVersions.includes(6);
+    if (port === 0 || ipVersions.length === 1 || isDualStack) continue;
+    throw new ConfigError(
+      `listeners contains port ${port} more than once. Two listeners can share a port only if ` +
+        "one has an IPv4 address and the other an IPv6 address.",
+    );
+  }
+}
+
+function ipVersionOf(host: string): 4 | 6 | null {
+  if (host.includes(":")) return 6;
+  return /^\d+(\.\d+){3}$/.test(host) ? 4 : null;
+}
+
+function advertiseRemedy({ name, port }: EndPoint): string {
+  return `Set advertised.listeners=${name}://<reachable host>:${port}.`;
 }

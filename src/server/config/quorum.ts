@@ -3,7 +3,6 @@ import { ConfigError } from "./error.ts";
 import type { BrokerValues } from "./keys.ts";
 import {
   advertisedEndPoints,
-  allEndPoints,
   controllerEndPoints,
   type EndPoint,
   type ListenerConfig,
@@ -52,6 +51,11 @@ export function votersOf(values: BrokerValues): readonly VoterAddress[] {
     if (id === "" || address === null || (address.port === 0 && !isOwn)) {
       throw new ConfigError(
         `Invalid entry "${text}" in ${key}: must be id@host:port, for example 1@localhost:9093`,
+      );
+    }
+    if (address.host === "0.0.0.0") {
+      throw new ConfigError(
+        `Invalid entry "${text}" in ${key}: other nodes cannot connect to 0.0.0.0. Use a host name or a routable address.`,
       );
     }
     return { nodeId: Number(id), ...address };
@@ -152,106 +156,6 @@ export function tlsListenerOf(values: BrokerValues): string | null {
   return name !== undefined && protocolOf(protocolMap, name) === "SSL" ? name : null;
 }
 
-/**
- * Validates the roles, listeners and timeouts that the nodes need to form a cluster. Throws
- * ConfigError.
- */
-export function checkQuorum(values: BrokerValues, hostName: string): void {
-  const voters = votersOf(values);
-  const bootstrap = bootstrapOf(values);
-  if (isSingleNodeCluster(values, hostName)) return;
-  if (voters.length + bootstrap.length === 0) {
-    throw new ConfigError(
-      `A node with process.roles=${values["process.roles"].join(",")} needs the addresses of the controllers. ` +
-        "Set controller.quorum.voters or controller.quorum.bootstrap.servers.",
-    );
-  }
-  checkRoles(values, voters);
-  checkHeartbeatInterval(values);
-  peerListenerOf(values, hostName);
-}
-
-function checkRoles(values: BrokerValues, voters: readonly VoterAddress[]): void {
-  const nodeId = values["node.id"];
-  const roles = values["process.roles"].join(",");
-  const raw = rawListenerConfig(values);
-  const isVoter = voters.some((voter) => voter.nodeId === nodeId);
-  const [name] = raw.controllerNames;
-  if (name === undefined) {
-    throw new ConfigError(
-      "controller.listener.names is required in a multi-node cluster. Set it to the name of the controller listener, " +
-        "for example controller.listener.names=CONTROLLER.",
-    );
-  }
-  checkProtocol(raw.protocolMap, name);
-  if (isController(values) && voters.length > 0 && !isVoter) {
-    throw new ConfigError(
-      `With process.roles=${roles}, node.id=${nodeId} must be listed in controller.quorum.voters=` +
-        values["controller.quorum.voters"].join(","),
-    );
-  }
-  if (!isController(values) && isVoter) {
-    throw new ConfigError(
-      `With process.roles=${roles}, node.id=${nodeId} must not be listed in controller.quorum.voters=` +
-        values["controller.quorum.voters"].join(","),
-    );
-  }
-  checkListeners(values);
-}
-
-function checkProtocol(protocolMap: string, name: string): void {
-  const protocol = protocolOf(protocolMap, name);
-  if (protocol === "PLAINTEXT" || protocol === "SSL") return;
-  const problem =
-    protocol === null ? "has no security protocol" : `uses ${protocol}, which is not supported`;
-  throw new ConfigError(
-    `Controller listener ${name} ${problem}. ` +
-      `Set ${name}:PLAINTEXT or ${name}:SSL in listener.security.protocol.map.`,
-  );
-}
-
-function checkListeners(values: BrokerValues): void {
-  const roles = values["process.roles"].join(",");
-  const raw = rawListenerConfig(values);
-  const { controllerNames } = raw;
-  const endPoints = allEndPoints(raw);
-  const controllerListeners = controllerEndPoints(raw);
-  const text = endPoints.map(({ name }) => name).join(",");
-  if (!isController(values) && controllerListeners.length > 0) {
-    throw new ConfigError(
-      `With process.roles=${roles}, listeners (${text}) must not contain a listener from controller.listener.names`,
-    );
-  }
-  if (isController(values) && controllerListeners.length === 0) {
-    throw new ConfigError(
-      `With process.roles=${roles}, listeners (${text}) must contain a listener from ` +
-        `controller.listener.names=${controllerNames.join(",")}`,
-    );
-  }
-  if (!isBroker(values) && controllerListeners.length < endPoints.length) {
-    throw new ConfigError(
-      `With process.roles=${roles}, listeners (${text}) must contain only listeners from controller.listener.names`,
-    );
-  }
-  if (isController(values) && values["holdfast.peer.listener"] !== null) {
-    throw new ConfigError(
-      "holdfast.peer.listener applies only to broker-only nodes. Remove it: other nodes reach " +
-        "a controller through its controller listener.",
-    );
-  }
-}
-
-/** Checks that heartbeats are frequent enough to renew the leader lease before it expires. */
-function checkHeartbeatInterval(values: BrokerValues): void {
-  const heartbeatMs = values["broker.heartbeat.interval.ms"];
-  const sessionMs = values["broker.session.timeout.ms"];
-  if (!isBroker(values) || heartbeatMs < sessionMs) return;
-  throw new ConfigError(
-    `broker.heartbeat.interval.ms=${heartbeatMs} must be less than ` +
-      `broker.session.timeout.ms=${sessionMs}, or leaders would stop acknowledging writes between heartbeats`,
-  );
-}
-
 function controllerListener(values: BrokerValues, hostName: string): ListenerConfig {
   const raw = rawListenerConfig(values);
   const listener = must(
@@ -259,12 +163,6 @@ function controllerListener(values: BrokerValues, hostName: string): ListenerCon
     "a controller must have a controller listener",
   );
   const advertised = advertisedEndPoints(raw).find(({ name }) => name === listener.name);
-  if (advertised?.host === "0.0.0.0") {
-    throw new ConfigError(
-      `Controller listener ${listener.name} cannot advertise 0.0.0.0, because other nodes cannot connect to it. ` +
-        `Set advertised.listeners=${listener.name}://<reachable host>:${advertised.port}.`,
-    );
-  }
   const { host, port } =
     advertised ?? votersOf(values).find(({ nodeId }) => nodeId === values["node.id"]) ?? listener;
   const advertisedHost = host === "" || WILDCARD_HOSTS.has(host) ? hostName : host;
@@ -273,14 +171,9 @@ function controllerListener(values: BrokerValues, hostName: string): ListenerCon
 
 function interBrokerListener(values: BrokerValues, hostName: string): ListenerConfig {
   const listeners = resolveListeners(rawListenerConfig(values), hostName);
-  const wanted = values["inter.broker.listener.name"]?.toUpperCase();
-  const found =
-    listeners.find(({ name }) => name === (wanted ?? "PLAINTEXT")) ??
-    (wanted === undefined ? listeners[0] : undefined);
-  if (found !== undefined) return found;
-  throw new ConfigError(
-    `inter.broker.listener.name=${wanted ?? ""} must name a listener in listeners that is not a controller listener`,
-  );
+  const wanted = values["inter.broker.listener.name"]?.toUpperCase() ?? "PLAINTEXT";
+  const found = listeners.find(({ name }) => name === wanted) ?? listeners[0];
+  return must(found, "a broker must have a client listener");
 }
 
 function isOwnAddress(values: BrokerValues, address: Address, hostName: string): boolean {

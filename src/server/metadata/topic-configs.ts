@@ -163,12 +163,12 @@ function inherited(
     const [key, factor] = typeof synonym === "string" ? [synonym, 1] : synonym;
     const found = lookUp(key, staticConfig, dynamic);
     if (found === null) continue;
-    // A negative duration means unlimited, whatever its unit.
+    const { text, source } = found;
+    // Any negative retention time means unlimited, whatever its unit.
+    if (name === "retention.ms" && Number(text) < 0) return { name, value: "-1", source };
     const value =
-      factor === 1
-        ? type.format(type.parse(name, found.text))
-        : String(Number(found.text) < 0 ? -1 : Number(found.text) * factor);
-    return { name, value, source: found.source };
+      factor === 1 ? type.format(type.parse(name, text)) : String(Number(text) * factor);
+    return { name, value, source };
   }
   return { name, value: defaultText, source: "default" };
 }

@@ -5,6 +5,7 @@ import java.util.Properties;
 import java.util.stream.Collectors;
 import kafka.server.KafkaConfig;
 import org.apache.kafka.common.Endpoint;
+import org.apache.kafka.raft.QuorumConfig;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
@@ -26,6 +27,9 @@ public class ConfigProbe {
     }
     try {
       KafkaConfig config = KafkaConfig.fromProps(properties, false);
+      // KafkaRaftServer parses these at startup.
+      QuorumConfig.parseVoterConnections(config.quorumConfig().voters());
+      QuorumConfig.parseBootstrapServers(config.quorumConfig().bootstrapServers());
       return String.join(
           "\t",
           "accepted",

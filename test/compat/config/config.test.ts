@@ -12,11 +12,12 @@ import {
 } from "../../../src/server/config/listeners.ts";
 import { peerOptionsOf } from "../../../src/server/config/peer-options.ts";
 import { kafkaTool } from "../../support/java.ts";
-import { generateConfigs, type Properties } from "./generate.ts";
+import { generateConfigs, oneValueConfigs, type Properties } from "./generate.ts";
 
 // Compares the startup validation and the derived values with those of Kafka's own KafkaConfig.
 
 const PROBE = fileURLToPath(new URL("ConfigProbe.java", import.meta.url));
+const PAGE = new URL("../../../docs/reference/differences.md", import.meta.url);
 const HOST_NAME = "this-host";
 
 /** A deliberate difference, with the first cell of its row in docs/reference/differences.md. */
@@ -24,9 +25,18 @@ interface Difference {
   readonly row: string;
   /** Matches the error message of the side that rejects the config. */
   readonly message: RegExp;
+  /** An entry that the affected configs have. */
+  readonly entry?: readonly [key: string, value: string];
 }
 
+const LOWER_CASE: Difference = {
+  row: "`controller.listener.names` is in lower case",
+  message: /CONTROLLER|controller.listener.names/,
+  entry: ["controller.listener.names", "controller"],
+};
+
 const ONLY_KAFKA_ACCEPTS: readonly Difference[] = [
+  LOWER_CASE,
   { row: "TLS and SASL on client listeners", message: /not supported for clients yet/ },
   { row: "TLS between nodes", message: /^Controller listener \w+ uses SASL/ },
   {
@@ -36,9 +46,60 @@ const ONLY_KAFKA_ACCEPTS: readonly Difference[] = [
 ];
 
 const ONLY_HOLDFAST_ACCEPTS: readonly Difference[] = [
-  /Missing required configuration "(process.roles|node.id|controller.listener.names)"/,
-  /either controller.quorum.bootstrap.servers must contain/,
-].map((message) => ({ row: "Incomplete or redundant listener, role and quorum configs", message }));
+  {
+    row: "`process.roles` or `node.id` is missing",
+    message: /Missing required configuration "(process.roles|node.id)"/,
+  },
+  {
+    row: "A combined node has no controller listener or no quorum config",
+    message:
+      /"controller.listener.names"|either controller.quorum.bootstrap.servers must contain|must contain at least one value appearing in the 'listeners'/,
+  },
+  {
+    row: "`advertised.listeners` lacks the inter-broker listener",
+    message:
+      /must be a listener name defined in advertised|at least one broker advertised listener/,
+  },
+  {
+    row: "`controller.quorum.auto.join.enable` on a broker-only node",
+    message: /auto.join.enable is only supported/,
+  },
+  LOWER_CASE,
+];
+
+/** The keys for which Holdfast rejects an edge value that KafkaConfig accepts, by row. */
+const STRICTER_KEYS: Readonly<Record<string, readonly string[]>> = {
+  "Security and storage configs that Holdfast cannot honor": [
+    "authorizer.class.name",
+    "config.providers",
+    "remote.log.storage.system.enable",
+    "security.providers",
+  ],
+  "`replica.selector.class`": ["replica.selector.class"],
+  "A group's min session timeout above the max": [
+    "group.max.session.timeout.ms",
+    "group.min.session.timeout.ms",
+  ],
+  "Values that no node can work with, such as a timeout of 0, a negative size or a repeated voter id":
+    [
+      "broker.heartbeat.interval.ms",
+      "broker.session.timeout.ms",
+      "controller.quorum.election.timeout.ms",
+      "controller.quorum.fetch.timeout.ms",
+      "controller.quorum.request.timeout.ms",
+      "default.replication.factor",
+      "follower.replication.throttled.rate",
+      "group.initial.rebalance.delay.ms",
+      "leader.replication.throttled.rate",
+      "log.cleaner.io.max.bytes.per.second",
+      "log.flush.interval.ms",
+      "log.flush.scheduler.interval.ms",
+      "offset.metadata.max.bytes",
+      "offsets.topic.segment.bytes",
+      "replica.alter.log.dirs.io.max.bytes.per.second",
+      "replica.high.watermark.checkpoint.interval.ms",
+    ],
+};
 
 interface Outcome {
   readonly properties: Properties;
@@ -50,18 +111,7 @@ interface Outcome {
 let outcomes: readonly Outcome[];
 
 beforeAll(async () => {
-  const configs = generateConfigs(1_500);
-  const input = configs.map((each) =>
-    Object.entries(each)
-      .map(([key, value]) => `${key}=${value}`)
-      .join("\t"),
-  );
-  const lines = (await kafkaTool(PROBE, [], input.join("\n"))).split("\n");
-  outcomes = configs.map((properties, index) => ({
-    properties,
-    kafka: lines[index]!.split("\t"),
-    holdfast: resolve(properties),
-  }));
+  outcomes = await evaluate(generateConfigs(1_500));
 });
 
 test("accepts every config that Kafka accepts, except for the listed differences", () => {
@@ -93,31 +143,61 @@ test("derives the same node id, directories, protocols and addresses", () => {
   expect(comparedCount).toBeGreaterThan(1_000);
 });
 
-/** Checks that the rejections are exactly the known differences, and that those are documented. */
-function expectOnly(
-  rejections: readonly { readonly properties: Properties; readonly message: string }[],
-  known: readonly Difference[],
-): void {
-  const unknown = rejections.filter(
-    ({ message }) => !known.some((each) => each.message.test(message)),
+test("accepts every edge value of every key that Kafka accepts, except for the listed keys", async () => {
+  const cases = oneValueConfigs();
+  const results = await evaluate(cases.map(({ properties }) => properties));
+  const rejected = cases.filter((_, index) => {
+    const { kafka, holdfast } = results[index]!;
+    return kafka[0] === "accepted" && holdfast instanceof ConfigError;
+  });
+  expect(new Set(rejected.map(({ key }) => key))).toEqual(
+    new Set(Object.values(STRICTER_KEYS).flat()),
   );
+  for (const row of Object.keys(STRICTER_KEYS)) expectListed(row);
+});
+
+interface Rejection {
+  readonly properties: Properties;
+  readonly message: string;
+}
+
+/** Checks that the rejections are exactly the known differences, and that those are documented. */
+function expectOnly(rejections: readonly Rejection[], known: readonly Difference[]): void {
+  const unknown = rejections.filter((found) => !known.some((each) => explains(each, found)));
   // Report one example for each message.
   expect(
     Object.fromEntries(
       unknown.map(({ message, properties }) => [message, JSON.stringify(properties)]),
     ),
   ).toEqual({});
-  const page = readFileSync(
-    new URL("../../../docs/reference/differences.md", import.meta.url),
-    "utf8",
-  );
-  for (const { row, message } of known) {
-    expect(page).toContain(`| ${row} |`);
-    expect(
-      rejections.some((each) => message.test(each.message)),
-      String(message),
-    ).toBe(true);
+  for (const difference of known) {
+    expectListed(difference.row);
+    const stillDiffers = rejections.some((found) => explains(difference, found));
+    expect(stillDiffers, difference.row).toBe(true);
   }
+}
+
+function explains({ message, entry }: Difference, found: Rejection): boolean {
+  const hasEntry = entry === undefined || found.properties[entry[0]] === entry[1];
+  return hasEntry && message.test(found.message);
+}
+
+function expectListed(row: string): void {
+  expect(readFileSync(PAGE, "utf8").includes(`\n| ${row} |`), row).toBe(true);
+}
+
+async function evaluate(configs: readonly Properties[]): Promise<Outcome[]> {
+  const input = configs.map((each) =>
+    Object.entries(each)
+      .map(([key, value]) => `${key}=${value}`)
+      .join("\t"),
+  );
+  const lines = (await kafkaTool(PROBE, [], input.join("\n"))).split("\n");
+  return configs.map((properties, index) => ({
+    properties,
+    kafka: lines[index]!.split("\t"),
+    holdfast: resolve(properties),
+  }));
 }
 
 function resolve(properties: Properties): BrokerConfig | ConfigError {
@@ -168,17 +248,23 @@ function derivedByKafka(fields: readonly string[], properties: Properties) {
     listeners: endPointsIn(listeners),
     advertised,
     peer: roles.includes("controller")
-      ? controllerAddress(controllers, properties)
+      ? controllerAddress(controllers, listeners, properties)
       : { host: advertised[interBrokerName!]?.host },
   };
 }
 
 /** Returns the part of Kafka's first advertised controller listener that Holdfast must match. */
-function controllerAddress(text: string | undefined, properties: Properties) {
-  const { name, host, port } = endPointsIn(text)[0]!;
-  const isAdvertised = properties["advertised.listeners"]?.includes(name) === true;
+function controllerAddress(
+  advertised: string | undefined,
+  listeners: string | undefined,
+  properties: Properties,
+) {
+  const { name, host, port } = endPointsIn(advertised)[0]!;
+  const bindHost = endPointsIn(listeners).find((each) => each.name === name)!.host;
+  const isBindAddress =
+    !["", "0.0.0.0"].includes(bindHost) && !properties["advertised.listeners"]?.includes(name);
   // A listed difference: the node's entry in controller.quorum.voters precedes its bind address.
-  if (!isAdvertised && "controller.quorum.voters" in properties) return { name };
+  if (isBindAddress && "controller.quorum.voters" in properties) return { name };
   return { name, host: host === "" || host === "::" ? HOST_NAME : host, port };
 }
 

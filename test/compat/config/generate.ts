@@ -1,11 +1,13 @@
 import { SeededRandom } from "../../../src/base/random.ts";
+import { allKeys } from "../../../src/server/config/keys.ts";
 
 export type Properties = Readonly<Record<string, string>>;
 
 /** The values to try for each key. The first is the usual one, and null leaves the key out. */
 type Choices = Readonly<Record<string, readonly (string | null)[]>>;
 
-const PLAINTEXT_MAP = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,SECOND:PLAINTEXT";
+const PLAINTEXT_MAP =
+  "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,SECOND:PLAINTEXT,PEER:PLAINTEXT";
 
 const COMMON: Choices = {
   "node.id": ["1", "0", "-1", null],
@@ -43,6 +45,8 @@ const COMMON: Choices = {
     "PLAINTEXT://a:9092,PLAINTEXT://b:9092",
     "CONTROLLER://b:9093",
     "OUTSIDE://b:9094",
+    "PLAINTEXT://[::]:9092",
+    "PLAINTEXT://a:0",
   ],
   "inter.broker.listener.name": [null, "PLAINTEXT", "outside", "CONTROLLER"],
   "security.inter.broker.protocol": [null, "PLAINTEXT"],
@@ -85,6 +89,10 @@ const CLIENT_LISTENERS = [
   "PLAINTEXT://:9092,SSL://:9094",
   "OUTSIDE://:9094",
   "PLAINTEXT://a",
+  "PLAINTEXT://:9092,PEER://:9094",
+  "PLAINTEXT://0.0.0.0:9092,OUTSIDE://[::]:9092",
+  "PLAINTEXT://:9092,OUTSIDE://[::1]:9092",
+  "PLAINTEXT://:0,OUTSIDE://:0",
 ];
 
 const CONTROLLER_LISTENERS = [
@@ -134,6 +142,26 @@ const ROLES: readonly Choices[] = [
     "controller.quorum.voters": ["2@b:9093", null, "2@b:9093,3@c:9093", "1@a:9093"],
   },
 ];
+
+/** The values that `oneValueConfigs` tries for every key, whatever its type. */
+const EDGE_VALUES = ["", "-2", "-1", "0", "+1", "0.5", "2147483647", "9223372036854775807", "TRUE"];
+
+const COMBINED_NODE: Properties = {
+  "process.roles": "broker,controller",
+  "node.id": "1",
+  listeners: "PLAINTEXT://:9092,CONTROLLER://:9093",
+  "controller.listener.names": "CONTROLLER",
+  "controller.quorum.voters": "1@localhost:9093",
+};
+
+/** Returns, for each of Kafka's keys and each edge value, a valid config with that one change. */
+export function oneValueConfigs(): readonly { key: string; properties: Properties }[] {
+  return [...allKeys()]
+    .filter(([key]) => !key.startsWith("holdfast."))
+    .flatMap(([key]) =>
+      EDGE_VALUES.map((value) => ({ key, properties: { ...COMBINED_NODE, [key]: value } })),
+    );
+}
 
 /**
  * Generates listener, role and quorum configs. Each starts from the usual config of a role and

@@ -500,7 +500,7 @@ describe("listeners", () => {
         listeners: "PLAINTEXT://:9092,A://:9092",
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,A:PLAINTEXT",
       },
-      "contains the address :9092 more than once",
+      "contains port 9092 more than once",
     ],
     [{ listeners: "PLAINTEXT://host" }, "must be NAME://host:port"],
     [{ listeners: "PLAINTEXT://:99999" }, "must be NAME://host:port"],

@@ -233,7 +233,7 @@ describe("multi-node config", () => {
     [without(CONTROLLER, "controller.quorum.voters"), "needs the addresses of the controllers"],
     [
       { ...THREE, listeners: "PLAINTEXT://:9092" },
-      "must contain a listener from controller.listener.names",
+      "must contain CONTROLLER from controller.listener.names",
     ],
     [
       { ...BROKER, listeners: "PLAINTEXT://:9092,CONTROLLER://:9093" },
@@ -242,7 +242,7 @@ describe("multi-node config", () => {
     [{ ...CONTROLLER, listeners: THREE["listeners"]! }, "must contain only listeners from"],
     [
       { ...THREE, "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT" },
-      "has no security protocol",
+      "No security protocol is defined for listener CONTROLLER",
     ],
     [
       { ...THREE, "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL" },
@@ -251,6 +251,11 @@ describe("multi-node config", () => {
     [{ ...THREE, "holdfast.peer.listener": "a:1" }, "applies only to broker-only nodes"],
     [{ ...BROKER, "holdfast.peer.listener": "a" }, "must be host:port"],
     [{ ...BROKER, "inter.broker.listener.name": "INSIDE" }, "must name a listener in listeners"],
+    [{ ...THREE, "inter.broker.listener.name": "CONTROLLER" }, "not a controller listener"],
+    [{ ...THREE, "controller.listener.names": "CONTROLLER,SSL" }, "No security protocol"],
+    [{ ...THREE, "controller.quorum.voters": "1@0.0.0.0:9093" }, "cannot connect to 0.0.0.0"],
+    [{ ...THREE, listeners: "PLAINTEXT://a:9092,CONTROLLER://b:9092" }, "port 9092 more than once"],
+    [{ ...THREE, "early.start.listeners": "OTHER" }, "not defined in listeners"],
     [
       { ...THREE, "broker.heartbeat.interval.ms": 9000 },
       "less than broker.session.timeout.ms=9000",

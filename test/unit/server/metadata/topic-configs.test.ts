@@ -159,8 +159,11 @@ describe("effective topic config", () => {
     expect(toLogConfig(effective)).toMatchObject({ compressionType: type, compressionLevel });
   });
 
-  test("treats a negative broker retention as unlimited in any unit", () => {
-    const forever = new TopicConfigs((key) => (key === "log.retention.hours" ? "-1" : null));
-    expect(forever.effective(new Map())["retention.ms"]).toBe(-1);
-  });
+  test.each(["log.retention.hours", "log.retention.ms"])(
+    "treats a negative %s as unlimited",
+    (name) => {
+      const forever = new TopicConfigs((key) => (key === name ? "-2" : null));
+      expect(forever.effective(new Map())["retention.ms"]).toBe(-1);
+    },
+  );
 });
