@@ -35,6 +35,7 @@ import { type NodeMetadata, openNodeMetadata } from "./node-metadata.ts";
 import { peerOptionsOf } from "./config/peer-options.ts";
 import { leaseMsOf } from "./config/quorum.ts";
 import { NodeReplication } from "./peers/replication.ts";
+import { LeaderEpochRaiser } from "./lifecycle/leader-epoch-raiser.ts";
 import { replicaRoleOf } from "./lifecycle/local-loss.ts";
 import { BrokerMetadataPublisher, type PublisherDependencies } from "./lifecycle/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
@@ -437,7 +438,7 @@ class NodeBroker implements Broker {
    * Registers with the controller, and waits until the partitions assigned to this broker are open.
    */
   async #register(parts: Parts, timers: TimerQueue): Promise<void> {
-    const { logs, metadata, lifecycle, replicas, coordinator, peers } = parts;
+    const { logs, metadata, lifecycle, coordinator, peers } = parts;
     const clientEndPoints = this.#listeners.bound.map(({ name, host, port }) => ({
       name: endPointNameOf(name),
       host,
@@ -453,16 +454,7 @@ class NodeBroker implements Broker {
       this.#live.update({ cluster, broker: brokerOverrides(image, this.#config["node.id"]) });
       coordinator.onTopicsDeleted(removedTopics);
     });
-    const publisher = new BrokerMetadataPublisher<Partition>(
-      {
-        replicas,
-        coordinator: coordinatorLeadershipListener(coordinator),
-        topicConfigs: this.#topicConfigs,
-        clock: this.#ports.clock,
-        logger: this.#ports.logger,
-      },
-      { nodeId: this.#config["node.id"] },
-    );
+    const publisher = this.#createPublisher(parts, timers);
     const nodeId = this.#config["node.id"];
     logs.setReplicaRoleSource((id) => replicaRoleOf(metadata.pendingImage, nodeId, id));
     const registered = lifecycle.start({
@@ -488,6 +480,29 @@ class NodeBroker implements Broker {
     logs.setRecoveryListener(() => void publisher.retry());
     scheduleOpenRetry(timers, logs, publisher);
     logs.finishStart();
+  }
+
+  #createPublisher(
+    { lifecycle, replicas, coordinator }: Parts,
+    timers: TimerQueue,
+  ): BrokerMetadataPublisher<Partition> {
+    const { clock, logger } = this.#ports;
+    const epochRaiser = new LeaderEpochRaiser({
+      alterPartition: (topics) => lifecycle.alterPartition(topics),
+      timers,
+      logger,
+    });
+    return new BrokerMetadataPublisher<Partition>(
+      {
+        replicas,
+        coordinator: coordinatorLeadershipListener(coordinator),
+        onLeading: (partition) => epochRaiser.check(partition),
+        topicConfigs: this.#topicConfigs,
+        clock,
+        logger,
+      },
+      { nodeId: this.#config["node.id"] },
+    );
   }
 
   async #close(): Promise<void> {

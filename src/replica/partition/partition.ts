@@ -554,7 +554,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const { latestLeaderEpoch } = this.log;
     if (latestLeaderEpoch > this.#leadership.leaderEpoch) {
       // The log directory probably came from another cluster. Leader epochs in a log must never
-      // decrease (invariant `epoch-cache-matches-log`).
+      // decrease (invariant `epoch-cache-matches-log`). The client retries while LeaderEpochRaiser
+      // obtains a higher epoch.
       throw new KafkaError(
         "KAFKA_STORAGE_ERROR",
         `Cannot append: the log contains leader epoch ${latestLeaderEpoch}, which is newer than the partition's leader epoch ${this.leaderEpoch}`,

@@ -10,6 +10,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.ts";
+import { partitionRecord } from "./image-records.ts";
 import { RECOVERING } from "./leader-election.ts";
 import {
   changePartition,
@@ -34,6 +35,8 @@ type PartitionResponse = AlteredTopics[number]["partitions"][number];
 const RECOVERED = 0;
 /** Kafka's default for the broker epoch of an ISR member in the request. */
 const NO_EPOCH = -1;
+/** The highest leader epoch that a leader can request. The rest of the int32 range is for elections. */
+const MAX_REQUESTED_LEADER_EPOCH = 2 ** 30;
 
 /**
  * Handles AlterPartition, with which a leader changes the ISR of its partitions. Errors match
@@ -53,6 +56,8 @@ const NO_EPOCH = -1;
  * - A resignation in state RECOVERING reports that the leader lost records of this epoch that
  *   followers may have. A new leader epoch always begins, if necessary through a best-log election
  *   (rule `best-log-election`).
+ * - Requesting a higher leader epoch without any ISR raises the partition's leader epoch to it. A
+ *   leader does so if its log already contains higher epochs.
  *
  * Throws KafkaError STALE_BROKER_EPOCH.
  */
@@ -98,6 +103,12 @@ function alter(
   image: MetadataImage,
   { topic, partition, requested, rulesOf }: Alteration,
 ): { readonly record: Buffer | null; readonly result: PartitionResponse } {
+  if (raisesLeaderEpoch(partition, requested)) {
+    const { leaderEpoch, partitionEpoch } = requested;
+    const raised = { ...partition, leaderEpoch, partitionEpoch: partitionEpoch + 1 };
+    // A PartitionChangeRecord can only increment the leader epoch, so replace the whole partition.
+    return { record: partitionRecord(topic.topicId, raised), result: stateOf(raised) };
+  }
   if (isResignation(partition, requested)) {
     const record = resignationRecord(image, { topic, partition, requested, rulesOf });
     return {
@@ -116,6 +127,10 @@ function alter(
   const result =
     next.leader === partition.leader ? stateOf(next) : errorResult(requested, "NEW_LEADER_ELECTED");
   return { record, result };
+}
+
+function raisesLeaderEpoch(partition: PartitionImage, requested: PartitionRequest): boolean {
+  return requested.leaderEpoch > partition.leaderEpoch && requested.newIsrWithEpochs.length === 0;
 }
 
 /**
@@ -168,12 +183,14 @@ function validateRequest(
   requested: PartitionRequest,
 ): ErrorName | null {
   const { leaderEpoch, partitionEpoch } = requested;
+  const isRaise = raisesLeaderEpoch(partition, requested);
   // The broker has seen newer metadata than this node, so another controller must be active.
-  if (leaderEpoch > partition.leaderEpoch) return "NOT_CONTROLLER";
+  if (leaderEpoch > partition.leaderEpoch && !isRaise) return "NOT_CONTROLLER";
   if (partitionEpoch > partition.partitionEpoch) return "NOT_CONTROLLER";
   if (leaderEpoch < partition.leaderEpoch) return "FENCED_LEADER_EPOCH";
   if (brokerId !== partition.leader) return "INVALID_REQUEST";
   if (partitionEpoch < partition.partitionEpoch) return "INVALID_UPDATE_VERSION";
+  if (isRaise) return leaderEpoch > MAX_REQUESTED_LEADER_EPOCH ? "INVALID_REQUEST" : null;
   return isResignation(partition, requested) ? null : validateIsr(image, partition, requested);
 }
 

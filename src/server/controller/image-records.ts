@@ -72,7 +72,8 @@ function* topicRecords({ name, topicId, partitions }: TopicImage): Generator<Buf
   for (const partition of partitions) yield partitionRecord(topicId, partition);
 }
 
-function partitionRecord(topicId: TopicImage["topicId"], partition: PartitionImage): Buffer {
+/** Encodes the whole state of a partition as a PartitionRecord. */
+export function partitionRecord(topicId: TopicImage["topicId"], partition: PartitionImage): Buffer {
   const { partitionIndex: partitionId, eligibleLeaderReplicas, lastKnownElr, ...rest } = partition;
   return metadataRecord("partition", {
     ...rest,

@@ -9,7 +9,8 @@ import {
   BROKER_HEARTBEAT,
   BROKER_REGISTRATION,
 } from "../controller/broker-commands.ts";
-import { ASSIGN_REPLICAS_TO_DIRS } from "../controller/partition-commands.ts";
+import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
+import { ALTER_PARTITION, ASSIGN_REPLICAS_TO_DIRS } from "../controller/partition-commands.ts";
 import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
 import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-directories.ts";
 import { SUPPORTED_FEATURES } from "../controller/controller.ts";
@@ -201,6 +202,15 @@ export class BrokerLifecycle {
     const request = { ...this.#incarnation(), directories: groupByDirectory(replicas) };
     const { metadata } = this.#dependencies;
     throwIfError(await metadata.submit(ASSIGN_REPLICAS_TO_DIRS, request, timeoutMs));
+  }
+
+  /**
+   * Sends AlterPartition. The metadata log shows the outcome for each partition. Throws KafkaError.
+   */
+  async alterPartition(topics: AlterPartitionCommand["topics"]): Promise<void> {
+    const request = { ...this.#incarnation(), topics };
+    const { metadata } = this.#dependencies;
+    throwIfError(await metadata.submit(ALTER_PARTITION, request, REQUEST_TIMEOUT_MS));
   }
 
   /**

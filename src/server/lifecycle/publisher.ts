@@ -81,6 +81,8 @@ export interface MetadataPublisher {
 export interface PublisherDependencies<P> {
   readonly replicas: ReplicaHost<P>;
   readonly coordinator: CoordinatorHost<P>;
+  /** Called after each update of a partition that this broker leads, unless it was deferred. */
+  readonly onLeading?: (partition: P) => void;
   readonly topicConfigs: TopicConfigs;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -109,6 +111,7 @@ type Task = () => Promise<void>;
 export class BrokerMetadataPublisher<P> implements MetadataPublisher {
   readonly #replicas: ReplicaHost<P>;
   readonly #coordinator: CoordinatorHost<P>;
+  readonly #onLeading: PublisherDependencies<P>["onLeading"];
   readonly #topicConfigs: TopicConfigs;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -120,6 +123,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
   constructor(dependencies: PublisherDependencies<P>, options: PublisherOptions) {
     this.#replicas = dependencies.replicas;
     this.#coordinator = dependencies.coordinator;
+    this.#onLeading = dependencies.onLeading;
     this.#topicConfigs = dependencies.topicConfigs;
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
@@ -266,6 +270,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
       const leadership = this.#leadership(topic, partition, topicConfig);
       const { configs } = this.#image;
       const led = await this.#replicas.becomeLeader(leadership);
+      this.#onLeading?.(led);
       this.#maybeReconfigure(topic.name, configs);
       if (topic.name !== GROUP_METADATA_TOPIC) return;
       // Leadership may have moved while the log was opening. The coordinator has then been notified

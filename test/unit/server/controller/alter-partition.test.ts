@@ -131,6 +131,22 @@ describe("AlterPartition", () => {
     }
   });
 
+  test("raises the leader epoch, and changes nothing else, if the request has no ISR", () => {
+    const image = changed({ isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [3] });
+    const { error, partition } = requestIsr(image, [], { leaderEpoch: 40 });
+    expect(error).toBe("NONE");
+    expect(partition).toEqual({ ...partitionOf(image), leaderEpoch: 40, partitionEpoch: 2 });
+  });
+
+  test.each<[string, Overrides, string]>([
+    ["for a follower", { brokerId: 2 }, "INVALID_REQUEST"],
+    ["from a stale partition epoch", { partitionEpoch: 0 }, "INVALID_UPDATE_VERSION"],
+    ["so far that elections would overflow it", { leaderEpoch: 2 ** 31 - 1 }, "INVALID_REQUEST"],
+  ])("does not raise the leader epoch %s", (_why, over, error) => {
+    const raised = requestIsr(changed({ isr: [1, 2] }), [], { leaderEpoch: 40, ...over });
+    expect(raised).toMatchObject({ error, records: [] });
+  });
+
   test("invalidates earlier requests when the leader requests the current ISR", () => {
     const { result, records, partition } = requestIsr(IMAGE, [1, 2, 3]);
     expect(result).toMatchObject({ errorCode: 0, partitionEpoch: 1, isr: [1, 2, 3] });
