@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import { MailboxClosedError } from "../../base/mailbox.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TickBudget, TimeSlice } from "../../base/time-slice.ts";
 import type { LogConfig } from "../../storage/log/log.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 import {
@@ -386,10 +386,18 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     }
   }
 
+  /**
+   * Runs the tasks concurrently. Updating an open replica needs no I/O, so yield regularly or a
+   * change to thousands of partitions would delay this broker's heartbeats.
+   */
   async #run(tasks: readonly Task[]): Promise<void> {
+    const budget = new TickBudget(this.#clock);
     let next = 0;
     const worker = async (): Promise<void> => {
-      for (let task = tasks[next++]; task !== undefined; task = tasks[next++]) await task();
+      for (let task = tasks[next++]; task !== undefined; task = tasks[next++]) {
+        await task();
+        if (next < tasks.length && budget.isOver) await budget.next();
+      }
     };
     await Promise.all(Array.from({ length: Math.min(this.#concurrency, tasks.length) }, worker));
   }

@@ -106,6 +106,22 @@ describe("BrokerMetadataPublisher", () => {
     expect(host.events).toHaveLength(100);
   });
 
+  test("yields to the event loop while changing the leader of many partitions", async () => {
+    const [host, clock] = [new RecordingHost(), new ManualClock()];
+    // Each change takes one millisecond.
+    clock.nowMs = () => host.events.length;
+    const image = withTopics(IMAGE, topic("wide", on(...Array<number>(500).fill(1))));
+    const { topicId, partitions } = image.topicsByName.get("wide")!;
+    const records = partitions.map(({ partitionIndex: partitionId }) =>
+      metadataRecord("partitionChange", { topicId, partitionId, leader: 1 }),
+    );
+    const applied = publisherFor(host, 32, clock).apply(delta(image, records));
+    await eventLoopTick();
+    expect(host.events.length).toBeLessThan(100);
+    await applied;
+    expect(host.events).toHaveLength(500);
+  });
+
   test("logs no errors for partitions that fail because the broker is shutting down", async () => {
     const host = new RecordingHost();
     host.becomeLeader = () => Promise.reject(new MailboxClosedError());
