@@ -199,6 +199,7 @@ export class VolatileRoot {
       // `fsync-failure-is-final`).
       this.#isFull = isResourceExhausted(error);
     }
+    if (this.#isFull) await this.#commitRemovals();
     return true;
   }
 
@@ -356,6 +357,22 @@ export class VolatileRoot {
       // Report any other error of the inner disk as a failed fsync.
       this.#failure = new DiskError(error.code, error.path, "syncDir", { cause: error });
       throw this.#failure;
+    }
+  }
+
+  /**
+   * Commits the directories that have pending removals, each on its own. Otherwise an earlier change
+   * elsewhere that needs disk space would hold back the very removals that free it.
+   */
+  async #commitRemovals(): Promise<void> {
+    const removals = this.tree.journal.filter(({ kind }) => kind === "unlink");
+    for (const directory of new Set(removals.flatMap(directoriesOf))) {
+      try {
+        await this.#innerNames.run(() => this.#commit(this.tree.changesFor(directory), null));
+      } catch (error) {
+        // The next writeback retries, or the next fsync reports the error.
+        if (!(error instanceof DiskError)) throw error;
+      }
     }
   }
 

@@ -133,6 +133,19 @@ describe("VolatileDisk", () => {
       expect(clock.pendingCount).toBe(0);
     });
 
+    test("frees the space of a removed file while a new directory is waiting for space", async () => {
+      const inner = device();
+      const { volatile, clock } = await mounted(inner, { ...OFF, ageMs: 30_000 });
+      await inner.mkdir("/data/logs/old-0");
+      await write(await inner.open("/data/logs/old-0/segment", { create: true }), "expired");
+      const disk = volatile();
+      await disk.mkdir("/data/logs/new-0");
+      await disk.remove("/data/logs/old-0/segment");
+      inner.setRules(full);
+      await clock.advance(30_000);
+      expect(await tree(inner, "/data/logs")).toEqual({ "old-0": {} });
+    });
+
     test("retries writeback every second", async () => {
       const inner = device();
       const { volatile, clock } = await mounted(inner, { ...OFF, ageMs: 30_000 });
