@@ -386,7 +386,8 @@ export class LogChanges {
       cleanedOffset: Math.min(this.#log.options.cleanedOffset ?? 0, endOffset),
       logStartOffset,
     };
-    const recovered = await recoverLog(this.#dependencies, options);
+    // The report is for the recovery at startup.
+    const recovered = await recoverLog({ ...this.#dependencies, report: undefined }, options);
     const { isDirectoryDurable } = old;
     const state = this.#log.newState(recovered, { logStartOffset, isDirectoryDurable });
     try {

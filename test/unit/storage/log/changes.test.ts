@@ -1,9 +1,10 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { DiskError } from "../../../../src/base/disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { batchBaseOffset, batchLeaderEpoch } from "../../../../src/protocol/records/batch.ts";
 import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { Log, type LogConfig } from "../../../../src/storage/log/log.ts";
+import { RecoveryReport } from "../../../../src/storage/segment/recovery-report.ts";
 import { batchOf, CLIENT, CONFIG, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import type { ScriptedDisk } from "../support/scripted-disk.ts";
@@ -45,6 +46,18 @@ function changesOf(disk: ScriptedDisk, from: number): string[] {
 }
 
 describe("truncateTo", () => {
+  test("is not reported as a recovery after an unclean shutdown", async () => {
+    const { dependencies, clock } = logWorld();
+    const info = vi.fn();
+    const recoveryReport = new RecoveryReport({ clock, logger: { ...dependencies.logger, info } });
+    const options = { directory: DIRECTORY, config: CONFIG };
+    const log = await Log.open({ ...dependencies, recoveryReport }, options);
+    for (let i = 0; i < 2; i += 1) log.append(batchOf(1), CLIENT);
+    await log.truncateTo(1);
+    recoveryReport.summarize();
+    expect(info).not.toHaveBeenCalled();
+  });
+
   test("deletes later segments newest first, truncates the last one, and is durable on return", async () => {
     const { log, disk } = await filled(10);
     const before = disk.calls.length;
