@@ -19,14 +19,28 @@ const orderCount = Number(options.orders);
 const PARTITIONS = 4;
 
 const print = (event) => console.log(JSON.stringify(event));
+const client = { clientId: "orders-example", brokers: options.bootstrap.split(",") };
 const kafka = new kafkajs.Kafka({
-  clientId: "orders-example",
-  brokers: options.bootstrap.split(","),
+  ...client,
   logLevel: kafkajs.logLevel.ERROR,
   retry: { initialRetryTime: 100, retries: 12 },
 });
 
-print({ connectingTo: options.bootstrap, hint: "If no broker is running, run npm start first." });
+/** Exits if no broker responds within a few seconds. The client above would retry for minutes. */
+async function checkConnection() {
+  const retry = { initialRetryTime: 100, retries: 5 };
+  const probe = new kafkajs.Kafka({ ...client, logLevel: kafkajs.logLevel.NOTHING, retry }).admin();
+  try {
+    await probe.connect();
+  } catch (error) {
+    print({ error: error.message, hint: "If no broker is running, run npm start first." });
+    process.exit(1);
+  }
+  await probe.disconnect();
+}
+
+print({ connectingTo: options.bootstrap });
+await checkConnection();
 const admin = kafka.admin();
 await admin.connect();
 const existing = await admin.listTopics();

@@ -1,5 +1,5 @@
-import { mkdirSync } from "node:fs";
-import { relative, resolve } from "node:path";
+import { existsSync, mkdirSync } from "node:fs";
+import { dirname, relative, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { clusterCommandLine, type ClusterRun } from "./command-line.ts";
 import { CommandError, runCommand } from "./commands.ts";
@@ -68,7 +68,7 @@ class ClusterRunner {
 
   async start(): Promise<void> {
     const { nodeCount, basePort, overrides } = this.#options;
-    await withDataDirectory(() => mkdirSync(this.#data, { recursive: true }));
+    await withDataDirectory(() => createDirectory(this.#data));
     this.#control = await withDataDirectory(() =>
       ControlSocket.open(this.#data, (words) => this.#run(words)),
     );
@@ -183,6 +183,16 @@ async function withDataDirectory<T>(run: () => T | Promise<T>): Promise<T> {
     throw new CommandError(
       `cannot use the data directory: ${errorMessage(error)}; choose another with --data`,
     );
+  }
+}
+
+/** Creates a directory and its parents. Node's own recursive mkdir loops forever under /proc. */
+function createDirectory(path: string): void {
+  if (!existsSync(dirname(path))) createDirectory(dirname(path));
+  try {
+    mkdirSync(path);
+  } catch (error) {
+    if (!existsSync(path)) throw error;
   }
 }
 

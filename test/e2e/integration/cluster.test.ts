@@ -152,6 +152,14 @@ describe("bin/cluster reports an error in one line, with a remedy", () => {
     });
   });
 
+  test("data directory that cannot be created", async () => {
+    const { code, text } = await clusterCommand("/proc/holdfast", "--base-port", "0");
+    expect(code).toBe(1);
+    expect(text).toMatch(
+      /^cluster: cannot use the data directory: .*; choose another with --data$/,
+    );
+  });
+
   test("misspelled command", async () => {
     await withTemporaryFolder(async (folder) => {
       expect(await clusterCommand(folder, "stauts")).toEqual({

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { freePorts } from "../../../src/cluster/ports.ts";
 import { BrokerProcess, withTemporaryFolder } from "../../support/broker-process.ts";
 
 interface ExampleEvent {
@@ -47,5 +48,14 @@ test("the example rebalances when a consumer leaves, and its commits survive a k
     expect(second.filter((order) => firstOrders.includes(order))).toEqual([]);
     expect(new Set(second).size).toBe(20);
     expect(await restarted.stop()).toBe(0);
+  });
+});
+
+test("the example exits with a hint if no broker is running", async () => {
+  const [port] = await freePorts(1);
+  await expect(runExample(`127.0.0.1:${port}`, 1)).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining("run npm start first") as unknown,
+    stderr: "",
   });
 });
