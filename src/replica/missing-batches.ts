@@ -33,7 +33,8 @@ export async function readMissing(
   { range, offset }: MissingBatchesRequest,
 ): Promise<LogReadResult | null> {
   const { anchor, endOffset } = range;
-  if (log.logEndOffset <= anchor.offset) return null;
+  // A read leaves out unwritten batches, which the requester would take for a gap of compaction.
+  if (log.writtenEndOffset <= anchor.offset) return null;
   if (log.leaderEpochAt(anchor.offset) !== anchor.leaderEpoch) return null;
   try {
     return await log.read({ offset, endOffset, maxBytes: MAX_RESPONSE_BYTES, minOneBatch: true });

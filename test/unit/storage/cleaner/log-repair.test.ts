@@ -204,6 +204,16 @@ describe("repairLog on a compacted log", () => {
     expect(lowerCleanerCheckpoint).not.toHaveBeenCalled();
   });
 
+  test("does not take batches that the replica has yet to write for a gap of compaction", async () => {
+    const { healthy } = await replicas(COMPACTED);
+    const offset = healthy.logEndOffset;
+    for (let i = 0; i < 2; i += 1) healthy.append(batchOf(1), LEADER);
+    const range = { offset, endOffset: offset + 1, anchor: { offset: offset + 1, leaderEpoch: 2 } };
+    expect(await fetchFrom(healthy)(range, offset)).toBeNull();
+    await healthy.flush();
+    expect(await fetchFrom(healthy)(range, offset)).toMatchObject({ nextOffset: offset + 1 });
+  });
+
   test("otherwise replaces all inactive segments from the corrupt one on, newest first", async () => {
     const { original, healthy, corrupt, start, dependencies, disk } = await replicas(COMPACTED);
     // Corrupt the CRC field, so that the header no longer identifies the batch.
