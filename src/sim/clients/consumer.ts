@@ -29,6 +29,13 @@ import { identify } from "./recorder.ts";
 
 export interface ConsumerWorld extends ClientWorld {
   readonly topics: readonly ClientTopic[];
+  /** The offset below which retention has deleted records, and where a consumer resumes. Default: 0. */
+  readonly deletedEndOffsetOf?: (partition: TopicPartition) => number;
+  /** Called whenever the position advances, with the records that were received on the way. */
+  readonly onRead?: (
+    partition: TopicPartition,
+    range: { offset: number; endOffset: number; records: readonly PolledRecord[] },
+  ) => void;
 }
 
 export interface ConsumerOptions {
@@ -172,6 +179,7 @@ export class SimConsumer {
     recordPoll(this.#world, this.#name, startedMs, all);
     for (const { position, error, ...found } of all) {
       const { key, offset } = position;
+      if (error === "OFFSET_OUT_OF_RANGE" && this.#maybeSkipDeleted(position)) continue;
       checkInRange(
         this.#world,
         error,
@@ -181,7 +189,9 @@ export class SimConsumer {
       if (error === "CORRUPT_MESSAGE") this.#maybeSkipCorrupt(position);
       else this.#corruptSinceMs.delete(key);
       if (error === "NONE") {
-        position.offset = found.nextOffset;
+        const { records, nextOffset: endOffset } = found;
+        this.#world.onRead?.(position, { offset, endOffset, records });
+        position.offset = endOffset;
         this.#highWatermarks.set(position.key, found.highWatermark);
       } else if (error === "OFFSET_OUT_OF_RANGE") {
         position.offset = 0;
@@ -192,6 +202,14 @@ export class SimConsumer {
         this.#refresh();
       }
     }
+  }
+
+  #maybeSkipDeleted(position: Position): boolean {
+    const deletedEndOffset = this.#world.deletedEndOffsetOf?.(position) ?? 0;
+    if (position.offset >= deletedEndOffset) return false;
+    position.offset = deletedEndOffset;
+    this.#assign(true);
+    return true;
   }
 
   #maybeSkipCorrupt(position: Position): void {

@@ -5,6 +5,7 @@ import { type Random, randomBelow } from "../../base/random.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { ProduceResponse } from "../../protocol/messages/00-produce.ts";
+import { stampMaxTimestamp } from "../../protocol/records/batch.ts";
 import { buildBatch, type NewRecord } from "../../protocol/records/batch-builder.ts";
 import type { Outcome, Send } from "../../lab/checker/operation.ts";
 import { ConnectionLostError, type SimClient } from "./client.ts";
@@ -41,6 +42,10 @@ export interface ProducerOptions {
   readonly maxFillerBytes?: number;
   /** Whether records get random keys, headers, timestamps and padding. Default: false. */
   readonly variesRecords?: boolean;
+  /** The number of distinct keys. Some keyed records are tombstones. Default: 0, for no keys. */
+  readonly keyCount?: number;
+  /** Whether batch headers claim a max timestamp that is too low, as kafka-go's can. Default: false. */
+  readonly understatesMaxTimestamp?: boolean;
   /** The producer finishes after it has created this many records. Default: no limit. */
   readonly maxRecords?: number;
   /** No new batch is created while this many are unfinished. Default: no limit. */
@@ -184,6 +189,8 @@ export class SimProducer {
       maxBatchRecords: 4,
       maxFillerBytes: 200,
       variesRecords: false,
+      keyCount: 0,
+      understatesMaxTimestamp: false,
       maxRecords: Infinity,
       maxPendingBatches: Infinity,
       retries: "until-timeout",
@@ -294,10 +301,15 @@ export class SimProducer {
 
   #makeRecord(fillerBytes: number): NewRecord {
     const { random, clock } = this.#world;
-    const { name, variesRecords } = this.#options;
+    const { name, variesRecords, keyCount } = this.#options;
     this.#createdCount += 1;
     const filler = Buffer.alloc(fillerBytes, variesRecords ? random.bytes(97) : ".");
     const value = Buffer.concat([Buffer.from(`${name}:${this.#createdCount} `), filler]);
+    if (keyCount > 0) {
+      // Some keys are rare, so that their latest record is often in an old segment.
+      const key = Buffer.from(`key-${randomBelow(random, 1 + randomBelow(random, keyCount))}`);
+      return { key, value: randomBelow(random, 6) === 0 ? null : value };
+    }
     if (!variesRecords) return { key: null, value };
     return {
       key: randomBelow(random, 4) === 0 ? null : random.bytes(randomBelow(random, 10)),
@@ -416,12 +428,15 @@ export class SimProducer {
     queue.encodedCount += 1;
     const { producerId } = this.#producer;
     const { producerEpoch } = queue;
-    return buildBatch({
+    const bytes = buildBatch({
       records,
       timestampMs: batch.timestampMs,
       compression,
       ...(this.#options.isIdempotent && { producerId, producerEpoch, baseSequence }),
     });
+    if (this.#options.understatesMaxTimestamp)
+      stampMaxTimestamp(bytes, 0, batch.timestampMs - 3_600_000);
+    return bytes;
   }
 
   #onResponse(

@@ -335,9 +335,9 @@ export class FaultSchedule {
   }
 
   jumpClock(node: ClusterNode): Promise<void> {
-    this.#logTarget(node);
     const jumps = [3_600_000, -3_600_000, 86_400_000, 500, -500, 0];
-    node.wallOffsetMs = must(jumps[this.below(jumps.length)], "the index selects a clock jump");
+    const offsetMs = must(jumps[this.below(jumps.length)], "the index selects a clock jump");
+    this.world.setWallOffset(node, offsetMs);
     return Promise.resolve();
   }
 

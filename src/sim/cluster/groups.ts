@@ -6,6 +6,7 @@ import { GroupHistory } from "../clients/group-history.ts";
 import { fetchCommitted, type GroupWorld } from "../clients/group-requests.ts";
 import { type MemberOptions, SimMember } from "../clients/member.ts";
 import { SimGroupAdmin } from "../clients/group-admin.ts";
+import { permanentTopics } from "./plan.ts";
 import type { ClusterWorld } from "./world.ts";
 
 const OFFSETS = { topic: "__consumer_offsets", partitionIndex: 0 };
@@ -219,7 +220,7 @@ export class GroupClients {
 
   #groupWorld(clients: ClientWorld): GroupWorld {
     const { plan, reference } = this.#world;
-    const topics = plan.topics.flatMap(({ name, partitionCount }) => {
+    const topics = permanentTopics(plan).flatMap(({ name, partitionCount }) => {
       const topic = reference.image.topicsByName.get(name);
       return topic === undefined ? [] : [{ name, partitionCount, topicId: topic.topicId }];
     });

@@ -18,6 +18,8 @@ export interface PlannedTopic extends ClientTopic {
   readonly config: Readonly<Record<string, string>>;
   /** The broker ids of partition 0, preferred leader first. Default: the brokers in rotation. */
   readonly replicas?: readonly number[];
+  /** Whether retention or compaction removes records. Such a topic has clients of its own. */
+  readonly hasCleanup?: boolean;
 }
 
 /** The cluster that a run simulates. Workloads spread DEFAULT_PLAN and override what they need. */
@@ -82,6 +84,11 @@ export const CLUSTER_ID = "SG9sZGZhc3Qtc2ltLTAwMQ";
 /** The port for traffic between nodes. */
 const PEER_PORT = 9093;
 const FIRST_CLIENT_PORT = 19_000;
+
+/** The plan's topics that keep all their records. */
+export function permanentTopics({ topics }: ClusterPlan): readonly PlannedTopic[] {
+  return topics.filter(({ hasCleanup }) => hasCleanup !== true);
+}
 
 /** Resolves the configuration of one node of the plan. */
 export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNodeOptions {

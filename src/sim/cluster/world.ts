@@ -74,6 +74,7 @@ export class ClusterWorld implements NodeWatcher {
   /** Set by the workload, if it has one. */
   observer: WorldObserver = {};
   readonly #clientRandom: Random;
+  readonly #wallOffsetsMs = [0];
 
   constructor({ random, clientRandom, ...dependencies }: WorldDependencies, plan: ClusterPlan) {
     this.plan = plan;
@@ -129,6 +130,18 @@ export class ClusterWorld implements NodeWatcher {
     const epochOf = ({ process }: ClusterNode): number => process?.raft?.leader.leaderEpoch ?? 0;
     leaders.sort((a, b) => epochOf(b) - epochOf(a));
     return leaders[0] ?? null;
+  }
+
+  /** The largest difference between any two wall clock offsets that nodes have had in this run. */
+  get wallClockSpreadMs(): number {
+    return Math.max(...this.#wallOffsetsMs) - Math.min(...this.#wallOffsetsMs);
+  }
+
+  /** Makes the node's wall clock jump to `offsetMs` ahead of the true time. */
+  setWallOffset(node: ClusterNode, offsetMs: number): void {
+    this.result.logEvent(`  the clock of node ${node.id} is off by ${offsetMs} ms`);
+    this.#wallOffsetsMs.push(offsetMs);
+    node.wallOffsetMs = offsetMs;
   }
 
   /** All partitions of the plan's topics. */

@@ -79,6 +79,16 @@ export const DATA_RULES = {
   "recovery-yields-prefix": "recovery yields a prefix of the log that ends at a batch boundary",
   "recovery-keeps-fsynced": "a crash never loses records that a replica counted as durable",
   "read-only-committed": "consumers read only committed records",
+  "sound-copy-survives":
+    "no committed record is lost while a member of the ISR, ELR or last known ELR has a sound copy",
+  "sound-replica-leads": "a replica that cannot be opened does not keep its partition offline",
+  "local-loss-stays-local":
+    "a replica notices its lost records, and stays out of the ISR and ELR until it has them again",
+  "delete-only-expired":
+    "a leader deletes only records that are past retention, and a follower only what a leader deleted",
+  "compaction-keeps-latest": "compaction removes only superseded records and expired tombstones",
+  "no-silent-gap": "a read never skips a committed record",
+  "records-unaltered": "a record that is read has the committed key, value, headers and timestamp",
   "sequences-contiguous": "a producer that sends in order never gets a sequence error",
 } as const;
 

@@ -3,6 +3,7 @@ import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
 import { type Fault, FAULTS, type FaultSchedule } from "../../cluster/faults.ts";
 import { type ClusterPlan, SECOND_DIRECTORY } from "../../cluster/plan.ts";
 import type { TopicAdmin } from "../../cluster/topic-admin.ts";
+import { restartWithUnopenableLog } from "./unopenable-log.ts";
 
 /**
  * Longer than the 9 s broker session, with a margin because an isolated quorum leader takes a few
@@ -15,16 +16,28 @@ const WRITES = ["create", "writev"] as const;
 /** The faults and administrative changes that the data workload draws from. */
 export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Record<string, Fault>> {
   return {
-    // Permanent disk loss is left to the quorum workload: this one checks what each replica had on
-    // its disk.
+    // The loss of a voter is left to the quorum workload.
     ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => !/wiped|vote/.test(name))),
     "power loss with a slow disk": (schedule) => schedule.powerOffWithSlowDisk(schedule.anyNode()),
     "power loss with a failing disk": (schedule) =>
       schedule.breakDisk(schedule.anyNode(), (node) => node.powerOff()),
+    "large clock jump": (schedule) => jumpClockFar(schedule),
+    "unopenable log": (schedule) => restartWithUnopenableLog(schedule),
     ...admin.changes,
     ...leaderFaults(admin),
     ...(plan.hasSecondDisk && secondDiskFaults(admin)),
   };
+}
+
+/** Sets a node's wall clock hours to decades ahead or back, and usually corrects it later. */
+async function jumpClockFar(schedule: FaultSchedule): Promise<void> {
+  const { world } = schedule;
+  const node = schedule.anyNode();
+  const hours = 2 ** (1 + schedule.below(18));
+  world.setWallOffset(node, (schedule.below(2) === 0 ? hours : -hours) * 3_600_000);
+  if (schedule.below(4) === 0) return;
+  await world.sleep(500 + schedule.below(8_000));
+  world.setWallOffset(node, 0);
 }
 
 /** Faults aimed at partition leaders. */

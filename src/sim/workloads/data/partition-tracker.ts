@@ -1,11 +1,15 @@
 import {
   batchBaseOffset,
-  batchCrc,
   batchLeaderEpoch,
   batchNextOffset,
 } from "../../../protocol/records/batch.ts";
-import type { PartitionImage } from "../../../server/metadata/image.ts";
+import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
+import { type PartitionImage, topicOverrides } from "../../../server/metadata/image.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
 import type { Rule, CheckResult } from "../../runtime/check-result.ts";
+import { CleanupChecks, cleanupPolicyOf } from "./cleanup-checks.ts";
+import { CommittedLog, decodeRecords } from "./committed-log.ts";
+import { type ShadowBatch, ShadowBatches, ShadowLog } from "./shadow-log.ts";
 
 /** Describes one advance of a leader's high watermark. */
 export interface HighWatermarkAdvance {
@@ -24,6 +28,8 @@ export interface HighWatermarkAdvance {
  */
 export class PartitionTracker {
   readonly name: string;
+  readonly cleanup: CleanupChecks;
+  readonly #committed = new CommittedLog();
   readonly #result: CheckResult;
   readonly #mayLose: boolean;
   readonly #batches = new ShadowBatches();
@@ -34,24 +40,26 @@ export class PartitionTracker {
   readonly #followers = new Map<number, Set<number>>();
   /** The last batch committed in each leader epoch. */
   readonly #commits = new Map<number, ShadowBatch>();
+  /** The invariant that a leader without all committed records violates. */
+  #lossRule: Rule = "committed-never-lost";
 
   constructor(
-    result: CheckResult,
+    world: ClusterWorld,
     {
       topicId,
       partitionIndex,
       name,
-      mayLose,
     }: {
       readonly topicId: string;
       readonly partitionIndex: number;
       readonly name: string;
-      readonly mayLose: boolean;
     },
   ) {
-    this.#result = result;
-    this.#mayLose = mayLose;
+    this.#result = world.result;
+    this.#mayLose = world.plan.mayLose;
     this.name = `${name}-${partitionIndex} (${topicId})`;
+    const policy = cleanupPolicyOf(topicOverrides(world.reference.image, name));
+    this.cleanup = new CleanupChecks(world, this.name, policy, this.#committed);
   }
 
   /** The highest high watermark that any leader has reached. */
@@ -73,14 +81,13 @@ export class PartitionTracker {
    * batch boundary and includes everything the replica had to keep (invariants
    * `recovery-yields-prefix` and `recovery-keeps-fsynced`).
    */
-  onOpen(nodeId: number, logEndOffset: number): void {
+  onOpen(nodeId: number, { logStartOffset, logEndOffset }: PartitionLog): void {
     const shadow = this.shadow(nodeId);
+    shadow.hasLostFiles = false;
     const { endOffset, mustKeepOffset } = shadow;
-    if (logEndOffset === 0 && mustKeepOffset === 0) {
-      this.#shadows.delete(nodeId);
-      return;
-    }
-    if (!this.#mayLose) {
+    // A crash can interrupt a follower that discards a log of which the leader has deleted all.
+    const isDeleted = mustKeepOffset <= this.cleanup.deletedEndOffset;
+    if (!this.#mayLose && !isDeleted) {
       this.#result.check(
         "recovery-keeps-fsynced",
         logEndOffset >= mustKeepOffset,
@@ -89,12 +96,19 @@ export class PartitionTracker {
       );
     }
     shadow.truncateTo(logEndOffset);
+    if (logStartOffset === logEndOffset) shadow.beginAt(logEndOffset);
     this.#result.check(
       "recovery-yields-prefix",
       shadow.endOffset === logEndOffset,
       () =>
         `${this.name}: the log of node ${nodeId} ended at offset ${endOffset}, but was recovered to ${logEndOffset}, which is not one of its batch boundaries`,
     );
+  }
+
+  /** Notes that a replica has lost files while another one has a sound copy. */
+  onFilesLost(nodeId: number): void {
+    this.shadow(nodeId).onFilesLost();
+    this.#lossRule = "sound-copy-survives";
   }
 
   /**
@@ -114,6 +128,33 @@ export class PartitionTracker {
     const shadow = this.shadow(nodeId);
     const baseOffset = batchBaseOffset(bytes);
     if (baseOffset < shadow.endOffset) this.#rollBack(nodeId, baseOffset);
+    if (baseOffset > shadow.endOffset || this.cleanup.policy.compacts) {
+      this.#onCompactedAppend(nodeId, bytes);
+    } else this.#push(nodeId, bytes);
+  }
+
+  /**
+   * Checks a batch that the leader may have compacted, along with the gap before it. The shadow log
+   * gets the original batches instead.
+   */
+  #onCompactedAppend(nodeId: number, bytes: Buffer): void {
+    const { endOffset: offset } = this.shadow(nodeId);
+    const endOffset = Math.min(batchNextOffset(bytes), this.#committed.endOffset);
+    const originals = this.#committed.batchesBetween(offset, endOffset);
+    // A leader that is about to be deposed may append at offsets that its successor has committed.
+    const isCommitted = originals.at(-1)?.leaderEpoch === batchLeaderEpoch(bytes);
+    const isOriginal = isCommitted && endOffset === batchNextOffset(bytes);
+    const readEndOffset = isOriginal ? endOffset : batchBaseOffset(bytes);
+    const records = isOriginal ? decodeRecords(bytes) : [];
+    const reader = `follower ${nodeId}`;
+    this.cleanup.checkRead({ reader, offset, endOffset: readEndOffset, records });
+    for (const batch of this.#committed.batchesBetween(offset, readEndOffset))
+      this.#push(nodeId, batch.bytes);
+    if (!isOriginal) this.#push(nodeId, bytes);
+  }
+
+  #push(nodeId: number, bytes: Buffer): void {
+    const shadow = this.shadow(nodeId);
     const { batch, problem } = this.#batches.intern(bytes, shadow.last);
     this.#result.check(
       "replica-log-matching",
@@ -179,7 +220,7 @@ export class PartitionTracker {
     if (!this.#mayLose) {
       const text = (): string =>
         `${this.name}: node ${nodeId} is the leader in epoch ${leaderEpoch} but lacks the committed offset ${needed.nextOffset - 1}`;
-      this.#result.check("committed-never-lost", hasAll, text);
+      this.#result.check(this.#lossRule, hasAll, text);
     } else if (!hasAll) this.#commits.clear();
   }
 
@@ -188,6 +229,7 @@ export class PartitionTracker {
     const batch = this.shadow(nodeId).endingAt(highWatermark);
     if (batch === null) return;
     this.#commits.set(leaderEpoch, batch);
+    this.#committed.commit(batch);
     const followers = this.#followers.get(leaderEpoch);
     for (const id of isr) {
       const hasFollowed = id === nodeId || followers?.has(id) === true;
@@ -200,9 +242,7 @@ export class PartitionTracker {
     if (this.#mayLose) return;
     for (const id of isr) {
       this.#checkHas("committed-on-all-isr", id, batch, text);
-      if (committed.controllerState?.replicas.includes(id) !== true) continue;
-      const shadow = this.shadow(id);
-      shadow.mustKeepOffset = Math.max(shadow.mustKeepOffset, highWatermark);
+      if (committed.controllerState?.replicas.includes(id) === true) this.shadow(id).keep(batch);
     }
     for (const [epoch, leaderId] of this.#leaders) {
       if (epoch > leaderEpoch) this.#checkHas("committed-never-lost", leaderId, batch, text);
@@ -234,16 +274,19 @@ export class PartitionTracker {
   /** Checks that the node has every committed batch, and reports a violation of `rule` if not. */
   checkHasCommitted(rule: Rule, nodeId: number, text: () => string): void {
     const needed = this.#lastCommitted();
+    if (needed === null || this.#mayLose) return;
+    this.#result.check(rule, this.shadow(nodeId).has(needed), () => lacks(text, nodeId, needed));
+  }
+
+  /** Like `checkHasCommitted`, but accepts a replica that has since lost the batches with its files. */
+  checkReceivedCommitted(rule: Rule, nodeId: number, text: () => string): void {
+    const needed = this.#lastCommitted();
     if (needed !== null && !this.#mayLose) this.#checkHas(rule, nodeId, needed, text);
   }
 
   #checkHas(rule: Rule, nodeId: number, batch: ShadowBatch, text: () => string): void {
-    this.#result.check(
-      rule,
-      this.shadow(nodeId).has(batch),
-      () =>
-        `${text()}: node ${nodeId} lacks offset ${batch.nextOffset - 1} of epoch ${batch.leaderEpoch}`,
-    );
+    const hasReceived = this.shadow(nodeId).hasReceived(batch);
+    this.#result.check(rule, hasReceived, () => lacks(text, nodeId, batch));
   }
 
   /** The last batch committed in any epoch before `leaderEpoch`, or null if there is none. */
@@ -256,122 +299,6 @@ export class PartitionTracker {
   }
 }
 
-/**
- * One batch of a partition. All shadow logs that contain the batch share this object, so two logs
- * with the same last batch are equal up to it.
- */
-export interface ShadowBatch {
-  readonly baseOffset: number;
-  readonly nextOffset: number;
-  readonly leaderEpoch: number;
-  readonly crc: number;
-  /** The preceding batch, or null if every log seen with this batch starts with it. */
-  previous: ShadowBatch | null;
-}
-
-/**
- * All batches ever appended to any replica of a partition, one object per base offset and leader
- * epoch.
- */
-class ShadowBatches {
-  readonly #byOffset = new Map<number, ShadowBatch[]>();
-
-  /**
-   * Returns the shared object for a batch, creating it if it is new. `problem` describes any
-   * conflict with an earlier batch of the same offset and epoch (invariant `replica-log-matching`).
-   */
-  intern(
-    bytes: Buffer,
-    previous: ShadowBatch | null,
-  ): { readonly batch: ShadowBatch; readonly problem: string | null } {
-    const baseOffset = batchBaseOffset(bytes);
-    const leaderEpoch = batchLeaderEpoch(bytes);
-    const crc = batchCrc(bytes);
-    const known = this.#byOffset.get(baseOffset) ?? [];
-    const found = known.find((batch) => batch.leaderEpoch === leaderEpoch);
-    if (found === undefined) {
-      const nextOffset = batchNextOffset(bytes);
-      const batch = { baseOffset, nextOffset, leaderEpoch, crc, previous };
-      known.push(batch);
-      this.#byOffset.set(baseOffset, known);
-      return { batch, problem: null };
-    }
-    const isSame = found.crc === crc;
-    const hasSamePredecessor =
-      previous === null || found.previous === null || found.previous === previous;
-    found.previous ??= previous;
-    if (isSame && hasSamePredecessor) return { batch: found, problem: null };
-    const what = isSame
-      ? "follows a different batch than on another replica"
-      : "has different bytes than on another replica";
-    return { batch: found, problem: `${baseOffset}/${leaderEpoch} ${what}` };
-  }
-
-  /** Forgets a batch that was rolled back before it was written or replicated. */
-  forget({ baseOffset, leaderEpoch }: ShadowBatch): void {
-    const known = this.#byOffset.get(baseOffset) ?? [];
-    this.#byOffset.set(
-      baseOffset,
-      known.filter((batch) => batch.leaderEpoch !== leaderEpoch),
-    );
-  }
-}
-
-/**
- * A model of one replica's log, kept up to date by observing the calls to the real log. It outlives
- * the process, so recovery can be checked against it.
- */
-export class ShadowLog {
-  #batches: ShadowBatch[] = [];
-  #startOffset = 0;
-  /**
-   * The offset up to which the replica must keep its log through any crash, given the run's config.
-   */
-  mustKeepOffset = 0;
-
-  get endOffset(): number {
-    return this.#batches.at(-1)?.nextOffset ?? this.#startOffset;
-  }
-
-  get last(): ShadowBatch | null {
-    return this.#batches.at(-1) ?? null;
-  }
-
-  push(batch: ShadowBatch): void {
-    this.#batches.push(batch);
-  }
-
-  /** Removes and returns the batches that end after `endOffset`. */
-  truncateTo(endOffset: number): readonly ShadowBatch[] {
-    let count = this.#batches.length;
-    while (count > 0 && (this.#batches[count - 1]?.nextOffset ?? 0) > endOffset) count -= 1;
-    this.mustKeepOffset = Math.min(this.mustKeepOffset, endOffset);
-    return this.#batches.splice(count);
-  }
-
-  /** Empties the log and restarts it at `offset`. */
-  beginAt(offset: number): void {
-    this.#batches = [];
-    this.#startOffset = offset;
-  }
-
-  /** The batch whose next offset is `offset`, or null if there is none. */
-  endingAt(offset: number): ShadowBatch | null {
-    // Search backwards: it is almost always one of the last batches.
-    for (let index = this.#batches.length - 1; index >= 0; index -= 1) {
-      const batch = this.#batches[index];
-      if (batch === undefined || batch.nextOffset < offset) return null;
-      if (batch.nextOffset === offset) return batch;
-    }
-    return null;
-  }
-
-  /**
-   * Whether the log contains the batch, and therefore all earlier ones. Batches below the log start
-   * offset count as present.
-   */
-  has(batch: ShadowBatch): boolean {
-    if (this.endingAt(batch.nextOffset) === batch) return true;
-    return batch.nextOffset <= (this.#batches[0]?.baseOffset ?? this.#startOffset);
-  }
+function lacks(text: () => string, nodeId: number, batch: ShadowBatch): string {
+  return `${text()}: node ${nodeId} lacks offset ${batch.nextOffset - 1} of epoch ${batch.leaderEpoch}`;
 }

@@ -11,6 +11,8 @@ export interface DataPlan extends ClusterPlan {
   readonly groups: GroupPlan;
   /** Whether an extra topic is repeatedly created and deleted during the run. */
   readonly hasRecreatedTopic: boolean;
+  /** Whether the faults include the loss of files on stopped brokers. */
+  readonly losesFiles: boolean;
 }
 
 /** Draws a random plan. Callers that need a specific case spread the result and override fields. */
@@ -55,6 +57,7 @@ export function planOf(random: Random): DataPlan {
       expiryMs: null,
     },
     hasRecreatedTopic: randomBelow(random, 2) === 0,
+    losesFiles: false,
     isElrEnabled: randomBelow(random, 5) > 0,
     config: {
       "log.flush.interval.messages": "1",

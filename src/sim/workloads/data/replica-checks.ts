@@ -21,6 +21,7 @@ import {
 import type { Ack } from "../../clients/producer.ts";
 import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
 import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
+import { LossChecks } from "./loss-checks.ts";
 import { PartitionTracker } from "./partition-tracker.ts";
 
 /** The leader lease: broker.session.timeout.ms minus two seconds (rule `leader-lease`). */
@@ -38,6 +39,7 @@ interface ReplicaObservation {
 
 /** Checks the replication invariants on all replicas after each simulated event. */
 export class ReplicaChecks {
+  readonly losses: LossChecks;
   readonly #world: ClusterWorld;
   /**
    * Whether the config and the faults permit losing committed records. If so, only the invariants
@@ -53,6 +55,13 @@ export class ReplicaChecks {
   constructor(world: ClusterWorld) {
     this.#world = world;
     this.#mayLose = world.plan.mayLose;
+    this.losses = new LossChecks(world, (partition) => this.trackerOf(partition));
+  }
+
+  /** The partition's tracker, or undefined if no replica of it has been opened yet. */
+  trackerOf({ topic, partitionIndex }: PartitionRef): PartitionTracker | undefined {
+    const topicId = this.#world.reference.image.topicsByName.get(topic)?.topicId;
+    return this.#trackers.get(`${topicId}/${partitionIndex}`);
   }
 
   afterEvent(nodes: readonly ClusterNode[]): void {
@@ -67,6 +76,7 @@ export class ReplicaChecks {
         }
       }
     }
+    this.losses.afterEvent();
   }
 
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc {
@@ -143,6 +153,20 @@ export class ReplicaChecks {
     if (hosted instanceof OfflinePartition) return;
     const seen = this.#seen.get(hosted) ?? this.#startWatching(node, topic, partitionIndex, hosted);
     if (seen.log !== hosted.log) this.#watchLog(node, seen, hosted);
+    this.#checkHighWatermark(node, seen, hosted);
+    this.#checkLogStart(node, seen.tracker, hosted);
+  }
+
+  #checkLogStart(node: ClusterNode, tracker: PartitionTracker, hosted: Replica): void {
+    const { cleanup } = tracker;
+    // Retention learns of an election before the follower replica is replaced.
+    const isLeader = (): boolean =>
+      hosted instanceof Partition || this.#controllerState(hosted)?.leader === node.id;
+    if (cleanup.hasRetention && isLeader()) cleanup.onLeading(node, tracker.shadow(node.id).last);
+    cleanup.onLogStart(node, hosted.log.logStartOffset);
+  }
+
+  #checkHighWatermark(node: ClusterNode, seen: ReplicaObservation, hosted: Replica): void {
     const { highWatermark } = hosted;
     if (hosted instanceof FollowedPartition) {
       if (highWatermark !== seen.highWatermark)
@@ -164,13 +188,7 @@ export class ReplicaChecks {
     const key = `${topicId}/${partitionIndex}`;
     let tracker = this.#trackers.get(key);
     if (tracker === undefined) {
-      const { result } = this.#world;
-      tracker = new PartitionTracker(result, {
-        topicId,
-        partitionIndex,
-        name,
-        mayLose: this.#mayLose,
-      });
+      tracker = new PartitionTracker(this.#world, { topicId, partitionIndex, name });
       this.#trackers.set(key, tracker);
     }
     const { log, highWatermark, leaderEpoch } = hosted;
@@ -179,6 +197,8 @@ export class ReplicaChecks {
     this.#watchLog(node, seen, hosted);
     if (hosted instanceof Partition) {
       this.#onLeader(node, seen, hosted);
+      // A leader that meets min ISR by itself commits its log as soon as it is created.
+      if (!this.#mayLose) seen.highWatermark = Math.min(highWatermark, tracker.committedEndOffset);
       this.#watchProposals(tracker, hosted);
       this.#watchResign(node, seen, hosted);
     } else {
@@ -246,7 +266,7 @@ export class ReplicaChecks {
     this.#watchedLogs.add(log);
     this.#watchReads(node, seen, log);
     const { tracker } = seen;
-    tracker.onOpen(node.id, log.logEndOffset);
+    tracker.onOpen(node.id, log);
     const append = log.append.bind(log);
     log.append = (batch, options) => {
       const result = append(batch, options);
@@ -338,7 +358,7 @@ export class ReplicaChecks {
     tracker.onCommitted(node.id, { highWatermark, leaderEpoch, isr, controllerState, text });
   }
 
-  #controllerState(partition: Partition): PartitionImage | undefined {
+  #controllerState(partition: Replica): PartitionImage | undefined {
     return findPartition(this.#world.reference.image, partition);
   }
 
@@ -348,11 +368,12 @@ export class ReplicaChecks {
     const text = (): string =>
       `${tracker.name} changed from ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
     tracker.onReplicas(partition.replicas);
+    this.losses.onChange(tracker, old, partition);
     for (const id of partition.isr) {
       if (!old.isr.includes(id)) tracker.checkHasCommitted("isr-join-caught-up", id, text);
     }
     for (const id of partition.eligibleLeaderReplicas)
-      tracker.checkHasCommitted("elr-has-committed", id, text);
+      tracker.checkReceivedCommitted("elr-has-committed", id, text);
     const removed = old.replicas.filter((id) => !partition.replicas.includes(id));
     const wasNew = (id: number): boolean => old.addingReplicas.includes(id);
     // No replica was removed, or only those being added, because the reassignment was cancelled.
@@ -434,49 +455,4 @@ class LeaseWatch {
     if (heartbeatMs === undefined || outcome.kind !== "success") return;
     this.#confirmedMs.set(process, Math.max(heartbeatMs, this.confirmedMs(process)));
   }
-}
-
-const MAX_BYTES = 1_000_000;
-
-/**
- * Checks that the replicas of each partition are byte-for-byte equal, from the highest log start
- * offset to the lowest high watermark (invariant `replica-log-matching`). Call it once all replicas
- * are in sync.
- */
-export async function compareReplicas(world: ClusterWorld): Promise<void> {
-  for (const topicPartition of world.partitions) await comparePartition(world, topicPartition);
-}
-
-async function comparePartition(world: ClusterWorld, topicPartition: PartitionRef): Promise<void> {
-  const { result } = world;
-  const replicas = (world.partition(topicPartition)?.replicas ?? []).flatMap((id) => {
-    const replica = world.replica(world.node(id), topicPartition);
-    return replica === undefined ? [] : [{ id, replica }];
-  });
-  const from = Math.max(...replicas.map(({ replica }) => replica.log.logStartOffset));
-  const to = Math.min(...replicas.map(({ replica }) => replica.highWatermark));
-  let first: { readonly id: number; readonly bytes: Buffer } | null = null;
-  for (const { id, replica } of replicas) {
-    const bytes = await readBetween(replica.log, from, to);
-    first ??= { id, bytes };
-    const { id: other, bytes: expected } = first;
-    result.check(
-      "replica-log-matching",
-      bytes.equals(expected),
-      () =>
-        `The log of ${topicPartition.topic}-${topicPartition.partitionIndex} on node ${id} differs from that on node ${other}`,
-    );
-  }
-}
-
-async function readBetween(log: PartitionLog, from: number, to: number): Promise<Buffer> {
-  const parts: Buffer[] = [];
-  for (let offset = from; offset < to;) {
-    const options = { offset, endOffset: to, maxBytes: MAX_BYTES, minOneBatch: true };
-    const { records, nextOffset } = await log.read(options);
-    if (nextOffset === offset) break;
-    parts.push(Buffer.from(records));
-    offset = nextOffset;
-  }
-  return Buffer.concat(parts);
 }

@@ -15,13 +15,18 @@ import {
 import { FaultSchedule } from "../../cluster/faults.ts";
 import { GroupClients } from "../../cluster/groups.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
-import type { PlannedTopic } from "../../cluster/plan.ts";
+import { permanentTopics, type PlannedTopic } from "../../cluster/plan.ts";
 import { drawFaultMix } from "../../cluster/swarm.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
+import { runCleanupClients } from "./cleanup-clients.ts";
 import { dataFaults } from "./faults.ts";
+import { checkFinalLogs } from "./final-logs.ts";
+import { lostFileFaults } from "./lost-files.ts";
 import { type DataPlan, planOf } from "./plan.ts";
-import { compareReplicas, ReplicaChecks } from "./replica-checks.ts";
+import { ReplicaChecks } from "./replica-checks.ts";
+import { withStorageVariations } from "./storage-plan.ts";
+import { checkUnopenableLogIsBypassed } from "./unopenable-log.ts";
 
 /** Faults continue until this many produce operations have been acknowledged. */
 const MIN_ACKED = 500;
@@ -43,7 +48,7 @@ export type DataScript = (controls: {
 export interface DataRunOptions extends SeedOptions {
   /** Adjusts the plan drawn from the seed. Default: use it unchanged. */
   readonly plan?: (drawn: DataPlan) => DataPlan;
-  /** The scenario to run. Default: random faults. */
+  /** The scenario to run. Default: random faults, on a plan with `withStorageVariations`. */
   readonly script?: DataScript;
 }
 
@@ -66,7 +71,8 @@ export interface DataRunResult extends WorldRunResult {
 /** Runs the data workload in a world of its own. The same seed, plan and script give the same result. */
 export async function runDataSeed(options: DataRunOptions): Promise<DataRunResult> {
   const random = new SeededRandom(`data-${options.seed}`);
-  const drawn = planOf(random.fork("plan"));
+  const basic = planOf(random.fork("plan"));
+  const drawn = options.script ? basic : withStorageVariations(basic, random.fork("storage"));
   const plan = options.plan?.(drawn) ?? drawn;
   const world = createWorld(plan, random, options);
   const scenario = new DataScenario(world, plan, random.fork("scenario"));
@@ -123,8 +129,13 @@ class DataScenario {
       },
     };
     this.#admin = new TopicAdmin(world, "admin");
-    const faults = dataFaults(plan, this.#admin);
-    const mix = drawFaultMix(Object.keys(faults), random.fork("mix"));
+    const general = dataFaults(plan, this.#admin);
+    const lostFiles = plan.losesFiles ? lostFileFaults(checks.losses) : {};
+    const faults = { ...general, ...lostFiles };
+    const mix = [
+      ...drawFaultMix(Object.keys(general), random.fork("mix")),
+      ...drawFaultMix(Object.keys(lostFiles), random.fork("lost files")),
+    ];
     this.faults = new FaultSchedule(world, { faults, mix, mayWipe: false }, random.fork("faults"));
   }
 
@@ -150,11 +161,12 @@ class DataScenario {
         brokers.filter((node) => node !== world.leader),
       ),
     );
+    if (this.#plan.losesFiles) await this.#maybeCheckUnopenableLog();
     await new SimConsumer(this.#clientWorld(FINAL_READER), { name: FINAL_READER }).readAll(
       CONVERGENCE_MS,
     );
     await this.#groups.checkCommitted();
-    await compareReplicas(world);
+    await checkFinalLogs(world, this.#checks);
     this.report = world.history.check(result, {
       mayLose: this.#plan.mayLose,
       deletedKeys: this.#deletedKeys,
@@ -171,8 +183,15 @@ class DataScenario {
     );
   }
 
+  async #maybeCheckUnopenableLog(): Promise<void> {
+    const random = this.#random.fork("unopenable log");
+    const partition = pick(random, this.#world.partitions);
+    if (this.#checks.losses.tracksTwoCopies(partition) && randomBelow(random, 3) > 0)
+      await checkUnopenableLogIsBypassed(this.#world, partition, random);
+  }
+
   #startClients(): Promise<void>[] {
-    const { producers, readerCount, hasRecreatedTopic } = this.#plan;
+    const { topics, producers, readerCount, hasRecreatedTopic } = this.#plan;
     const isOver = (): boolean => this.#isOver;
     return [
       ...producers.map((options) =>
@@ -183,6 +202,9 @@ class DataScenario {
         return new SimConsumer(this.#clientWorld(name), { name }).run(isOver);
       }),
       this.#groups.run(() => isOver),
+      ...topics
+        .filter(({ hasCleanup }) => hasCleanup === true)
+        .map((topic) => runCleanupClients(this.#clientWorld(topic.name), topic, this.#checks)),
       ...(hasRecreatedTopic ? [this.#runRecreatedTopic()] : []),
     ];
   }
@@ -190,7 +212,7 @@ class DataScenario {
   #clientWorld(name: string): ProducerWorld {
     return {
       ...this.#world.clientWorld(name),
-      topics: this.#plan.topics,
+      topics: permanentTopics(this.#plan),
       isOver: () => this.#isOver,
       onAck: (ack) => this.#checks.onAck(ack),
     };

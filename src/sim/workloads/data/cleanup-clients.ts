@@ -1,0 +1,54 @@
+import { must } from "../../../base/assert.ts";
+import { randomBelow } from "../../../base/random.ts";
+import { type ConsumerWorld, SimConsumer } from "../../clients/consumer.ts";
+import { type ProducerWorld, SimProducer } from "../../clients/producer.ts";
+import { HistoryRecorder } from "../../clients/recorder.ts";
+import type { PlannedTopic } from "../../cluster/plan.ts";
+import type { PartitionRef } from "../../cluster/world.ts";
+import type { CleanupChecks } from "./cleanup-checks.ts";
+import type { ReplicaChecks } from "./replica-checks.ts";
+
+/**
+ * Runs the clients of a topic with retention or compaction: a producer of keyed records and
+ * tombstones, and a consumer that keeps starting over, so that it reads the cleaned segments.
+ *
+ * They are checked against the committed log and stay out of the run's history, which therefore
+ * needs no exceptions for deleted records.
+ */
+export async function runCleanupClients(
+  clientWorld: ProducerWorld,
+  topic: PlannedTopic,
+  checks: ReplicaChecks,
+): Promise<void> {
+  const world = { ...clientWorld, topics: [topic], history: new HistoryRecorder() };
+  const cleanupOf = (partition: PartitionRef): CleanupChecks =>
+    must(checks.trackerOf(partition), "a partition that was read is tracked").cleanup;
+  // As in Kafka, a new replica cannot know the producer state of batches that were cleaned up.
+  const producer = new SimProducer(
+    { ...world, mayLose: true },
+    {
+      name: "keyed",
+      acks: -1,
+      isIdempotent: true,
+      batchesPerSecond: 3,
+      compression: "lz4",
+      keyCount: 40,
+      understatesMaxTimestamp: true,
+    },
+  );
+  const consumerWorld: ConsumerWorld = {
+    ...world,
+    deletedEndOffsetOf: (partition) => cleanupOf(partition).deletedEndOffset,
+    onRead: (partition, range) =>
+      cleanupOf(partition).checkRead({ reader: "a consumer", ...range }),
+  };
+  const consume = async (): Promise<void> => {
+    const { clock, random, sleep, isOver } = world;
+    while (!isOver()) {
+      await sleep(randomBelow(random, 6_000));
+      const endMs = clock.nowMs + 2_000;
+      await new SimConsumer(consumerWorld, { name: "rereader" }).run(() => clock.nowMs > endMs);
+    }
+  };
+  await Promise.all([producer.run(), consume()]);
+}

@@ -1,0 +1,129 @@
+import type { Replica } from "../../../replica/hosted-topic.ts";
+import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
+import { type PartitionImage, topicOverrides } from "../../../server/metadata/image.ts";
+import { isMissingRange } from "../../../storage/segment/corruption.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
+import type { PartitionTracker } from "./partition-tracker.ts";
+
+/** The records that a replica loses with its files. The range is empty if it loses none. */
+export interface Loss {
+  readonly node: ClusterNode;
+  readonly partition: PartitionRef;
+  readonly offset: number;
+  /** Infinity if the end of the log is lost. */
+  readonly endOffset: number;
+  /** The checkpointed recovery point that survives. A loss above it looks like a power loss. */
+  readonly recoveryPoint: number;
+}
+
+type TrackerOf = (partition: PartitionRef) => PartitionTracker | undefined;
+
+interface PendingLoss extends Loss {
+  isOpened: boolean;
+  /** Whether the replica was elected for having the best log. It is then repaired in the ISR. */
+  hasWonElection: boolean;
+}
+
+/**
+ * Follows each replica that has lost files until it is repaired (rule `local-loss-stays-local`),
+ * and tells the faults which losses the cluster must survive.
+ */
+export class LossChecks {
+  readonly #world: ClusterWorld;
+  readonly #trackerOf: TrackerOf;
+  readonly #losses = new Map<PartitionTracker, PendingLoss>();
+
+  constructor(world: ClusterWorld, trackerOf: TrackerOf) {
+    this.#world = world;
+    this.#trackerOf = trackerOf;
+  }
+
+  /**
+   * Whether the loss leaves a sound copy that the controller is bound to find, so that invariant
+   * `sound-copy-survives` applies. That requires the partition's previous loss to be repaired.
+   */
+  leavesSoundCopy({ node, partition, offset, endOffset, recoveryPoint }: Loss): boolean {
+    const state = this.#world.partition(partition);
+    const tracker = this.#trackerOf(partition);
+    if (state === undefined || tracker === undefined || this.#losses.has(tracker)) return false;
+    if (offset === endOffset) return true;
+    const isCopiedUpTo = (end: number, ids: readonly number[]): boolean =>
+      ids.some((id) => id !== node.id && tracker.shadow(id).mustKeepOffset >= end);
+    const members = [...state.isr, ...state.eligibleLeaderReplicas, ...state.lastKnownElr];
+    // The controller may be about to drop the other members, unless it always keeps two.
+    const keepsOtherMember = this.tracksTwoCopies(partition) || !members.includes(node.id);
+    if (keepsOtherMember && isCopiedUpTo(tracker.committedEndOffset, members)) return true;
+    if (offset >= recoveryPoint) return false;
+    // The broker reports this loss, and the controller then compares all replicas.
+    const neededOffset = endOffset <= recoveryPoint ? endOffset : tracker.committedEndOffset;
+    const staying = state.replicas.filter((id) => !state.addingReplicas.includes(id));
+    return isCopiedUpTo(neededOffset, staying);
+  }
+
+  /** Whether the ISR, ELR and last known ELR always have two replicas with all committed records. */
+  tracksTwoCopies({ topic }: PartitionRef): boolean {
+    const { plan, reference } = this.#world;
+    const key = "min.insync.replicas";
+    const minIsr = Number(topicOverrides(reference.image, topic).get(key) ?? plan.config[key]);
+    return plan.isElrEnabled && minIsr > 1;
+  }
+
+  /** Call it when the files have been removed from a node that is down. */
+  onLoss(loss: Loss): void {
+    const tracker = this.#trackerOf(loss.partition);
+    if (tracker === undefined) return;
+    if (loss.offset < loss.endOffset) tracker.onFilesLost(loss.node.id);
+    this.#losses.set(tracker, { isOpened: false, hasWonElection: false, ...loss });
+  }
+
+  /** Call it after a metadata batch is committed, with the state of a partition before and after. */
+  onChange(tracker: PartitionTracker, old: PartitionImage, { leader }: PartitionImage): void {
+    const loss = this.#losses.get(tracker);
+    if (loss?.node.id === leader && old.lastKnownElr.includes(leader)) loss.hasWonElection = true;
+  }
+
+  afterEvent(): void {
+    for (const [tracker, loss] of this.#losses) {
+      const { node, partition } = loss;
+      const state = this.#world.partition(partition);
+      if (state === undefined || this.#trackerOf(partition) !== tracker) {
+        this.#losses.delete(tracker);
+        continue;
+      }
+      const replica = this.#world.replica(node, partition);
+      // A broker deletes the log of a partition that was reassigned to other brokers.
+      if (node.process?.isStarted === true && !state.replicas.includes(node.id))
+        this.#losses.delete(tracker);
+      if (replica === undefined) continue;
+      if (!loss.isOpened) this.#checkDetected(tracker, loss, replica);
+      loss.isOpened = true;
+      // A broker reports its losses during startup.
+      if (node.process?.isStarted === true && isInIsrOrElr(state, node.id))
+        this.#checkRepaired(tracker, loss, replica);
+    }
+  }
+
+  /** Checks that the log either ends before the lost records or knows that they are missing. */
+  #checkDetected(tracker: PartitionTracker, loss: Loss, { log }: Replica): void {
+    const offset = Math.max(loss.offset, tracker.cleanup.deletedEndOffset);
+    const endOffset = Math.min(loss.endOffset, log.logEndOffset);
+    this.#world.result.check(
+      "local-loss-stays-local",
+      offset >= endOffset ||
+        log.corruptRanges.some((range) => range.offset < endOffset && offset < range.endOffset),
+      () =>
+        `${tracker.name}: node ${loss.node.id} opened its log without noticing that offsets ${offset} to ${endOffset - 1} are missing`,
+    );
+  }
+
+  /** Checks that a replica in the ISR or ELR has its records back. */
+  #checkRepaired(tracker: PartitionTracker, loss: PendingLoss, { log }: Replica): void {
+    const text = (): string =>
+      `${tracker.name}: node ${loss.node.id} lost files, and is in the ISR or ELR before it is repaired`;
+    const isWhole = !log.corruptRanges.some(isMissingRange);
+    tracker.checkHasCommitted("local-loss-stays-local", loss.node.id, text);
+    this.#world.result.check("local-loss-stays-local", isWhole || loss.hasWonElection, text);
+    if (isWhole) this.#losses.delete(tracker);
+  }
+}

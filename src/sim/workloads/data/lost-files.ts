@@ -1,0 +1,233 @@
+import { must } from "../../../base/assert.ts";
+import { decodeOffsetCheckpoint } from "../../../storage/format/checkpoint.ts";
+import {
+  offsetOfFileName,
+  parentDirectory,
+  partitionDirectoryName,
+} from "../../../storage/format/file-names.ts";
+import { waitFor } from "../../cluster/convergence.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import { SECOND_DIRECTORY } from "../../cluster/plan.ts";
+import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
+import type { Loss, LossChecks } from "./loss-checks.ts";
+
+/** A replica's files on a node that is powered off. */
+interface StoredLog {
+  readonly directory: string;
+  readonly names: readonly string[];
+  /** The base offsets of the segments, ascending. */
+  readonly baseOffsets: readonly number[];
+}
+
+/** The files to remove, and the offsets that are lost with them. */
+interface Removal extends Pick<Loss, "offset" | "endOffset"> {
+  readonly paths: readonly string[];
+}
+
+/** Selects files of a log, or returns null if it has no such files. */
+type Selector = (log: StoredLog, below: (bound: number) => number) => Removal | null;
+
+const EVERYTHING = { offset: 0, endOffset: Infinity };
+const RECOVERY_POINTS = "recovery-point-offset-checkpoint";
+const DIRECTORY_CHECKPOINTS = [
+  RECOVERY_POINTS,
+  "replication-offset-checkpoint",
+  "log-start-offset-checkpoint",
+  "cleaner-offset-checkpoint",
+];
+
+const SELECTORS: Readonly<Record<string, Selector>> = {
+  "first segment": (log, below) => segments(log, 0, 1 + below(2), below),
+  "middle segment": (log, below) => {
+    const index = 1 + below(Math.max(1, log.baseOffsets.length - 2));
+    return segments(log, index, index + 1 + below(2), below);
+  },
+  "last segment": (log, below) => {
+    const count = log.baseOffsets.length;
+    return segments(log, Math.max(0, count - 1 - below(2)), count, below);
+  },
+  "all segments": (log, below) => segments(log, 0, log.baseOffsets.length, below),
+  "partition directory": ({ directory }) => ({ paths: [directory], ...EVERYTHING }),
+  indexes: ({ directory, names }, below) => {
+    const derived = names.filter((name) => /index$|snapshot$|checkpoint$/.test(name));
+    const paths = derived.filter(() => below(2) === 0).map((name) => `${directory}/${name}`);
+    return { paths, offset: 0, endOffset: 0 };
+  },
+};
+
+/** Longer than replica.lag.time.max.ms plus the interval at which a leader checks it. */
+const ISR_SHRINK_MS = 7_000;
+const MAX_SHUTDOWN_MS = 20_000;
+
+/**
+ * Faults that remove files from a stopped broker. Each is skipped unless it leaves a sound copy
+ * (invariant `sound-copy-survives`).
+ */
+export function lostFileFaults(losses: LossChecks): Readonly<Record<string, Fault>> {
+  const ofLogs = Object.entries(SELECTORS).map(([name, select]): [string, Fault] => [
+    `lost ${name}`,
+    (schedule) => whileDown(schedule, (node) => loseLogFiles(schedule, losses, node, select)),
+  ]);
+  return {
+    ...Object.fromEntries(ofLogs),
+    "lost checkpoints": (schedule) =>
+      whileDown(schedule, (node) => loseCheckpoints(schedule, losses, node)),
+    "wiped data disk": (schedule) =>
+      whileDown(schedule, (node) => wipeDataDisk(schedule.world, losses, node)),
+  };
+}
+
+/** Stops a broker, cleanly or not, calls `lose`, and starts the broker again. */
+async function whileDown(
+  schedule: FaultSchedule,
+  lose: (node: ClusterNode) => void,
+): Promise<void> {
+  const { world } = schedule;
+  const node = schedule.below(2) === 0 ? schedule.anyNode() : await makeLastInSync(schedule);
+  world.result.logEvent(`  node ${node.id}`);
+  if (schedule.below(2) === 0) await Promise.race([node.stop(), world.sleep(MAX_SHUTDOWN_MS)]);
+  else node.kill();
+  await world.sleep(schedule.below(1_500));
+  // Only durable storage can be edited, and another fault may have started the node by now.
+  node.powerOff();
+  lose(node);
+  world.start(node);
+}
+
+/** Stalls the followers of a random partition until its leader is the only ISR member. */
+async function makeLastInSync(schedule: FaultSchedule): Promise<ClusterNode> {
+  const { world } = schedule;
+  const partition = must(
+    world.partitions[schedule.below(world.partitions.length)],
+    "the index selects a partition",
+  );
+  const leader = world.partitionLeader(partition) ?? schedule.anyNode();
+  const path = `${partitionDirectoryName(partition.topic, partition.partitionIndex)}/*.log`;
+  const fault = { kind: "delay", ms: ISR_SHRINK_MS + 3_000 } as const;
+  for (const node of world.brokers) {
+    if (node !== leader) node.process?.faults.setRules([{ operations: ["writev"], path, fault }]);
+  }
+  await waitFor(world, () => world.partition(partition)?.isr.length === 1, ISR_SHRINK_MS);
+  return leader;
+}
+
+function loseLogFiles(
+  schedule: FaultSchedule,
+  losses: LossChecks,
+  node: ClusterNode,
+  select: Selector,
+): void {
+  const { world } = schedule;
+  for (const partition of world.partitions) {
+    const log = storedLog(world, node, partition);
+    const removal = log && select(log, (bound) => schedule.below(bound));
+    if (log === null || removal === null) continue;
+    const { paths, offset, endOffset } = removal;
+    const recoveryPoint = recoveryPointOf(node, log, partition);
+    const loss = { node, partition, offset, endOffset, recoveryPoint };
+    if (!losses.leavesSoundCopy(loss)) continue;
+    remove(world, node, paths);
+    losses.onLoss(loss);
+  }
+}
+
+/** Removes checkpoints that all logs of a log directory share. That must not cost any record. */
+function loseCheckpoints(schedule: FaultSchedule, losses: LossChecks, node: ClusterNode): void {
+  const { world } = schedule;
+  const none = { node, offset: 0, endOffset: 0, recoveryPoint: 0 };
+  const all = replicasOn(world, node).map((partition) => ({ partition, ...none }));
+  if (!all.every((loss) => losses.leavesSoundCopy(loss))) return;
+  const paths = logDirectoriesOf(node).flatMap((directory) =>
+    DIRECTORY_CHECKPOINTS.map((name) => `${directory}/${name}`),
+  );
+  const chosen = paths.filter((path) => node.disk.durable.contentOf(path) && schedule.below(2));
+  remove(world, node, chosen);
+  for (const loss of all) losses.onLoss(loss);
+}
+
+/**
+ * Empties all disks of a broker. A controller loses only its second disk, because the quorum could
+ * not survive the other faults with one voter less.
+ */
+function wipeDataDisk(world: ClusterWorld, losses: LossChecks, node: ClusterNode): void {
+  const { isController } = node.options;
+  if (isController && !world.plan.hasSecondDisk) return;
+  const all = replicasOn(world, node).map((partition) => {
+    return { node, partition, recoveryPoint: 0, ...EVERYTHING };
+  });
+  if (!all.every((loss) => losses.leavesSoundCopy(loss))) return;
+  const names = node.disk.durable.namesIn(SECOND_DIRECTORY);
+  const isWiped = ({ topic, partitionIndex }: PartitionRef): boolean =>
+    !isController || names.includes(partitionDirectoryName(topic, partitionIndex));
+  for (const loss of all) if (isWiped(loss.partition)) losses.onLoss(loss);
+  world.result.logEvent(`  wipe ${isController ? "the second disk" : "all disks"}`);
+  if (!isController) node.wipe();
+  else for (const name of names) void node.disk.durable.remove(`${SECOND_DIRECTORY}/${name}`);
+}
+
+/** Selects the segments in a range of indexes, with or without their index and snapshot files. */
+function segments(
+  { directory, names, baseOffsets }: StoredLog,
+  index: number,
+  endIndex: number,
+  below: (bound: number) => number,
+): Removal | null {
+  const lost = baseOffsets.slice(index, endIndex);
+  const [offset] = lost;
+  if (offset === undefined) return null;
+  const suffix = below(2) === 0 ? ".log" : "";
+  const paths = names
+    .filter((name) => name.endsWith(suffix) && lost.includes(Number.parseInt(name, 10)))
+    .map((name) => `${directory}/${name}`);
+  return { paths, offset, endOffset: baseOffsets[endIndex] ?? Infinity };
+}
+
+/** Finds a replica's files. Returns null unless they are in exactly one log directory. */
+function storedLog(
+  world: ClusterWorld,
+  node: ClusterNode,
+  partition: PartitionRef,
+): StoredLog | null {
+  if (world.partition(partition)?.replicas.includes(node.id) !== true) return null;
+  const { durable } = node.disk;
+  const name = partitionDirectoryName(partition.topic, partition.partitionIndex);
+  const [parent, other] = logDirectoriesOf(node).filter((each) =>
+    durable.namesIn(each).includes(name),
+  );
+  if (parent === undefined || other !== undefined) return null;
+  const directory = `${parent}/${name}`;
+  const names = durable.namesIn(directory).sort();
+  // Recovery would restore the segments of an interrupted swap from these files.
+  if (names.some((each) => each.endsWith(".swap"))) return null;
+  const baseOffsets = names.flatMap((each) => offsetOfFileName(each, ".log") ?? []);
+  return { directory, names, baseOffsets };
+}
+
+function recoveryPointOf(node: ClusterNode, log: StoredLog, partition: PartitionRef): number {
+  const bytes = node.disk.durable.contentOf(`${parentDirectory(log.directory)}/${RECOVERY_POINTS}`);
+  const entry = (bytes === null ? [] : decodeOffsetCheckpoint(bytes)).find(
+    ({ topic, partitionIndex }) =>
+      topic === partition.topic && partitionIndex === partition.partitionIndex,
+  );
+  return entry?.offset ?? 0;
+}
+
+/** The partitions of all topics, including internal ones, that have a replica on the node. */
+function replicasOn({ reference }: ClusterWorld, { id }: ClusterNode): PartitionRef[] {
+  return [...reference.image.topicsById.values()].flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ replicas }) => replicas.includes(id))
+      .map(({ partitionIndex }) => ({ topic: name, partitionIndex })),
+  );
+}
+
+function logDirectoriesOf({ options }: ClusterNode): string[] {
+  return [options.logDirectory, ...options.otherDirectories];
+}
+
+function remove(world: ClusterWorld, node: ClusterNode, paths: readonly string[]): void {
+  world.result.logEvent(`  remove from node ${node.id}: ${paths.join(" ")}`);
+  world.trace.add("remove", paths.join(" "));
+  for (const path of paths) void node.disk.durable.remove(path);
+}

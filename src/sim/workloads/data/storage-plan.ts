@@ -1,0 +1,51 @@
+import { type Random, randomBelow } from "../../../base/random.ts";
+import { pick } from "../../clients/cluster-client.ts";
+import type { PlannedTopic } from "../../cluster/plan.ts";
+import type { DataPlan } from "./plan.ts";
+
+const MAX_LONG = "9223372036854775807";
+/** segment.bytes cannot be less than a megabyte, so segments are rolled by time. */
+const SMALL_SEGMENTS = { "segment.ms": "3000", "file.delete.delay.ms": "1000" };
+const COMPACTED = { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.1" };
+
+const CLEANUP_CONFIGS: readonly Readonly<Record<string, string>>[] = [
+  { "retention.ms": "12000" },
+  { "retention.ms": "25000", "retention.bytes": "12000" },
+  { ...COMPACTED, "delete.retention.ms": "4000" },
+  { ...COMPACTED, "delete.retention.ms": "1000000000000000" },
+  { ...COMPACTED, "cleanup.policy": "compact,delete", "retention.ms": "25000" },
+];
+
+/**
+ * Varies how a plan's records are stored. Independently, and each in about half of the runs, the
+ * last topic gets retention or compaction, and brokers lose files.
+ */
+export function withStorageVariations(plan: DataPlan, random: Random): DataPlan {
+  const hasCleanup = randomBelow(random, 2) === 0;
+  const losesFiles = randomBelow(random, 2) === 0;
+  const minIsr = { "min.insync.replicas": randomBelow(random, 3) === 0 ? "1" : "2" };
+  const cleanup = { "delete.retention.ms": "86400000", ...pick(random, CLEANUP_CONFIGS) };
+  const vary = (topic: PlannedTopic): PlannedTopic => {
+    const config = { ...topic.config, ...(losesFiles && SMALL_SEGMENTS) };
+    if (topic !== plan.topics.at(-1)) return { ...topic, config };
+    if (!hasCleanup) return { ...topic, config: { ...config, ...minIsr } };
+    return { ...topic, hasCleanup, config: { ...minIsr, ...SMALL_SEGMENTS, ...cleanup } };
+  };
+  return {
+    ...plan,
+    losesFiles,
+    topics: plan.topics.map(vary),
+    config: {
+      ...plan.config,
+      // A leader whose clock is off by years must neither reject nor expire the other topics' records.
+      "log.message.timestamp.after.max.ms": MAX_LONG,
+      "log.retention.ms": "-1",
+      "offsets.retention.minutes": "2147483647",
+      ...(hasCleanup && {
+        "log.initial.task.delay.ms": "500",
+        "log.retention.check.interval.ms": "1500",
+        "log.cleaner.backoff.ms": "2000",
+      }),
+    },
+  };
+}
