@@ -124,6 +124,7 @@ export interface KnownTopic {
 export class ClusterClient {
   readonly #world: ClientWorld;
   readonly #name: string;
+  readonly #checksLeaderEpochs: boolean;
   readonly #ports = new Map<number, number>();
   readonly #connections = new Map<number, Promise<SimClient>>();
   readonly #topics = new Map<string, KnownTopic>();
@@ -131,9 +132,11 @@ export class ClusterClient {
   /** With `readsCommittedMetadata`: topics that are looked up again when their leader is next needed. */
   readonly #staleTopics = new Set<string>();
 
-  constructor(world: ClientWorld, name: string) {
+  /** Without `checksLeaderEpochs`, stale metadata replaces newer metadata, as before KIP-320. */
+  constructor(world: ClientWorld, name: string, { checksLeaderEpochs = true } = {}) {
     this.#world = world;
     this.#name = name;
+    this.#checksLeaderEpochs = checksLeaderEpochs;
   }
 
   topic(name: string): KnownTopic | undefined {
@@ -256,8 +259,8 @@ export class ClusterClient {
   }
 
   /**
-   * Updates the cached leaders of a topic. Stale metadata from a lagging broker never replaces a
-   * newer leader epoch.
+   * Updates the cached leaders of a topic. With `checksLeaderEpochs`, stale metadata from a lagging
+   * broker never replaces a newer leader epoch.
    */
   #updateLeaders(name: string, { topicId, leaders }: KnownTopic): void {
     const before = this.#topics.get(name);
@@ -265,7 +268,7 @@ export class ClusterClient {
     if (topicId !== (this.#world.topicIds?.get(name) ?? topicId)) return;
     const newest = leaders.map(({ leaderId, leaderEpoch }, index) => {
       const known = before?.topicId === topicId ? before.leaders[index] : undefined;
-      return known !== undefined && known.leaderEpoch > leaderEpoch
+      return this.#checksLeaderEpochs && known !== undefined && known.leaderEpoch > leaderEpoch
         ? known
         : { leaderId, leaderEpoch };
     });

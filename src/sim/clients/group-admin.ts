@@ -69,6 +69,13 @@ export class SimGroupAdmin {
     }
   }
 
+  /** Commits offsets and deletes the first. Resolves with null unless both were acknowledged. */
+  async commitAndDelete(client: SimClient): Promise<true | null> {
+    const topic = this.#someTopic();
+    if ((await this.#commit(client, this.#options.groupId, topic)) !== "NONE") return null;
+    return (await this.#deleteOffset(client, topic, 0)) === "NONE" ? true : null;
+  }
+
   async #connected(): Promise<SimClient> {
     if (this.#client?.isOpen === true) return this.#client;
     const client = await this.#world.connect(this.#options.name);
@@ -93,7 +100,7 @@ export class SimGroupAdmin {
       const query = { groupId: isOther ? otherGroupId : groupId, topic, mayExpire: !isOther };
       await fetchCommitted(this.#world, client, query);
     } else if (draw < 10) {
-      await this.#deleteOffsets(client, topic);
+      await this.#deleteOffset(client, topic, randomBelow(random, topic.partitionCount));
     } else if (draw < 11) {
       await this.#deleteGroup(client);
     } else {
@@ -124,10 +131,13 @@ export class SimGroupAdmin {
     });
   }
 
-  async #deleteOffsets(client: SimClient, topic: ResolvedTopic): Promise<void> {
-    const { groups, random } = this.#world;
+  async #deleteOffset(
+    client: SimClient,
+    topic: ResolvedTopic,
+    partitionIndex: number,
+  ): Promise<string> {
+    const { groups } = this.#world;
     const { groupId } = this.#options;
-    const partitionIndex = randomBelow(random, topic.partitionCount);
     const write = groups.startWrite(registerOf(groupId, topic.name, partitionIndex), null);
     const response = await client.request(APIS.offsetDelete, client.version(APIS.offsetDelete, 0), {
       groupId,
@@ -136,6 +146,7 @@ export class SimGroupAdmin {
     const partition = response.topics[0]?.partitions[0];
     const code = response.errorCode === 0 ? (partition?.errorCode ?? 0) : response.errorCode;
     recordOutcome(this.#world, write, errorName(code), `OffsetDelete for ${groupId}`);
+    return errorName(code);
   }
 
   async #deleteGroup(client: SimClient): Promise<void> {

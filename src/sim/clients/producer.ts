@@ -57,6 +57,13 @@ export interface ProducerOptions {
    * - "never": it is dropped, so a record is written at most once and only its ack says that it is stored.
    */
   readonly retries?: "until-timeout" | "forever" | "never";
+  /**
+   * Whether the producer refreshes its metadata often and ignores leader epochs, so that a lagging
+   * broker can send it back to a deposed leader. Default: false.
+   */
+  readonly returnsToOldLeaders?: boolean;
+  /** If above 0, the first request never arrives, and the producer notices after this long. */
+  readonly losesFirstRequestAfterMs?: number;
 }
 
 /** A broker's acknowledgement of one batch. */
@@ -194,10 +201,14 @@ export class SimProducer {
       maxRecords: Infinity,
       maxPendingBatches: Infinity,
       retries: "until-timeout",
+      returnsToOldLeaders: false,
+      losesFirstRequestAfterMs: 0,
       ...options,
     };
     this.batchesPerSecond = options.batchesPerSecond;
-    this.#client = new ClusterClient(world, options.name);
+    this.#client = new ClusterClient(world, options.name, {
+      checksLeaderEpochs: !this.#options.returnsToOldLeaders,
+    });
     this.#names = world.topics.map(({ name }) => name);
     this.#queues = partitionsOf(world.topics).map((partition) => ({
       ...partition,
@@ -213,11 +224,12 @@ export class SimProducer {
   /** Creates batches until the workload ends, and resolves when every batch has an outcome. */
   async run(): Promise<void> {
     const { random, sleep, isOver } = this.#world;
-    const { isIdempotent, maxRecords, maxPendingBatches } = this.#options;
+    const { isIdempotent, maxRecords, maxPendingBatches, returnsToOldLeaders } = this.#options;
     await this.#client.refresh(this.#names);
     if (isIdempotent) await this.#findProducerId();
     while (!isOver() && this.#createdCount < maxRecords) {
       if (this.#pendingCount < maxPendingBatches) this.#createBatch();
+      if (returnsToOldLeaders && randomBelow(random, 3) === 0) this.#refresh();
       this.#sendReady();
       await sleep(2 * (1_000 / this.batchesPerSecond) * fraction(random) + 0.001);
     }
@@ -388,9 +400,15 @@ export class SimProducer {
   }
 
   async #produce(client: SimClient, brokerId: number, sent: readonly Sent[]): Promise<void> {
+    const { losesFirstRequestAfterMs } = this.#options;
+    const isLost = this.sentCount === 0 && losesFirstRequestAfterMs > 0;
     for (const { batch } of sent) {
       if (!batch.isInDoubt) this.sentCount += batch.records.length;
       batch.isInDoubt = true;
+    }
+    if (isLost) {
+      await this.#world.sleep(losesFirstRequestAfterMs);
+      throw new ConnectionLostError("the request timed out");
     }
     const version = this.#versionFor(sent);
     const body = {
@@ -464,7 +482,8 @@ export class SimProducer {
     }
     this.#onAck(from, queue, baseOffset + batch.records.length);
     // With several brokers, a leader failover may lose a record that was acknowledged with acks=1.
-    const isCertain = this.#options.acks === -1 || this.#world.bootstrapPorts.length === 1;
+    const isCertain =
+      this.#options.acks === -1 || this.#world.committedMetadata().brokers.size === 1;
     this.#settle(queue, batch, isCertain ? "ok" : "info", { baseOffset, brokerId: from.brokerId });
   }
 

@@ -138,7 +138,8 @@ function describePartitions(world: ClusterWorld): string {
     .join("\n");
 }
 
-function isPartitionInSync(world: ClusterWorld, topicPartition: PartitionRef): boolean {
+/** Whether every replica is in the ISR and has committed the leader's whole log. */
+export function isPartitionInSync(world: ClusterWorld, topicPartition: PartitionRef): boolean {
   const image = world.partition(topicPartition);
   if (image === undefined || image.leader < 0) return false;
   const { addingReplicas, removingReplicas } = image;

@@ -58,6 +58,8 @@ export interface FaultOptions {
   readonly faults: Readonly<Record<string, Fault>>;
   /** The names to draw from, repeated according to their weights. Default: every fault once. */
   readonly mix?: readonly string[];
+  /** A fault that is repeated on its own at the start, where no other fault can spoil its setup. */
+  readonly opening?: string | undefined;
   /** Whether one controller may lose its disk permanently. */
   readonly mayWipe: boolean;
 }
@@ -65,6 +67,7 @@ export interface FaultOptions {
 /** Faults continue for at least this long, and until the workload has done enough. */
 const FAULTY_MS = 60_000;
 const MIN_FAULTS = 3;
+const OPENING_MS = 12_000;
 /** A workload that has not done enough after this long is making no progress. */
 const MAX_FAULTY_MS = 240_000;
 /** The time without any fault in which a cluster recovers and its clients catch up. */
@@ -97,24 +100,40 @@ export class FaultSchedule {
     return randomBelow(this.#random, bound);
   }
 
+  pick<T>(items: readonly T[]): T {
+    return must(items[this.below(items.length)], "the list is not empty");
+  }
+
+  shuffled<T>(items: readonly T[]): T[] {
+    const left = [...items];
+    const shuffled: T[] = [];
+    while (left.length > 0) shuffled.push(...left.splice(this.below(left.length), 1));
+    return shuffled;
+  }
+
   /**
    * Injects faults at random intervals for a minute, and then until `isEnough` returns true. Returns
    * false if that does not happen.
    */
   async run(isEnough: () => boolean): Promise<boolean> {
     const { clock } = this.world;
-    const { faults, mix = Object.keys(faults) } = this.#options;
+    const { faults, mix = Object.keys(faults), opening } = this.#options;
     const beganMs = clock.nowMs;
+    while (opening !== undefined && clock.nowMs - beganMs < OPENING_MS) {
+      await this.world.sleep(1_000 + this.below(3_000));
+      this.#inject(opening);
+      await this.#allUndone();
+    }
     const isOverdue = (): boolean => clock.nowMs - beganMs >= FAULTY_MS;
     const isDone = (): boolean => isOverdue() && this.count >= MIN_FAULTS && isEnough();
     while (!isDone() && clock.nowMs - beganMs < MAX_FAULTY_MS) {
       await this.world.sleep(300 + this.below(4_000));
-      this.#inject(must(mix[this.below(mix.length)], "the index selects a fault"));
+      this.#inject(this.pick(mix));
       // Sometimes wait until all faults are undone, so that the cluster can make progress.
       if (this.below(4) === 0) await this.#allUndone();
       if (!isOverdue() || isDone()) continue;
-      // A mix of only severe faults may leave no time for progress.
-      await this.#allUndone();
+      // A mix may leave no time for progress, or lack a fault that restarts a node that has exited.
+      await this.repairAll();
       await waitFor(this.world, isEnough, CALM_MS);
     }
     return isDone();
@@ -146,7 +165,7 @@ export class FaultSchedule {
 
   majority(): readonly ClusterNode[] {
     const { controllers } = this.world;
-    return this.#shuffled(controllers).slice(0, Math.floor(controllers.length / 2) + 1);
+    return this.shuffled(controllers).slice(0, Math.floor(controllers.length / 2) + 1);
   }
 
   async reboot(node: ClusterNode, end: (node: ClusterNode) => void): Promise<void> {
@@ -159,7 +178,7 @@ export class FaultSchedule {
   async rebootSeveral(nodes: readonly ClusterNode[]): Promise<void> {
     for (const node of nodes) node.powerOff();
     await Promise.all(
-      this.#shuffled(nodes).map(async (node) => {
+      this.shuffled(nodes).map(async (node) => {
         await this.world.sleep(this.below(5_000));
         this.world.start(node);
       }),
@@ -209,7 +228,7 @@ export class FaultSchedule {
    * Lets each node reach only its two neighbors in a ring, so that each sees a different majority.
    */
   partitionIntoRing(): Promise<void> {
-    const names = this.#shuffled(this.world.nodes).map(({ machine }) => machine);
+    const names = this.shuffled(this.world.nodes).map(({ machine }) => machine);
     const blocked = names.flatMap((from, index) =>
       names.flatMap((to, at) => {
         const distance = (at - index + names.length) % names.length;
@@ -226,7 +245,7 @@ export class FaultSchedule {
   }
 
   partition(): Promise<void> {
-    const names = this.#shuffled(this.world.nodes).map(({ machine }) => machine);
+    const names = this.shuffled(this.world.nodes).map(({ machine }) => machine);
     const at = 1 + this.below(names.length - 1);
     return this.#partitionInto([names.slice(0, at), names.slice(at)]);
   }
@@ -411,18 +430,11 @@ export class FaultSchedule {
   }
 
   #twoMachines(): readonly [string, string] {
-    const [a, b] = this.#shuffled(this.world.nodes);
+    const [a, b] = this.shuffled(this.world.nodes);
     return [
       must(a, "the cluster has at least two nodes").machine,
       must(b, "the cluster has at least two nodes").machine,
     ];
-  }
-
-  #shuffled<T>(items: readonly T[]): T[] {
-    const left = [...items];
-    const shuffled: T[] = [];
-    while (left.length > 0) shuffled.push(...left.splice(this.below(left.length), 1));
-    return shuffled;
   }
 
   #logTarget(node: ClusterNode): void {

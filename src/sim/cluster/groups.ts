@@ -9,7 +9,8 @@ import { SimGroupAdmin } from "../clients/group-admin.ts";
 import { permanentTopics } from "./plan.ts";
 import type { ClusterWorld } from "./world.ts";
 
-const OFFSETS = { topic: "__consumer_offsets", partitionIndex: 0 };
+/** The only partition of the offsets topic. */
+export const OFFSETS = { topic: "__consumer_offsets", partitionIndex: 0 };
 /** The group that the members join. */
 const MEMBERS = "group";
 /** A group without members, for which only outsiders commit. */
@@ -51,6 +52,7 @@ export class GroupClients {
   /** The id of the broker that each client is connected to. */
   readonly #brokers = new WeakMap<SimClient, number>();
   #hasFailed = false;
+  #deletionCount = 0;
 
   constructor(world: ClusterWorld, plan: GroupPlan) {
     this.#world = world;
@@ -103,6 +105,18 @@ export class GroupClients {
       }),
     );
     await Promise.all([...outsiders, ...members].map((client) => client.run()));
+  }
+
+  /** Commits offsets for a group without members and deletes them, which writes tombstones. */
+  async commitAndDelete(): Promise<void> {
+    this.#deletionCount += 1;
+    const deleter = this.#outsider(`deleter-${this.#deletionCount}`, () => true);
+    await this.#retry((client) => deleter.commitAndDelete(client));
+  }
+
+  /** Checks that the offsets that `commitAndDelete` deleted have not come back. */
+  async checkDeleted(): Promise<void> {
+    await this.#fetchOffsets(OUTSIDE, { mayExpire: true });
   }
 
   /** After the faults: checks that the last acknowledged commits are there (invariant `acked-commit-survives`). */

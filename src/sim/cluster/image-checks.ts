@@ -174,6 +174,16 @@ export class ImageChecks {
       isKnown || isHandedOver || this.#mayBeUnclean(name, after),
       text,
     );
+    if (old.isr.length + old.eligibleLeaderReplicas.length > 0) return;
+    // A member that is absent may have committed records that the new leader lacks.
+    const absent = partition.lastKnownElr.filter((id) =>
+      isFencedOrUnregistered(after.brokers.get(id)),
+    );
+    this.#result.check(
+      "best-log-election",
+      absent.length === 0 || this.#mayBeUnclean(name, after),
+      () => `The election did not wait for broker ${absent.join()}: ${text()}`,
+    );
   }
 
   #mayBeUnclean(topic: string, image: MetadataImage): boolean {

@@ -82,7 +82,7 @@ const LOG_DIRECTORY = "/var/lib/holdfast";
 
 export const CLUSTER_ID = "SG9sZGZhc3Qtc2ltLTAwMQ";
 /** The port for traffic between nodes. */
-const PEER_PORT = 9093;
+export const PEER_PORT = 9093;
 const FIRST_CLIENT_PORT = 19_000;
 
 /** The plan's topics that keep all their records. */

@@ -37,7 +37,7 @@ export class TopicAdmin {
   get changes(): Readonly<Record<string, Fault>> {
     return {
       "preferred election": () => this.#elect(null),
-      reassignment: () => this.#reassign(),
+      reassignment: () => this.#reassignAny(),
     };
   }
 
@@ -100,10 +100,18 @@ export class TopicAdmin {
    * replica the leader if it is in sync.
    */
   async moveLeadership(topicPartition: PartitionRef, replicas: readonly number[]): Promise<void> {
-    await this.#move(topicPartition, replicas);
-    await this.#elect([
-      { topic: topicPartition.topic, partitions: [topicPartition.partitionIndex] },
-    ]);
+    await this.reassign(topicPartition, replicas);
+    await this.electPreferred(topicPartition);
+  }
+
+  electPreferred({ topic, partitionIndex }: PartitionRef): Promise<void> {
+    return this.#elect([{ topic, partitions: [partitionIndex] }]);
+  }
+
+  /** Tries to make one of the partition's replicas the leader. */
+  makeLeader(topicPartition: PartitionRef, brokerId: number): Promise<void> {
+    const { replicas = [] } = this.#cluster.partition(topicPartition) ?? {};
+    return this.moveLeadership(topicPartition, [...new Set([brokerId, ...replicas])]);
   }
 
   /**
@@ -135,7 +143,7 @@ export class TopicAdmin {
   }
 
   /** Reassigns a random partition to two or three random brokers in random order. */
-  async #reassign(): Promise<void> {
+  async #reassignAny(): Promise<void> {
     const { random } = this.#world;
     const topicPartition = pick(random, this.#cluster.partitions);
     const left = this.#cluster.brokers.map(({ id }) => id);
@@ -145,10 +153,13 @@ export class TopicAdmin {
       left.splice(left.indexOf(id), 1);
       return id;
     });
-    await this.#move(topicPartition, replicas);
+    await this.reassign(topicPartition, replicas);
   }
 
-  async #move({ topic, partitionIndex }: PartitionRef, replicas: readonly number[]): Promise<void> {
+  async reassign(
+    { topic, partitionIndex }: PartitionRef,
+    replicas: readonly number[],
+  ): Promise<void> {
     this.#cluster.result.logEvent(`  reassign ${topic}-${partitionIndex} to ${replicas.join()}`);
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
     await this.#tryOnce(async (client, connection) => {

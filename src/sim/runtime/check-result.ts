@@ -33,6 +33,7 @@ export const RULES = {
   "unclean-election-opt-in": "no unclean election happens unless it is enabled",
   "restart-fencing":
     "after an unclean restart, a broker leaves the ISR and ELR before it is unfenced",
+  "best-log-election": "an election from the last known ELR waits for all of its members",
   "quorum-bootstrap": "all nodes belong to the same bootstrapped cluster",
   "unique-producer-ids": "no producer id is allocated twice",
   "acked-metadata-survives":
@@ -66,6 +67,9 @@ export const DATA_RULES = {
   "no-consumer-rewind": "an offset that a consumer has reached stays in range",
   "reassignment-keeps-replicas":
     "a reassignment removes old replicas only after all new ones are in the ISR",
+  "leader-epoch-truncation": "a follower truncates its log when the leader reports a divergence",
+  "no-head-of-line-blocking": "a large batch does not block the replication of other partitions",
+  "members-only-elections": "a non-member cannot change a healthy quorum's leader or epoch",
   "write-before-ack": "a record is written before it is acknowledged",
   "fast-failure-detection": "a crashed broker is fenced immediately if there is no other fault",
   "generation-increases": "a group's generation never decreases",

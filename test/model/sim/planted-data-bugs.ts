@@ -182,7 +182,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
     to: "",
   },
   {
-    name: "a follower truncates to the leader's epoch end offset, ignoring its own",
+    name: "KIP-279: a follower truncates to the leader's epoch end offset, ignoring its own",
     file: "replica/partition/reconcile.ts",
     from: "return Math.min(endOffset, ownEnd, log.logEndOffset);",
     to: "return Math.min(endOffset, log.logEndOffset);",
@@ -216,5 +216,53 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
     file: "server/controller/partition-change.ts",
     from: "return staying.some(isInSync) && awaited.every(isInSync);",
     to: "return staying.some(isInSync);",
+  },
+  {
+    name: "KIP-279: a leader accepts a follower whose last epoch it never had",
+    file: "replica/partition/reconcile.ts",
+    from: "if (epoch < lastFetchedEpoch || endOffset < fetchOffset) {",
+    to: "if (endOffset < fetchOffset) {",
+  },
+  {
+    name: "AlterPartition is accepted with an outdated partition epoch",
+    file: "server/controller/alter-partition.ts",
+    from: 'if (partitionEpoch < partition.partitionEpoch) return "INVALID_UPDATE_VERSION";',
+    to: "",
+  },
+  {
+    name: "an offset tombstone is skipped when the coordinator loads",
+    file: "server/coordinator/loader.ts",
+    from: "      this.count += 1;\n",
+    to: "      this.count += 1;\n      if (value === null) continue;\n",
+  },
+  {
+    name: "best-log-election: the election stops waiting for an absent replica",
+    file: "server/controller/best-log.ts",
+    from: "isUnclean: isDeadlinePassed && isUncleanElectionEnabled,",
+    to: "isUnclean: isDeadlinePassed,",
+  },
+  {
+    name: "leader-lease: the lease is renewed although the broker's metadata is stale",
+    file: "server/lifecycle/broker-lifecycle.ts",
+    from: "offset: lastOffset ?? -1 });",
+    to: "offset: -1 });",
+  },
+  {
+    name: "first-batch-first: a producer's second batch overtakes its first",
+    file: "replica/partition/partition.ts",
+    from: "    this.#checkFirstSequence(batch);\n",
+    to: "",
+  },
+  {
+    name: "a large batch takes all the credit of its replication window",
+    file: "replica/stream/outbound-session.ts",
+    from: "const usedBytes = this.#isOverflowing ? 0 : heldBytes;",
+    to: "const usedBytes = heldBytes;",
+  },
+  {
+    name: "members-only-elections: a non-member takes part in elections",
+    file: "raft/message-filter.ts",
+    from: "return this.#dependencies.isRegistered(from);",
+    to: "return true;",
   },
 ];

@@ -33,19 +33,24 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
 };
 
 /**
- * Implements `npm run test:model:sim:planted -- data|quorum N [name]`. Plants each bug in a copy of
- * the sources, runs up to N seeds of the workload, and prints the first seed that finds it. Returns
- * exit code 1 if a bug is not found.
+ * Implements `npm run test:model:sim:planted -- data|quorum N|FIRST-LAST [text...]`. Plants each bug
+ * in a copy of the sources, runs the seeds in order, and prints the first seed that finds it. With
+ * texts, plants only the bugs whose name contains one of them. Returns exit code 1 if a bug is not
+ * found.
  */
-async function main([name = "", given = "100", only]: readonly string[]): Promise<number> {
+async function main([name = "", range = "100", ...texts]: readonly string[]): Promise<number> {
   process.setSourceMapsEnabled(true);
   const workload = must(WORKLOADS[name], "the workload is data or quorum");
+  const [last = 0, first = 1] = range.split("-").map(Number).toReversed();
+  const bugs = workload.bugs.filter(
+    (bug) => texts.length === 0 || texts.some((text) => bug.name.includes(text)),
+  );
+  assert(bugs.length > 0, "a bug's name contains one of the texts");
   let missedCount = 0;
-  for (const bug of workload.bugs) {
-    if (only !== undefined && bug.name !== only) continue;
-    const found = await find(workload, bug, Number(given));
+  for (const bug of bugs) {
+    const found = await find(workload, bug, { first, last });
     if (found === null) missedCount += 1;
-    console.log(`| ${bug.name} | ${found ?? `not found in ${given} seeds`} |`);
+    console.log(`| ${bug.name} | ${found ?? `not found in seeds ${first} to ${last}`} |`);
   }
   return missedCount === 0 ? 0 : 1;
 }
@@ -53,7 +58,7 @@ async function main([name = "", given = "100", only]: readonly string[]): Promis
 async function find(
   workload: Workload,
   bug: PlantedBug,
-  seedCount: number,
+  seeds: { readonly first: number; readonly last: number },
 ): Promise<string | null> {
   const root = mkdtempSync(join(tmpdir(), "planted-"));
   try {
@@ -84,7 +89,7 @@ async function find(
     const run = await workload.run(load);
     const { InlineOffload } = (await load("server/process/offload.ts")) as typeof OffloadModule;
     const offload = await InlineOffload.open();
-    for (let seed = 1; seed <= seedCount; seed += 1) {
+    for (let seed = seeds.first; seed <= seeds.last; seed += 1) {
       const { findings } = await run({ seed, offload });
       const [first] = findings;
       if (first === undefined) continue;

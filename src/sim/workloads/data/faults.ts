@@ -1,20 +1,34 @@
-import { must } from "../../../base/assert.ts";
 import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
 import { type Fault, FAULTS, type FaultSchedule } from "../../cluster/faults.ts";
+import { sendAsNonMember } from "../../cluster/non-member.ts";
 import { type ClusterPlan, SECOND_DIRECTORY } from "../../cluster/plan.ts";
 import type { TopicAdmin } from "../../cluster/topic-admin.ts";
+import {
+  slowMetadataDisk,
+  TRANSITION_FAULT_NAMES,
+  transitionFaults,
+  type TransitionTools,
+} from "./transition-faults.ts";
 import { restartWithUnopenableLog } from "./unopenable-log.ts";
-
-/**
- * Longer than the 9 s broker session, with a margin because an isolated quorum leader takes a few
- * seconds to resign.
- */
-const LONG_MS = 11_000;
 
 const WRITES = ["create", "writev"] as const;
 
+/**
+ * The faults that some bugs cannot be found without. Each seed opens with the next one, so that any
+ * range of this many seeds tries them all.
+ */
+export const OPENING_FAULTS: readonly string[] = [
+  ...TRANSITION_FAULT_NAMES,
+  "power loss with a failing disk",
+  "bit flip",
+];
+
 /** The faults and administrative changes that the data workload draws from. */
-export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Record<string, Fault>> {
+export function dataFaults(
+  plan: ClusterPlan,
+  tools: TransitionTools,
+): Readonly<Record<string, Fault>> {
+  const { admin } = tools;
   return {
     // The loss of a voter is left to the quorum workload.
     ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => !/wiped|vote/.test(name))),
@@ -24,7 +38,13 @@ export function dataFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Recor
     "large clock jump": (schedule) => jumpClockFar(schedule),
     "unopenable log": (schedule) => restartWithUnopenableLog(schedule),
     ...admin.changes,
-    ...leaderFaults(admin),
+    "slow metadata disk": (schedule) =>
+      slowMetadataDisk(schedule, schedule.anyNode(), {
+        forMs: 2_000 + schedule.below(12_000),
+        delayMs: 100 + schedule.below(6_000),
+      }),
+    "Raft requests from a non-member": sendAsNonMember,
+    ...transitionFaults(tools),
     ...(plan.hasSecondDisk && secondDiskFaults(admin)),
   };
 }
@@ -38,62 +58,6 @@ async function jumpClockFar(schedule: FaultSchedule): Promise<void> {
   if (schedule.below(4) === 0) return;
   await world.sleep(500 + schedule.below(8_000));
   world.setWallOffset(node, 0);
-}
-
-/** Faults aimed at partition leaders. */
-function leaderFaults(admin: TopicAdmin): Readonly<Record<string, Fault>> {
-  return {
-    "partition leader isolated": (schedule) => isolatePartitionLeader(schedule),
-    "leadership moved and moved back": (schedule) => moveLeadershipAndBack(schedule, admin),
-  };
-}
-
-/**
- * Isolates a partition leader for longer than its session, so that another broker is elected while
- * clients can still reach the old one (rule `leader-lease`).
- */
-async function isolatePartitionLeader(schedule: FaultSchedule): Promise<void> {
-  const { world } = schedule;
-  const topicPartition = must(
-    world.partitions[schedule.below(world.partitions.length)],
-    "the index selects a partition",
-  );
-  await schedule.isolate(
-    world.partitionLeader(topicPartition) ?? schedule.anyNode(),
-    LONG_MS + schedule.below(4_000),
-  );
-}
-
-/**
- * Moves leadership to another replica and back while the two cannot reach each other (KIP-279).
- * Each ends up with records that the other lacks, in an epoch that the other does not know.
- */
-async function moveLeadershipAndBack(schedule: FaultSchedule, admin: TopicAdmin): Promise<void> {
-  const { world } = schedule;
-  // Exclude the active controller: a broker that cannot reach it would not learn that it is the
-  // leader.
-  const mayBePartitioned = (id: number): boolean => id >= 0 && id !== world.leader?.id;
-  const choices = world.partitions.flatMap((topicPartition) => {
-    const { leader = -1, isr = [], replicas = [] } = world.partition(topicPartition) ?? {};
-    const others = isr.filter((id) => id !== leader && mayBePartitioned(id));
-    return mayBePartitioned(leader)
-      ? others.map((other) => ({ topicPartition, leader, other, replicas }))
-      : [];
-  });
-  const choice = choices[schedule.below(choices.length)];
-  if (choice === undefined) return;
-  const { topicPartition, leader, other, replicas } = choice;
-  const { links } = world.rpc;
-  const [one, two] = [world.node(leader).machine, world.node(other).machine];
-  links.block(one, two);
-  links.block(two, one);
-  for (const next of [other, leader]) {
-    await world.sleep(500 + schedule.below(700));
-    await admin.moveLeadership(topicPartition, [next, ...replicas.filter((id) => id !== next)]);
-  }
-  await world.sleep(schedule.below(1_000));
-  links.heal(one, two);
-  links.heal(two, one);
 }
 
 /** Faults of the second disk, which holds only partitions. The broker keeps running without it. */

@@ -25,6 +25,12 @@ export function planOf(random: Random): DataPlan {
   // between receiving a batch and appending it.
   const uncompressed = { "min.insync.replicas": "2", "compression.type": "uncompressed" };
   const compressed = { "min.insync.replicas": "2", "compression.type": "lz4" };
+  // An idempotent producer must check leader epochs: a deposed leader lacks its latest sequence
+  // numbers and may still hold its lease.
+  const plain = {
+    isIdempotent: false,
+    returnsToOldLeaders: randomBelow(random.fork("old leaders"), 2) === 0,
+  };
   return {
     ...DEFAULT_PLAN,
     nodes,
@@ -41,8 +47,8 @@ export function planOf(random: Random): DataPlan {
         batchesPerSecond: 7,
         compression: "lz4",
       },
-      { name: "plain", acks: -1, isIdempotent: false, batchesPerSecond: 4 },
-      { name: "leader-only", acks: 1, isIdempotent: false, batchesPerSecond: 2 },
+      { name: "plain", acks: -1, batchesPerSecond: 4, ...plain },
+      { name: "leader-only", acks: 1, batchesPerSecond: 2, ...plain },
       { name: "careless", acks: 0, isIdempotent: false, batchesPerSecond: 1 },
     ],
     readerCount: 1,
@@ -64,6 +70,8 @@ export function planOf(random: Random): DataPlan {
       "min.insync.replicas": "2",
       // Shorter than many faults, so that leaders also shrink the ISR.
       "replica.lag.time.max.ms": "4000",
+      // Shorter than many faults too, although it must have no effect without unclean elections.
+      "holdfast.recovery.wait.ms": "2000",
       "group.min.session.timeout.ms": "1000",
       // Without the tail cache, every read goes to the disk and can hit corruption (rule
       // `repair-from-replica`).

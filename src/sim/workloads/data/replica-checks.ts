@@ -1,5 +1,5 @@
 import type { Uuid } from "../../../base/ids.ts";
-import type { Rpc, RpcStream } from "../../../base/rpc.ts";
+import type { Rpc } from "../../../base/rpc.ts";
 import { CONTROLLER_APIS } from "../../../protocol/apis.ts";
 import { batchSizeBytes, isBatchCrcValid } from "../../../protocol/records/batch.ts";
 import {
@@ -13,16 +13,13 @@ import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
 import { Partition } from "../../../replica/partition/partition.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../../../server/metadata/image.ts";
-import {
-  CONTROL_SERVICE,
-  decodeControlResponse,
-  decodeControlRequest,
-} from "../../../server/peers/control-codec.ts";
 import type { Ack } from "../../clients/producer.ts";
+import { tapControlRequests } from "../../cluster/control-tap.ts";
 import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
 import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
 import { LossChecks } from "./loss-checks.ts";
 import { PartitionTracker } from "./partition-tracker.ts";
+import { TransitionChecks } from "./transition-checks.ts";
 
 /** The leader lease: broker.session.timeout.ms minus two seconds (rule `leader-lease`). */
 const LEASE_MS = 7_000;
@@ -40,6 +37,7 @@ interface ReplicaObservation {
 /** Checks the replication invariants on all replicas after each simulated event. */
 export class ReplicaChecks {
   readonly losses: LossChecks;
+  readonly transitions: TransitionChecks;
   readonly #world: ClusterWorld;
   /**
    * Whether the config and the faults permit losing committed records. If so, only the invariants
@@ -55,6 +53,7 @@ export class ReplicaChecks {
   constructor(world: ClusterWorld) {
     this.#world = world;
     this.#mayLose = world.plan.mayLose;
+    this.transitions = new TransitionChecks(world);
     this.losses = new LossChecks(world, (partition) => this.trackerOf(partition));
   }
 
@@ -80,7 +79,7 @@ export class ReplicaChecks {
   }
 
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc {
-    return this.#leases.watch(node, rpc);
+    return this.#leases.watch(node, this.transitions.watchRpc(node, rpc));
   }
 
   /**
@@ -112,7 +111,14 @@ export class ReplicaChecks {
     const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
     this.#world.result.check("write-before-ack", isWritten, text);
     // If the leader is the only ISR member, no other broker can have been elected.
-    if (hosted.isr.length > 1) this.#checkLease(process, maxAgeMs, text);
+    if (hosted.isr.length <= 1) return;
+    this.#checkLease(process, maxAgeMs, text);
+    const deposedForMs = this.transitions.deposedForMs(ack.brokerId, hosted);
+    this.#world.result.check(
+      "no-deposed-leader-ack",
+      deposedForMs - maxAgeMs < LEASE_MS + SLACK_MS,
+      () => `${text()}, but it was deposed ${Math.round(deposedForMs)} ms ago`,
+    );
   }
 
   /**
@@ -134,6 +140,7 @@ export class ReplicaChecks {
    * `isr-join-caught-up`, `elr-has-committed` and `reassignment-keeps-replicas`).
    */
   onApplied(before: MetadataImage, after: MetadataImage): void {
+    this.transitions.onApplied(before, after);
     for (const topic of after.topicsById.values()) {
       const known = before.topicsById.get(topic.topicId);
       if (known === undefined || known === topic) continue;
@@ -194,6 +201,7 @@ export class ReplicaChecks {
     const { log, highWatermark, leaderEpoch } = hosted;
     const seen: ReplicaObservation = { tracker, log, highWatermark, leaderEpoch };
     this.#seen.set(hosted, seen);
+    this.transitions.watch(node, hosted);
     this.#watchLog(node, seen, hosted);
     if (hosted instanceof Partition) {
       this.#onLeader(node, seen, hosted);
@@ -412,47 +420,10 @@ class LeaseWatch {
 
   watch({ process }: ClusterNode, rpc: Rpc): Rpc {
     if (process === null) return rpc;
-    return {
-      listen: (address, services) => rpc.listen(address, services),
-      open: (address, service, opening, listener) => {
-        if (service !== CONTROL_SERVICE) return rpc.open(address, service, opening, listener);
-        const sentMs = new Map<number, number>();
-        const stream = rpc.open(address, service, opening, {
-          onOpen: (response) => listener.onOpen?.(response),
-          onMessage: (message) => {
-            this.#onResponse(process, sentMs, message);
-            listener.onMessage(message);
-          },
-          onDrain: () => listener.onDrain?.(),
-          onEnd: (end) => listener.onEnd(end),
-        });
-        return this.#recordingHeartbeats(stream, sentMs);
-      },
-    };
-  }
-
-  #recordingHeartbeats(stream: RpcStream, sentMs: Map<number, number>): RpcStream {
-    return {
-      remote: stream.remote,
-      get queuedBytes() {
-        return stream.queuedBytes;
-      },
-      send: (message) => {
-        const { apiKey, correlationId } = decodeControlRequest(message);
-        if (apiKey === CONTROLLER_APIS.brokerHeartbeat.key) {
-          sentMs.set(correlationId, this.#nowMs());
-        }
-        stream.send(message);
-      },
-      end: () => stream.end(),
-      destroy: () => stream.destroy(),
-    };
-  }
-
-  #onResponse(process: NodeProcess, sentMs: Map<number, number>, message: Buffer): void {
-    const { correlationId, outcome } = decodeControlResponse(message);
-    const heartbeatMs = sentMs.get(correlationId);
-    if (heartbeatMs === undefined || outcome.kind !== "success") return;
-    this.#confirmedMs.set(process, Math.max(heartbeatMs, this.confirmedMs(process)));
+    return tapControlRequests(rpc, ({ apiKey }) => {
+      if (apiKey !== CONTROLLER_APIS.brokerHeartbeat.key) return null;
+      const sentMs = this.#nowMs();
+      return () => this.#confirmedMs.set(process, Math.max(sentMs, this.confirmedMs(process)));
+    });
   }
 }

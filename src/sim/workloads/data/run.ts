@@ -3,7 +3,7 @@ import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts"
 import type { Report } from "../../../lab/checker/report.ts";
 import { pick } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
-import { type ProducerWorld, SimProducer } from "../../clients/producer.ts";
+import { type ProducerOptions, type ProducerWorld, SimProducer } from "../../clients/producer.ts";
 import { type AckedRecord, FINAL_READER } from "../../clients/recorder.ts";
 import { CONVERGENCE_MS, formCluster, isInSync, until } from "../../cluster/convergence.ts";
 import {
@@ -15,13 +15,16 @@ import {
 import { FaultSchedule } from "../../cluster/faults.ts";
 import { GroupClients } from "../../cluster/groups.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
+import { checkNonMemberIsIgnored } from "../../cluster/non-member.ts";
 import { permanentTopics, type PlannedTopic } from "../../cluster/plan.ts";
 import { drawFaultMix } from "../../cluster/swarm.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
+import { Triggers } from "../../cluster/triggers.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import { runCleanupClients } from "./cleanup-clients.ts";
-import { dataFaults } from "./faults.ts";
+import { dataFaults, OPENING_FAULTS } from "./faults.ts";
 import { checkFinalLogs } from "./final-logs.ts";
+import { checkLargeBatch } from "./large-batch.ts";
 import { lostFileFaults } from "./lost-files.ts";
 import { type DataPlan, planOf } from "./plan.ts";
 import { ReplicaChecks } from "./replica-checks.ts";
@@ -35,6 +38,8 @@ const MIN_ACKED = 500;
  * controller's commit.
  */
 const MAX_DETECTION_MS = 1_500;
+/** Only every so many seeds replicate a large batch, because that takes as long as a third of a run. */
+const LARGE_BATCH_PERIOD = 12;
 const RECREATED_TOPIC = "fleeting";
 
 /**
@@ -75,7 +80,7 @@ export async function runDataSeed(options: DataRunOptions): Promise<DataRunResul
   const drawn = options.script ? basic : withStorageVariations(basic, random.fork("storage"));
   const plan = options.plan?.(drawn) ?? drawn;
   const world = createWorld(plan, random, options);
-  const scenario = new DataScenario(world, plan, random.fork("scenario"));
+  const scenario = new DataScenario(world, plan, random.fork("scenario"), options.seed);
   const result = await driveWorld(world, random.fork("stalls"), () => scenario.run(options.script));
   const { report, faultyMs, faults } = scenario;
   const { history, partitions } = world;
@@ -101,26 +106,32 @@ class DataScenario {
   readonly #world: ClusterWorld;
   readonly #plan: DataPlan;
   readonly #random: Random;
+  readonly #seed: number;
   readonly #groups: GroupClients;
   readonly #checks: ReplicaChecks;
   readonly #admin: TopicAdmin;
   /** The history keys of the partitions of every incarnation of the recreated topic. */
   readonly #deletedKeys: string[] = [];
+  /** The producers that faults have started. */
+  readonly #extraProducers: Promise<void>[] = [];
   faultyMs = 0;
   report: Report | null = null;
   #isOver = false;
 
-  constructor(world: ClusterWorld, plan: DataPlan, random: Random) {
+  constructor(world: ClusterWorld, plan: DataPlan, random: Random, seed: number) {
     this.#world = world;
+    this.#seed = seed;
     this.#plan = plan;
     this.#random = random;
     this.#groups = new GroupClients(world, plan.groups);
     const checks = new ReplicaChecks(world);
     this.#checks = checks;
+    const triggers = new Triggers(world.clock);
     world.observer = {
       afterEvent: (nodes) => {
         checks.afterEvent(nodes);
         this.#groups.afterEvent();
+        triggers.afterEvent();
       },
       watchRpc: (node, rpc) => checks.watchRpc(node, rpc),
       onApplied: (before, after) => {
@@ -129,14 +140,25 @@ class DataScenario {
       },
     };
     this.#admin = new TopicAdmin(world, "admin");
-    const general = dataFaults(plan, this.#admin);
+    const general = dataFaults(plan, {
+      admin: this.#admin,
+      groups: this.#groups,
+      triggers,
+      transitions: checks.transitions,
+      startProducer: (options, broker) => this.#startProducer(options, broker),
+    });
     const lostFiles = plan.losesFiles ? lostFileFaults(checks.losses) : {};
     const faults = { ...general, ...lostFiles };
     const mix = [
       ...drawFaultMix(Object.keys(general), random.fork("mix")),
       ...drawFaultMix(Object.keys(lostFiles), random.fork("lost files")),
     ];
-    this.faults = new FaultSchedule(world, { faults, mix, mayWipe: false }, random.fork("faults"));
+    const opening = OPENING_FAULTS.at((seed - 1) % OPENING_FAULTS.length);
+    this.faults = new FaultSchedule(
+      world,
+      { faults, mix, opening, mayWipe: false },
+      random.fork("faults"),
+    );
   }
 
   async run(script: DataScript | undefined): Promise<void> {
@@ -145,6 +167,7 @@ class DataScenario {
     await formCluster(world, this.#random);
     await this.#admin.createAll();
     if (!(await until(world, isInSync, "the new topics to be in sync"))) return;
+    if (script === undefined) await this.#checkWithoutFaults();
     const clients = this.#startClients();
     const beganMs = clock.nowMs;
     if (script === undefined) await this.#injectFaults();
@@ -152,7 +175,7 @@ class DataScenario {
     this.faultyMs = clock.nowMs - beganMs;
     await this.faults.repairAll();
     this.#isOver = true;
-    await Promise.all(clients);
+    await Promise.all([...clients, ...this.#extraProducers]);
     if (!(await until(world, isInSync, "all replicas to be in sync"))) return;
     await checkKillIsDetected(
       world,
@@ -171,6 +194,12 @@ class DataScenario {
       mayLose: this.#plan.mayLose,
       deletedKeys: this.#deletedKeys,
     });
+  }
+
+  /** Checks that certain inputs disturb nothing, which would not show among random faults. */
+  async #checkWithoutFaults(): Promise<void> {
+    await checkNonMemberIsIgnored(this.faults);
+    if (this.#seed % LARGE_BATCH_PERIOD === 0) await checkLargeBatch(this.faults, this.#admin);
   }
 
   async #injectFaults(): Promise<void> {
@@ -207,6 +236,15 @@ class DataScenario {
         .map((topic) => runCleanupClients(this.#clientWorld(topic.name), topic, this.#checks)),
       ...(hasRecreatedTopic ? [this.#runRecreatedTopic()] : []),
     ];
+  }
+
+  #startProducer(options: ProducerOptions, broker: ClusterNode | undefined): void {
+    const name = `${options.name}.${this.#extraProducers.length}`;
+    const world = {
+      ...this.#clientWorld(name),
+      ...(broker !== undefined && { bootstrapPorts: [broker.options.clientPort] }),
+    };
+    this.#extraProducers.push(new SimProducer(world, { ...options, name }).run());
   }
 
   #clientWorld(name: string): ProducerWorld {
