@@ -42,6 +42,7 @@ import {
   logEndOf,
   offlineLogEnd,
 } from "./partition/log-ends.ts";
+import { DeletedProducers } from "./partition/unknown-producers.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
 import { isStorageError } from "./partition/rejection.ts";
@@ -146,6 +147,7 @@ export class ReplicaManager implements LedPartitions {
       nodeId: dependencies.nodeId,
       nowMs: () => dependencies.clock.nowMs(),
       brokers: this.#replication.brokers,
+      deletedProducers: new DeletedProducers(),
       holdsLease: this.#replication.holdsLease,
       onAcksWithheld: (partition) => this.#withheldAcks.add(partition),
       onIsrMayExpand: (partition) => this.#isrChanges.enqueue(partition),
@@ -592,6 +594,7 @@ export class ReplicaManager implements LedPartitions {
 
   #removeReplica(name: string, partitionIndex: number): void {
     const partition = this.#topics.delete(name, partitionIndex);
+    this.#leaderContext.deletedProducers.add(name, partition?.log?.producerEntries() ?? []);
     if (partition instanceof FollowedPartition) void this.#unfollow(partition);
     const leader = leaderOf(partition);
     if (leader !== undefined) this.#stopLeader(leader);

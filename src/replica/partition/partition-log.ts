@@ -22,6 +22,7 @@ export type PartitionLog = Pick<
   | "leaderEpochAt"
   | "logEndOffset"
   | "logStartOffset"
+  | "mayHaveForgottenProducer"
   | "producerEntries"
   | "read"
   | "safeEndOffset"

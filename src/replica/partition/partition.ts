@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
+import type { WideInt64 } from "../../base/int64.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { batchBaseSequence, batchExactProducerId } from "../../protocol/records/batch.ts";
@@ -35,7 +36,7 @@ import type {
   LedPartition,
   LedPartitionWatcher,
 } from "../stream/replication-ports.ts";
-import { UnknownProducers } from "./unknown-producers.ts";
+import { type DeletedProducers, UnknownProducers } from "./unknown-producers.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
 
@@ -45,6 +46,7 @@ export interface LeaderContext {
   readonly nowMs: () => number;
   /** The broker registrations, from metadata at least as recent as the partition's own state. */
   readonly brokers: BrokerIncarnations;
+  readonly deletedProducers: DeletedProducers;
   /**
    * Whether the controller has recently confirmed this broker's heartbeat. Checked before every ack
    * (rule `leader-lease`).
@@ -525,22 +527,35 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
   }
 
-  /**
-   * Rejects a batch that may have overtaken its producer's first one (rule `first-batch-first`).
-   * Every client retries NOT_ENOUGH_REPLICAS, which Kafka also uses to make a producer retry
-   * (KIP-890).
-   */
+  /** Rejects a batch that may have overtaken its producer's first one (rule `first-batch-first`). */
   #checkFirstSequence(batch: Buffer): void {
     const producerId = batchExactProducerId(batch);
     const sequence = batchBaseSequence(batch);
     if (producerId < 0 || sequence <= 0 || this.log.hasSeenProducer(producerId)) return;
     // Without a lease, the earlier batches may be on a newer leader.
     if (!this.mayAck) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+    const problem = `Producer ${producerId} is new to this partition but sent sequence number ${sequence}`;
+    if (!this.#mayHaveLostProducer(producerId)) {
+      throw new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `${problem}, expected 0.`);
+    }
     this.#unknownProducers ??= new UnknownProducers();
     if (this.#unknownProducers.admit(batch, this.#context.nowMs())) return;
+    // Every client retries this error, which Kafka also uses to make a producer retry (KIP-890).
     throw new KafkaError(
       "NOT_ENOUGH_REPLICAS",
-      `Producer ${producerId} is new to this partition but sent sequence number ${sequence}; waiting for its earlier batches. Retry the request.`,
+      `${problem}; waiting for its earlier batches. Retry the request.`,
+    );
+  }
+
+  /** Whether an unknown producer may have had batches acknowledged for this partition. */
+  #mayHaveLostProducer(producerId: WideInt64): boolean {
+    const { log, isUncleanElectionEnabled } = this.#config;
+    // Committed records can be lost only in a leader change, and only if the config permits it.
+    const mayLoseRecords = log.flushMessages > 1 || isUncleanElectionEnabled;
+    return (
+      (mayLoseRecords && this.leaderEpoch > 0) ||
+      this.log.mayHaveForgottenProducer(producerId) ||
+      this.#context.deletedProducers.has(this.topic, producerId)
     );
   }
 

@@ -14,6 +14,8 @@ export const EARLIER_BATCH_WAIT_MS = 3_000;
 export const ABANDONED_AFTER_MS = 60_000;
 /** Max producers tracked per partition. The batches of further ones are admitted, as in Kafka. */
 export const MAX_WAITING_PRODUCERS = 1_000;
+/** Max entries in DeletedProducers. The oldest are dropped first. */
+export const MAX_DELETED_PRODUCERS = 10_000;
 
 /** The batch with the lowest sequence number that a producer has sent. */
 interface LowestBatch {
@@ -24,7 +26,8 @@ interface LowestBatch {
 
 /**
  * Decides when a producer that is unknown to a partition may start at a sequence number above 0
- * (rule `first-batch-first`). Such a batch has two possible causes, which look the same:
+ * (rule `first-batch-first`), if the partition may have lost its state. Such a batch then has two
+ * possible causes, which look the same:
  *
  * - It has overtaken the producer's first batch, which was rejected or went to another broker.
  *   Appending it would make every retry of the first batch fail (KAFKA-15591).
@@ -60,5 +63,26 @@ export class UnknownProducers {
       if (firstSeenMs >= limitMs) return;
       this.#lowest.delete(producerId);
     }
+  }
+}
+
+/**
+ * The producers of the logs that this broker has deleted. If the topic is created again, they continue
+ * with their next sequence numbers.
+ */
+export class DeletedProducers {
+  /** "topic/producer id", oldest first. */
+  readonly #keys = new Set<string>();
+
+  add(topic: string, producers: readonly { readonly producerId: WideInt64 }[]): void {
+    for (const { producerId } of producers) this.#keys.add(`${topic}/${producerId}`);
+    for (const key of this.#keys) {
+      if (this.#keys.size <= MAX_DELETED_PRODUCERS) return;
+      this.#keys.delete(key);
+    }
+  }
+
+  has(topic: string, producerId: WideInt64): boolean {
+    return this.#keys.has(`${topic}/${producerId}`);
   }
 }

@@ -8,7 +8,6 @@ import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 import type { LogOptions } from "./types.ts";
 import type { StoredProducers } from "../format/log-files.ts";
-import { encodeProducerSnapshot } from "../format/producer-snapshot.ts";
 import type { SegmentDependencies } from "../segment/segment.ts";
 import { scanIndexes } from "../segment/indexes.ts";
 import { TxnIndex } from "../format/txn-index.ts";
@@ -229,7 +228,7 @@ async function scanSegment(
     fileBytes,
     indexes,
     txns,
-    producers: encodeProducerSnapshot(producers.state.snapshot()),
+    producers: producers.state.encode(),
     sizeBytes: scan.endPosition,
     nextOffset: scan.nextOffset,
     corruptRanges: [...scan.corruptRanges],

@@ -84,10 +84,12 @@ export function emptyLog(options: LogOptions): RecoveredLog {
   // Offsets below the recovery point were already assigned and must not be reused, even if their
   // records are gone.
   const startOffset = Math.max(options.logStartOffset ?? 0, options.recoveryPoint ?? 0);
+  const producers = new ProducerState();
+  if (startOffset > 0) producers.markIncomplete();
   return {
     segments: [],
     epochs: new LeaderEpochs(),
-    producers: new ProducerState(),
+    producers,
     logEndOffset: startOffset,
     flushedEndOffset: startOffset,
   };
@@ -477,6 +479,7 @@ class Recovery {
     const producers = await loadProducers(disk, directory, this.#files, options);
     this.#skippedCorruption.clear();
     const bases = this.#files.segmentBases;
+    if (producers.offset < (bases[0] ?? endOffset)) producers.state.markIncomplete();
     const firstIndex = Math.max(
       0,
       bases.findLastIndex((base) => base <= producers.offset),

@@ -17,7 +17,6 @@ import type { LogConfig } from "../segment/log-config.ts";
 import { createPartitionDirectory, replaceLogFile } from "../format/log-files.ts";
 import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
-import { encodeProducerSnapshot } from "../format/producer-snapshot.ts";
 import type { ProducerState } from "../format/producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";
 import { MISSING_SEGMENT_PLACEHOLDER } from "../segment/corruption.ts";
@@ -85,6 +84,7 @@ export class LogState {
     this.hasSkippedCorruption = recovered.segments.some(
       ({ corruptRanges }) => corruptRanges.all.length > 0,
     );
+    if (this.hasSkippedCorruption) this.producers.markIncomplete();
     this.logEndOffset = recovered.logEndOffset;
     const firstBase = recovered.segments[0]?.baseOffset ?? recovered.logEndOffset;
     this.logStartOffset = Math.max(options.logStartOffset, firstBase);
@@ -186,7 +186,7 @@ export class LogState {
     const path = `${this.#directory}/${offsetFileName(this.logEndOffset, ".snapshot")}`;
     const file = await this.#dependencies.disk.open(path, { create: true, truncate: true });
     try {
-      await file.writev([encodeProducerSnapshot(this.producers.snapshot())], 0);
+      await file.writev([this.producers.encode()], 0);
     } finally {
       await file.close();
     }
@@ -229,7 +229,7 @@ export class LogState {
   }
 
   #roll(): void {
-    const bytes = encodeProducerSnapshot(this.producers.snapshot());
+    const bytes = this.producers.encode();
     this.segments.active.roll({ offset: this.logEndOffset, bytes });
     this.#snapshotOffset = this.logEndOffset;
     const segment = this.#newSegment();

@@ -21,6 +21,7 @@ import type {
 import type { LogStore, PartitionLog } from "../../../src/replica/partition/partition-log.ts";
 import { ReplicaManager, SINGLE_NODE } from "../../../src/replica/manager.ts";
 import type { LeaderContext, Partition } from "../../../src/replica/partition/partition.ts";
+import { DeletedProducers } from "../../../src/replica/partition/unknown-producers.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
@@ -195,6 +196,10 @@ export class FakeLog implements PartitionLog {
     return this.batches.some((each) => batchProducerId(each) === producerId);
   }
 
+  mayHaveForgottenProducer(): boolean {
+    return false;
+  }
+
   producerEntries(): readonly ProducerSnapshotEntry[] {
     return this.producers;
   }
@@ -352,6 +357,7 @@ export function leaderContext(context: Partial<LeaderContext> = {}): LeaderConte
     brokers: { brokerEpoch: () => null, isActive: () => true },
     holdsLease: () => true,
     onAcksWithheld: noop,
+    deletedProducers: new DeletedProducers(),
     onIsrMayExpand: noop,
     ...context,
   };
