@@ -101,6 +101,8 @@ class SegmentRepair {
     const repaired: MissingRange[] = [];
     for (const segment of list.toReversed()) {
       if (segment.state !== "inactive" || segment.baseOffset < firstOffset) continue;
+      // Retention or a truncation may have removed the segment while a later one was replaced.
+      if (!log.segments.list.includes(segment)) return [];
       const endOffset = log.segments.endOffsetOf(segment, log.logEndOffset);
       const all = { position: 0, endPosition: segment.writtenBytes, offset: segment.baseOffset };
       const whole = {

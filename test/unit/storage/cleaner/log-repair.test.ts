@@ -214,6 +214,18 @@ describe("repairLog on a compacted log", () => {
     expect(await fetchFrom(healthy)(range, offset)).toMatchObject({ nextOffset: offset + 1 });
   });
 
+  test("stops if retention deletes the corrupt segment while a later one is replaced", async () => {
+    const { original, healthy, corrupt, start, dependencies } = await replicas(COMPACTED);
+    corrupt(0, 1, 20);
+    const log = await start({ ...AFTER_CRASH, scanOffset: 0 });
+    await repairLog(dependencies, log, async (range, offset) => {
+      if (offset === 8) await log.advanceLogStartOffset(8);
+      return await fetchFrom(healthy)(range, offset);
+    });
+    expect(log.corruptRanges).toEqual([]);
+    expect(textOf(await readAll(log))).toEqual(original.slice(4));
+  });
+
   test("otherwise replaces all inactive segments from the corrupt one on, newest first", async () => {
     const { original, healthy, corrupt, start, dependencies, disk } = await replicas(COMPACTED);
     // Corrupt the CRC field, so that the header no longer identifies the batch.
