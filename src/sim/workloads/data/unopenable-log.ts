@@ -17,9 +17,8 @@ export async function restartWithUnopenableLog(schedule: FaultSchedule): Promise
   const node = (schedule.below(2) === 0 && world.partitionLeader(partition)) || schedule.anyNode();
   await stop(world, node, schedule.below(2) === 0);
   startWithUnopenableLog(world, node, partition);
-  const { process } = node;
-  await world.sleep(1_000 + schedule.below(8_000));
-  process?.faults.setRules([]);
+  await world.sleep(1_000 + schedule.below(6_000));
+  fixLog(world, node, schedule.below(4) > 0);
 }
 
 /**
@@ -55,8 +54,16 @@ export async function checkUnopenableLogIsBypassed(
       `${partition.topic}-${partition.partitionIndex} has no working leader although only node ${broken.id} ` +
       `cannot open its log: ${JSON.stringify(world.partition(partition))}`,
   );
-  broken.process?.faults.setRules([]);
+  fixLog(world, broken, true);
   await until(world, isInSync, "all replicas to be in sync after a log could not be opened");
+}
+
+/** Ends the fault. Without a restart, the broker takes up to 15 seconds to open the log again. */
+function fixLog(world: ClusterWorld, node: ClusterNode, restarts: boolean): void {
+  node.process?.faults.setRules([]);
+  if (!restarts) return;
+  node.kill();
+  world.start(node);
 }
 
 async function stop(world: ClusterWorld, node: ClusterNode, isClean: boolean): Promise<void> {
