@@ -293,7 +293,8 @@ export class Segment implements Unloadable {
 
   /** Writes the unwritten index entries to the index files. Throws DiskError. */
   async storeIndexes(isFinal: boolean, isSynced = false): Promise<void> {
-    await this.#storing;
+    // Stores must not overlap: an fsync would miss the entries that the other one is still writing.
+    while (this.#storing !== null) await this.#storing;
     const indexes = this.#activeIndexes();
     if (isFinal) indexes.appendMaxTimestamp();
     this.#storing = this.#store(indexes, isFinal, isSynced).finally(() => {
