@@ -1,5 +1,5 @@
 import { violationsOf } from "./invariants.ts";
-import { crashPointsOf } from "./crash-points.ts";
+import { crashPointsOf, type CrashState } from "./crash-points.ts";
 import type { Outcome, Prober } from "./probe.ts";
 import type { Recording } from "./recordings.ts";
 
@@ -27,6 +27,8 @@ export interface Findings {
 export interface ExploreOptions {
   /** Max number of states to explore per crash point. */
   readonly limit: number;
+  /** Of those states, explore only the first and every Nth. Default: 1. */
+  readonly stride?: number;
   readonly maxViolations: number;
   /** If set, explore only the state with this id. */
   readonly state?: string;
@@ -63,16 +65,19 @@ export async function explore(
   findings: Findings = noFindings(),
 ): Promise<Findings> {
   findings.recordingCount += 1;
-  const { prober } = options;
-  for (const { event, history, isExhaustive, states } of crashPointsOf(recording, options.limit)) {
+  const { prober, stride = 1 } = options;
+  for (const { at, event, history, isExhaustive, states } of crashPointsOf(
+    recording,
+    options.limit,
+  )) {
     findings.crashPointCount += 1;
-    if (isExhaustive) findings.exhaustedCount += 1;
+    if (isExhaustive && stride === 1) findings.exhaustedCount += 1;
     // The history is fixed within a crash point, so each outcome needs to be checked only once.
     const checked = {
       process: new Map<Outcome, readonly string[]>(),
       power: new Map<Outcome, readonly string[]>(),
     };
-    for (const { id, key, image, crash } of states) {
+    for (const { id, key, image, crash } of everyNth(states, stride, recording.seed + at)) {
       if (options.state !== undefined && options.state !== id) continue;
       findings.stateCount += 1;
       const { hash, outcome } = prober.known(key) ?? (await prober.probe(key, image()));
@@ -86,4 +91,16 @@ export async function explore(
     }
   }
   return findings;
+}
+
+/**
+ * Yields every Nth state, starting at one that `phase` selects. It also yields those in which every
+ * change survives, which are the likeliest to occur.
+ */
+function* everyNth(states: Iterable<CrashState>, n: number, phase: number): Generator<CrashState> {
+  let count = phase;
+  for (const state of states) {
+    count += 1;
+    if (count % n === 0 || /\.[0k]$/.test(state.id)) yield state;
+  }
 }

@@ -8,14 +8,15 @@ import { Workers } from "./workers.ts";
 
 /**
  * Usage:
- * - npm run test:model:crash -- [--states N] [--one-in N] [--seed N] [--jobs N]
+ * - npm run test:model:crash -- [--states N] [--one-in N] [--stride N] [--seed N] [--jobs N]
  * - npm run test:model:crash -- --only NAME[@SEED] [--state ID]
  * - npm run test:model:crash -- --mutate [--only TEXT]
  *
  * Recovers and checks the disk states that a power loss or kill -9 can leave (see README.md): all
  * states of the short traces, then samples of the long ones until `--states` distinct states have
  * been seen. With `--one-in N`, only every Nth recovery of a short trace is itself crashed.
- * `--seed` selects those recoveries and the schedules of the long traces.
+ * With `--stride N`, only every Nth state of the long traces is checked, at all their crash points.
+ * `--seed` selects those recoveries and states, and the schedules of the long traces.
  *
  * `--mutate` disables each fsync in the source in turn and expects a violation. With UPDATE=1 it
  * saves the recordings that found them in found-by.json.
@@ -27,6 +28,7 @@ const { values } = parseArgs({
   options: {
     states: { type: "string", default: "105000" },
     "one-in": { type: "string", default: "1" },
+    stride: { type: "string", default: "1" },
     seed: { type: "string", default: "0" },
     only: { type: "string" },
     state: { type: "string" },
@@ -131,7 +133,8 @@ function* tasks(
 ): Generator<Extract<Task, { readonly kind: "explore" }>> {
   const [name, seedText] = values.only?.split("@") ?? [];
   const names = recordingNames().filter((each) => name === undefined || each === name);
-  const task = { kind: "explore", oneIn: Number(values["one-in"]) } as const;
+  const sampling = { oneIn: Number(values["one-in"]), stride: Number(values.stride) };
+  const task = { kind: "explore", ...sampling } as const;
   if (name !== undefined && seedText !== undefined) {
     const id = { name, seed: Number(seedText) };
     yield values.state === undefined ? { ...task, id } : { ...task, id, state: values.state };

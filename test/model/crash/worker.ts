@@ -6,7 +6,7 @@ import {
   type Violation,
 } from "./explorer.ts";
 import { Prober } from "./probe.ts";
-import { limitOf, record, type Recording, workloadOf } from "./recordings.ts";
+import { isToBeExhausted, limitOf, record, type Recording, workloadOf } from "./recordings.ts";
 import { recordingWith, turnedOffAt } from "./site-switch.ts";
 import type { SyncSite } from "./sync-sites.ts";
 
@@ -24,6 +24,8 @@ export type Task =
       readonly state?: string;
       /** Explore only every Nth recovery of a short workload. */
       readonly oneIn: number;
+      /** Explore only every Nth state of a recording that is sampled anyway. */
+      readonly stride: number;
     }
   | { readonly kind: "reach"; readonly id: RecordingId }
   | MutateTask;
@@ -78,9 +80,10 @@ function proberOf({ name }: RecordingId): Prober {
 export async function perform(task: Task): Promise<TaskResult> {
   switch (task.kind) {
     case "explore": {
-      const { id, state, oneIn } = task;
+      const { id, state, oneIn, stride } = task;
       const { hashes, ...found } = await exploreAll(id, oneIn, {
         limit: limitOf(id.name),
+        stride: isToBeExhausted(id.name) ? 1 : stride,
         maxViolations: MAX_VIOLATIONS,
         prober: proberOf(id),
         ...(state === undefined ? {} : { state }),
