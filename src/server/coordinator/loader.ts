@@ -2,7 +2,8 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import type { TimerQueue } from "../../base/timer-queue.ts";
+import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
   batchBaseOffset,
   batchNextOffset,
@@ -22,11 +23,14 @@ import type { KeyValue } from "./core.ts";
 const READ_BYTES = 1024 * 1024;
 /** Max decompressed size of a batch while loading, in bytes. */
 const MAX_DECOMPRESSED_BYTES = 128 * 1024 * 1024;
+/** Delay between attempts to read corrupt records. */
+const REPAIR_POLL_MS = 1_000;
 
 export interface LoadDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly offload: Offload;
+  readonly timers: TimerQueue;
   readonly log: CoordinatorLog;
 }
 
@@ -54,7 +58,7 @@ export async function loadShard(
   const replayer = new BatchReplayer(dependencies, target);
   let offset = log.startOffset;
   while (offset < endOffset && target.isCurrent()) {
-    const { records, nextOffset } = await log.read(offset, READ_BYTES);
+    const { records, nextOffset } = await readOnceRepaired(dependencies, target, offset);
     if (nextOffset <= offset) {
       // Compaction may have left a gap just below the high watermark. It never removes records
       // above it.
@@ -77,6 +81,30 @@ export async function loadShard(
     offset = nextOffset;
   }
   return { endOffset, count: replayer.count };
+}
+
+/**
+ * Reads from the log, and keeps retrying while the offset is corrupt or missing. This broker may stay
+ * the leader while the log is repaired, and nothing else would start the load again.
+ */
+async function readOnceRepaired(
+  { log, logger, timers }: LoadDependencies,
+  target: LoadTarget,
+  offset: number,
+): ReturnType<CoordinatorLog["read"]> {
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return await log.read(offset, READ_BYTES);
+    } catch (error) {
+      // While a repair is pending, the log wraps the error in a retriable one.
+      const cause = error instanceof KafkaError ? error.cause : undefined;
+      if (!target.isCurrent() || ![error, cause].some(isCorruptMessage)) throw error;
+      if (attempt === 0) {
+        logger.error({ error }, "The coordinator partition cannot be loaded until it is repaired");
+      }
+    }
+    await new Promise<void>((resolve) => timers.after(REPAIR_POLL_MS, resolve));
+  }
 }
 
 class BatchReplayer {

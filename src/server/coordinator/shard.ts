@@ -223,8 +223,7 @@ export class Shard<State, Command, Rec> {
     } catch (error) {
       if (!isCurrent()) return;
       if (!(error instanceof KafkaError)) throw error;
-      // The partition is unreadable. It stays unavailable until it is repaired or another broker
-      // leads it.
+      // The partition is unreadable. It stays unavailable until its leadership changes.
       this.#logger.error({ error }, "Failed to load the coordinator partition");
       this.close();
     }

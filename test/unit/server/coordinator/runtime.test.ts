@@ -73,6 +73,22 @@ describe("loading", () => {
     expect(await world.commit(2)).toEqual(["NOT_COORDINATOR"]);
   });
 
+  test("loads a corrupt partition once it has been repaired", async () => {
+    const log = new MemoryLog();
+    await (await GroupWorld.open({}, log)).commit(1);
+    const corruption = new KafkaError("CORRUPT_MESSAGE");
+    log.readError = new KafkaError("NOT_LEADER_OR_FOLLOWER", "awaits repair", {
+      cause: corruption,
+    });
+    const world = await GroupWorld.open({}, log);
+    for (const next of [corruption, null]) {
+      await expect(world.fetch()).rejects.toThrow("COORDINATOR_LOAD_IN_PROGRESS");
+      log.readError = next;
+      await world.clock.advance(1_000);
+    }
+    expect(await world.fetch()).toBe(1);
+  });
+
   test("fails on a batch with an invalid checksum", async () => {
     const log = new MemoryLog();
     await (await GroupWorld.open({}, log)).commit(1);
