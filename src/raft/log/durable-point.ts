@@ -44,6 +44,8 @@ export interface DurablePointDependencies {
  * indistinguishable.
  */
 export class DurablePoint {
+  /** Whether the file was missing or corrupt at startup. */
+  readonly wasLost: boolean;
   readonly #dependencies: DurablePointDependencies;
   readonly #directory: string;
   /**
@@ -60,11 +62,16 @@ export class DurablePoint {
    */
   #hasFailed = false;
 
-  private constructor(dependencies: DurablePointDependencies, directory: string, offset: number) {
+  private constructor(
+    dependencies: DurablePointDependencies,
+    directory: string,
+    offset: number | null,
+  ) {
+    this.wasLost = offset === null;
     this.#dependencies = dependencies;
     this.#directory = directory;
-    this.#offset = offset;
-    this.#writtenOffset = offset;
+    this.#offset = offset ?? 0;
+    this.#writtenOffset = this.#offset;
   }
 
   /** Loads the checkpoint. If the file is missing or corrupt, the offset starts at 0. */
@@ -74,7 +81,7 @@ export class DurablePoint {
   ): Promise<DurablePoint> {
     const path = `${directory}/${FILE}`;
     const bytes = await readUnlessMissing(dependencies.disk, path);
-    let offset = 0;
+    let offset: number | null = null;
     try {
       if (bytes !== null) offset = decodeOffsetCheckpoint(bytes)[0]?.offset ?? 0;
     } catch (error) {

@@ -6,6 +6,7 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { DirectoryError } from "../../storage/manager/log-manager.ts";
 import { Log } from "../../storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../storage/segment/log-config.ts";
+import { isMissingRange } from "../../storage/segment/corruption.ts";
 import { TailCache } from "../../storage/segment/tail-cache.ts";
 import { LOG_BEGINNING } from "../core/log-view.ts";
 import type { SnapshotId } from "../core/messages.ts";
@@ -64,7 +65,7 @@ export interface MetadataLog {
 }
 
 /**
- * Opens or creates the metadata log, and validates all of it as after a crash.
+ * Opens or creates the metadata log, and validates it as after a crash.
  *
  * A torn tail was never fsynced or acknowledged, so it is truncated. Records that are corrupt or
  * missing below the recovery point may have counted towards a commit, so the node must not start
@@ -95,12 +96,20 @@ export async function openMetadataLog(
       config: METADATA_LOG_CONFIG,
       topicId: METADATA_TOPIC_ID,
       recoveryPoint: durablePoint.offset,
+      isRecoveryPointLost: durablePoint.wasLost,
+      // This enables the search for missing segments. `findCorruption` checks the start of the log.
+      replicaRole: "sole",
       onFailure: onDiskFailure,
       beforeTruncation: ({ endOffset }) => durablePoint.lowerTo(endOffset),
     },
   );
   const snapshots = await SnapshotStore.open(ports, directory);
   const newest = snapshots.newest?.id ?? LOG_BEGINNING;
+  // The snapshot replaces missing segments below its end.
+  const hole = log.corruptRanges.findLast(
+    (range) => isMissingRange(range) && range.endOffset <= newest.endOffset,
+  );
+  if (hole !== undefined) await log.removeSegmentsBelow(hole.endOffset, "a snapshot covers them");
   const corruption = findCorruption(log, newest);
   if (corruption !== null) {
     await log.abandon();

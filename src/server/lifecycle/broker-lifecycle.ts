@@ -16,7 +16,7 @@ import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-dir
 import { SUPPORTED_FEATURES } from "../controller/controller.ts";
 import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import { lostReplicas } from "../metadata/image-queries.ts";
-import { type LostLogs, reportMissingRecords, reportVanishedLogs } from "./local-loss.ts";
+import { LossReporter, type LostLogs } from "./local-loss.ts";
 import type { MetadataManager, PublicationTarget } from "./metadata-manager.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { featureFields } from "../controller/image-records.ts";
@@ -160,14 +160,14 @@ export class BrokerLifecycle {
       this.#retry("Failed to assign replicas to log directories; will retry", isDefiniteError, () =>
         this.assignDirectories(replicas),
       );
-    const loss = { logs: registration.lostLogs, assignDirectories, nodeId, logger };
+    const { lostLogs: logs } = registration;
+    const losses = new LossReporter({ logs, assignDirectories, metadata, nodeId, logger });
+    logs.setLossListener((id) => losses.reportIncompleteLog(id));
     await metadata.publish({
       ...registration,
       assignDirectories,
-      beforeOpening: (image) => reportVanishedLogs(loss, image),
+      beforeOpening: (image) => losses.reportVanishedLogs(image),
     });
-    // The broker is fenced until its first heartbeat, so none of these replicas can be elected yet.
-    await reportMissingRecords(loss, metadata.image);
     this.#logLostReplicas(metadata.image, registration.broker.hasOfflineDirectories === true);
     const isUnfenced = this.#whenUnfenced();
     void this.#runHeartbeat();

@@ -1,21 +1,21 @@
 import type { Logger } from "../../base/logger.ts";
+import { Mailbox } from "../../base/mailbox.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { LogEnd } from "../../replica/partition/log-ends.ts";
-import type { LogManager } from "../../storage/manager/log-manager.ts";
+import type { LogManager, PartitionId } from "../../storage/manager/log-manager.ts";
 import type { ReplicaRole } from "../../storage/log/types.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 import { LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
 
-// The broker's part of rule `local-loss-stays-local`: it tells the controller which of its replicas
-// have lost records, before it is unfenced.
-
 /** The part of LogManager that knows which logs have lost records. */
-export type LostLogs = Pick<LogManager, "vanishedLogs" | "logsWithMissingRecords" | "deleteLog">;
+export type LostLogs = Pick<LogManager, "vanishedLogs" | "setLossListener" | "deleteLog">;
 
-export interface LocalLossDependencies {
+export interface LossReporterDependencies {
   readonly logs: LostLogs;
   /** Sends AssignReplicasToDirs and resolves once it is committed. Rejects with KafkaError. */
   readonly assignDirectories: (replicas: readonly ReplicaDirectory[]) => Promise<void>;
+  readonly metadata: { readonly pendingImage: MetadataImage };
   readonly nodeId: number;
   readonly logger: Logger;
 }
@@ -24,25 +24,85 @@ export interface LocalLossDependencies {
 const MAX_LOGGED_PARTITIONS = 20;
 
 /**
- * Reports the replicated logs that have no segment left, and then deletes their remains, so that
- * they are replicated from the start. Call it before any log is opened: that erases the evidence,
- * which must outlast a crash until the controller knows. Rejects with KafkaError.
+ * The broker's part of rule `local-loss-stays-local`: it tells the controller which of its replicas
+ * have lost records, before they are used. At startup the broker is still fenced then, so none of
+ * them can be elected first.
  */
-export async function reportVanishedLogs(
-  dependencies: LocalLossDependencies,
-  image: MetadataImage,
-): Promise<void> {
-  const { logs } = dependencies;
-  const reported = await report(dependencies, image, logs.vanishedLogs());
-  for (const { topic, partitionIndex } of reported) await logs.deleteLog(topic, partitionIndex);
-}
+export class LossReporter {
+  readonly #dependencies: LossReporterDependencies;
+  readonly #mailbox = new Mailbox();
+  /** The partitions for the next request. Logs that are opened concurrently share one. */
+  readonly #unreported = new Map<string, PartitionId>();
+  readonly #reported = new Set<string>();
 
-/** Reports the open, replicated logs that lack some of their segments. Rejects with KafkaError. */
-export async function reportMissingRecords(
-  dependencies: LocalLossDependencies,
-  image: MetadataImage,
-): Promise<void> {
-  await report(dependencies, image, dependencies.logs.logsWithMissingRecords());
+  constructor(dependencies: LossReporterDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * Reports the replicated logs that have no segment left, and then deletes their remains, so that
+   * they are replicated from the start. Call it before any log is opened: that erases the evidence,
+   * which must outlast a crash until the controller knows. Rejects with KafkaError.
+   */
+  async reportVanishedLogs(image: MetadataImage): Promise<void> {
+    const { logs, nodeId, logger } = this.#dependencies;
+    const lost = logs.vanishedLogs().flatMap((log) => {
+      const topicId = image.topicsByName.get(log.topic)?.topicId;
+      // A directory with another topic id belongs to a deleted topic of the same name.
+      if (topicId === undefined || (log.topicId ?? topicId) !== topicId) return [];
+      return isReplicated(replicaRoleOf(image, nodeId, log)) ? [{ ...log, topicId }] : [];
+    });
+    if (lost.length === 0) return;
+    logger.error(
+      logFieldsOf(lost),
+      "Log files of these partitions are missing on this broker. Each replica leaves the ISR until it " +
+        "has fetched the lost records from another replica",
+    );
+    await this.#send(lost);
+    for (const { topic, partitionIndex } of lost) await logs.deleteLog(topic, partitionIndex);
+  }
+
+  /**
+   * Reports a log that is being opened and may lack committed records, unless it has no other
+   * replica or was reported before. Rejects with KafkaError.
+   */
+  async reportIncompleteLog(id: PartitionId): Promise<void> {
+    const { metadata, nodeId } = this.#dependencies;
+    const role = replicaRoleOf(metadata.pendingImage, nodeId, id);
+    if (!isReplicated(role) || this.#reported.has(keyOf(id))) return;
+    this.#unreported.set(keyOf(id), id);
+    await this.#mailbox.run(() => this.#sendUnreported());
+    if (role !== "leader") return;
+    // The log could not be opened at startup. If the broker became the leader with it now, followers
+    // would truncate their logs before the controller's decision arrives.
+    throw new KafkaError("KAFKA_STORAGE_ERROR", "the log may have lost committed records");
+  }
+
+  async #sendUnreported(): Promise<void> {
+    const lost = [...this.#unreported.values()];
+    if (lost.length === 0) return;
+    this.#dependencies.logger.warn(
+      logFieldsOf(lost),
+      "The logs of these partitions may lack committed records: they have holes, end below their high " +
+        "watermark, or have lost their recovery point checkpoint. Each replica leaves the ISR until it " +
+        "has been compared with the other replicas",
+    );
+    await this.#send(lost);
+  }
+
+  async #send(lost: readonly PartitionId[]): Promise<void> {
+    await this.#dependencies.assignDirectories(
+      lost.map(({ topicId, partitionIndex }) => ({
+        topicId,
+        partitionIndex,
+        directoryId: LOST_DIRECTORY,
+      })),
+    );
+    for (const key of lost.map(keyOf)) {
+      this.#unreported.delete(key);
+      this.#reported.add(key);
+    }
+  }
 }
 
 /**
@@ -92,34 +152,15 @@ export function hasBecomeLastInSync(
   );
 }
 
-type StoredPartitions = ReturnType<LostLogs["vanishedLogs"]>;
+function isReplicated(role: ReplicaRole | undefined): boolean {
+  return role === "leader" || role === "follower";
+}
 
-/** Reports those of the logs that have other replicas, and returns them. */
-async function report(
-  { assignDirectories, nodeId, logger }: LocalLossDependencies,
-  image: MetadataImage,
-  stored: StoredPartitions,
-): Promise<StoredPartitions> {
-  const lost = stored.flatMap((log) => {
-    const topicId = image.topicsByName.get(log.topic)?.topicId;
-    // A directory with another topic id belongs to a deleted topic of the same name.
-    if (topicId === undefined || (log.topicId ?? topicId) !== topicId) return [];
-    const role = replicaRoleOf(image, nodeId, log);
-    return role === "leader" || role === "follower" ? [{ ...log, topicId }] : [];
-  });
-  if (lost.length === 0) return [];
+function keyOf({ topicId, partitionIndex }: PartitionId): string {
+  return `${topicId}-${partitionIndex}`;
+}
+
+function logFieldsOf(lost: readonly PartitionId[]): object {
   const names = lost.map(({ topic, partitionIndex }) => `${topic}-${partitionIndex}`);
-  logger.error(
-    { partitions: names.slice(0, MAX_LOGGED_PARTITIONS), count: lost.length },
-    "Log files of these partitions are missing on this broker. Each replica leaves the ISR until it " +
-      "has fetched the lost records from another replica",
-  );
-  await assignDirectories(
-    lost.map(({ topicId, partitionIndex }) => ({
-      topicId,
-      partitionIndex,
-      directoryId: LOST_DIRECTORY,
-    })),
-  );
-  return lost;
+  return { partitions: names.slice(0, MAX_LOGGED_PARTITIONS), count: lost.length };
 }

@@ -253,7 +253,7 @@ export class LogCleaner {
       if (cleaned.isUnchanged) {
         await removeCleaned(this.#dependencies.disk, directory, cleaned.baseOffset);
       } else {
-        await this.#replace(log, group);
+        await this.#replace(log, group, cleaned.nextOffset);
       }
       sizes.before += cleaned.oldSizeBytes;
       sizes.after += cleaned.isUnchanged ? cleaned.oldSizeBytes : cleaned.sizeBytes;
@@ -306,12 +306,14 @@ export class LogCleaner {
     return groups.map((group) => group.map(({ segment }) => segment));
   }
 
-  async #replace(log: Log, old: readonly Segment[]): Promise<void> {
+  async #replace(log: Log, old: readonly Segment[], nextOffset: number): Promise<void> {
     const { disk } = this.#dependencies;
     const baseOffsets = old.map(({ baseOffset }) => baseOffset);
-    const isReplaced = await log.rewriter.replaceSegments(old, () =>
-      swapSegments(disk, log.directory, baseOffsets),
-    );
+    const isReplaced = await log.rewriter.replaceSegments(old, {
+      nextOffset,
+      corruptRanges: [],
+      swapFiles: () => swapSegments(disk, log.directory, baseOffsets),
+    });
     if (!isReplaced) throw new CleaningAbortedError("a segment was removed during cleaning");
   }
 
@@ -355,7 +357,7 @@ export class LogCleaner {
       logger.error(
         { directory, error },
         "Cannot compact the log, so it will keep growing. The corrupt segment is repaired automatically if another replica has it. " +
-          "Otherwise restore the segment file, or delete it and lose its records, and restart the broker",
+          "Otherwise restore the segment file from a backup and restart the broker",
       );
     } else {
       throw error;

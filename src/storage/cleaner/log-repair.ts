@@ -135,9 +135,11 @@ class SegmentRepair {
       epochAt: (offset) => log.leaderEpochAt(offset),
     });
     if (found === null) return [];
-    const isReplaced = await log.rewriter.replaceRepairedSegment(segment, found.remaining, () =>
-      swapSegments(disk, directory, [segment.baseOffset]),
-    );
+    const isReplaced = await log.rewriter.replaceRepairedSegment(segment, {
+      nextOffset: found.nextOffset,
+      corruptRanges: found.remaining,
+      swapFiles: () => swapSegments(disk, directory, [segment.baseOffset]),
+    });
     return isReplaced ? found.repaired.map(({ range }) => range) : [];
   }
 

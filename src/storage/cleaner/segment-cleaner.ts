@@ -79,6 +79,8 @@ export async function buildOffsetMap(
 /** The result of writing a group of segments to `.cleaned` files. */
 export interface CleanedSegment {
   readonly baseOffset: number;
+  /** The offset after the last batch. */
+  readonly nextOffset: number;
   readonly sizeBytes: number;
   readonly oldSizeBytes: number;
   /** Whether compaction changed nothing, so that the swap can be skipped. */
@@ -141,7 +143,8 @@ export async function cleanGroup(
       );
     }
     await target.finish(directory, encodeTxnIndex(transactions.takeKept()));
-    return { baseOffset, sizeBytes: target.sizeBytes, oldSizeBytes, isUnchanged };
+    const { nextOffset, sizeBytes } = target;
+    return { baseOffset, nextOffset, sizeBytes, oldSizeBytes, isUnchanged };
   } catch (error) {
     await removeCleanedAfterShortage(disk, directory, baseOffset, error);
     throw error;
@@ -152,6 +155,7 @@ export async function cleanGroup(
 
 /** A `.cleaned` segment that is being written, with its indexes. */
 class CleanedFile {
+  nextOffset: number;
   readonly #dependencies: SegmentCleanerDependencies;
   readonly #file: DiskFile;
   readonly #baseOffset: number;
@@ -170,6 +174,7 @@ class CleanedFile {
     this.#dependencies = dependencies;
     this.#file = file;
     this.#baseOffset = baseOffset;
+    this.nextOffset = baseOffset;
     this.#indexes = SegmentIndexes.empty(baseOffset);
     this.#indexIntervalBytes = indexIntervalBytes;
   }
@@ -182,6 +187,7 @@ class CleanedFile {
     this.#indexes.addBatch(batch, 0, this.#sizeBytes, this.#indexIntervalBytes);
     this.#pending.push(batch);
     this.#sizeBytes += batch.length;
+    this.nextOffset = batchLastOffset(batch) + 1;
   }
 
   async write(): Promise<void> {

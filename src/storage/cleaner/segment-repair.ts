@@ -76,6 +76,8 @@ export interface RepairedSegment {
   readonly repaired: readonly Gap[];
   /** The ranges that are still corrupt in the new file. */
   readonly remaining: readonly CorruptRange[];
+  /** The offset after the last batch or corrupt range of the new file. */
+  readonly nextOffset: number;
 }
 
 const CHUNK_BYTES = 1024 * 1024;
@@ -107,11 +109,10 @@ export async function repairSegment(
   });
   try {
     const target = new RepairedFile(file, segment, fetch);
-    const remaining = (await target.fill(gaps, rule))
-      ? await finish(dependencies, segment, target, options)
-      : null;
-    if (remaining !== null && !gaps.some((gap) => isStillCorrupt(remaining, gap))) {
-      return { repaired: gaps, remaining };
+    if (await target.fill(gaps, rule)) {
+      const { remaining, nextOffset } = await finish(dependencies, segment, target, options);
+      const isRepaired = !gaps.some((gap) => isStillCorrupt(remaining, gap));
+      if (isRepaired) return { repaired: gaps, remaining, nextOffset };
     }
   } catch (error) {
     await removeCleanedAfterShortage(disk, directory, segment.baseOffset, error);
@@ -155,8 +156,8 @@ async function finish(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
   segment: Segment,
   { file, sizeBytes }: RepairedFile,
-  { directory, endOffset, epochAt }: SegmentRepairOptions,
-): Promise<readonly CorruptRange[]> {
+  { directory, endOffset, epochAt, gaps }: SegmentRepairOptions,
+): Promise<Omit<RepairedSegment, "repaired">> {
   const { baseOffset, indexIntervalBytes: intervalBytes } = segment;
   const { indexes, scan } = await scanIndexes(
     { file, clock },
@@ -173,7 +174,13 @@ async function finish(
   // Copy the old transaction index as is. `loadTxnIndex` rebuilds its entries on the next read.
   const txnIndex = (await readUnlessMissing(disk, segment.path(".txnindex"))) ?? Buffer.alloc(0);
   await finishSegment(disk, directory, baseOffset, { file, indexes, txnIndex });
-  return scan.corruptRanges;
+  // A scan cannot see that batches are still absent from the end of the file.
+  const absent = gaps.find(({ position, endPosition }) => position > 0 && position === endPosition);
+  if (absent === undefined || absent.endOffset <= scan.nextOffset) {
+    return { remaining: scan.corruptRanges, nextOffset: scan.nextOffset };
+  }
+  const tail = { ...absent, position: sizeBytes, endPosition: sizeBytes };
+  return { remaining: [...scan.corruptRanges, tail], nextOffset: endOffset };
 }
 
 function isStillCorrupt(corruptRanges: readonly CorruptRange[], { range }: Gap): boolean {

@@ -21,6 +21,12 @@ export interface EpochStart {
   readonly startOffset: number;
 }
 
+/** One entry of `gap-checkpoint`: the offsets between a segment's last batch and the next segment. */
+export interface SegmentGap {
+  readonly offset: number;
+  readonly endOffset: number;
+}
+
 const VERSION = "0";
 
 /**
@@ -66,14 +72,17 @@ export function decodeEpochCheckpoint(bytes: Buffer): EpochStart[] {
   return entries;
 }
 
-/** Encodes `segment-checkpoint`, which lists the base offsets of a log's segments. */
-export function encodeSegmentCheckpoint(baseOffsets: readonly number[]): Buffer {
-  return encodeCheckpoint(baseOffsets.map(String));
+/** Encodes `gap-checkpoint`, which lists the gaps that compaction has left between segments. */
+export function encodeGapCheckpoint(gaps: readonly SegmentGap[]): Buffer {
+  return encodeCheckpoint(gaps.map(({ offset, endOffset }) => `${offset} ${endOffset}`));
 }
 
-/** Decodes `segment-checkpoint`. Throws CorruptFileError. */
-export function decodeSegmentCheckpoint(bytes: Buffer): number[] {
-  return decodeCheckpoint(bytes, 1).map(([offset = ""]) => parseNonNegativeInteger(offset));
+/** Decodes `gap-checkpoint`. Throws CorruptFileError. */
+export function decodeGapCheckpoint(bytes: Buffer): SegmentGap[] {
+  return decodeCheckpoint(bytes, 2).map(([offset = "", endOffset = ""]) => ({
+    offset: parseNonNegativeInteger(offset),
+    endOffset: parseNonNegativeInteger(endOffset),
+  }));
 }
 
 /**

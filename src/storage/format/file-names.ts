@@ -16,8 +16,8 @@ export const SEGMENT_SUFFIXES: readonly SegmentSuffix[] = [
 ];
 
 export const EPOCH_CHECKPOINT = "leader-epoch-checkpoint";
-/** Lists the segments of a compacted log (decision 0020). Kafka ignores this file. */
-export const SEGMENT_CHECKPOINT = "segment-checkpoint";
+/** Lists the gaps between the segments of a compacted log (decision 0020). Kafka ignores this file. */
+export const GAP_CHECKPOINT = "gap-checkpoint";
 export const PARTITION_METADATA = "partition.metadata";
 
 /**

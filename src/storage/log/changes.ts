@@ -9,11 +9,12 @@ import type { LogConfig } from "../segment/log-config.ts";
 import type { LogOptions, TruncationLimits } from "./types.ts";
 import { truncateSegments, findTruncationPoint, replaceWithEmptySegment } from "./truncation.ts";
 import { listLogFiles, removeSnapshots } from "../format/log-files.ts";
-import { checkpointSegments } from "./missing-segments.ts";
+import { addCompactionGaps, truncateCompactionGaps } from "./compaction-gaps.ts";
+import { logMissingSegments, writePlaceholder } from "./missing-segments.ts";
 import type { LogState } from "./state.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
-import { type CorruptRange, isMissingRange } from "../segment/corruption.ts";
+import { type CorruptRange, placeholderRange } from "../segment/corruption.ts";
 
 /** The view of a Log that LogChanges needs in order to modify its segments. */
 export interface ChangeableLog {
@@ -50,6 +51,18 @@ export type SegmentRewriter = Pick<
 export interface LogChangesDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
   readonly parentSync: DirectorySync;
+}
+
+/** The segment that replaces one or more old ones. */
+export interface Replacement {
+  /** The offset after its last batch or corrupt range. */
+  readonly nextOffset: number;
+  readonly corruptRanges: readonly CorruptRange[];
+  /**
+   * Renames the files, and returns the paths to delete later. It runs while no read uses the old
+   * segments.
+   */
+  readonly swapFiles: () => Promise<readonly string[]>;
 }
 
 interface ReopeningOptions extends TruncationLimits {
@@ -117,45 +130,56 @@ export class LogChanges {
   }
 
   /**
-   * Replaces consecutive inactive segments with their compacted version. `swapFiles` runs while no
-   * read uses the old segments. It renames the files and returns the paths to delete later. Returns
-   * false if one of the segments is no longer in the log. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * Replaces consecutive inactive segments with their compacted version. Returns false if one of the
+   * segments is no longer in the log. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
-  replaceSegments(
-    old: readonly Segment[],
-    swapFiles: () => Promise<readonly string[]>,
-  ): Promise<boolean> {
-    return this.#run((state) => this.#replace(state, old, [], swapFiles));
+  replaceSegments(old: readonly Segment[], replacement: Replacement): Promise<boolean> {
+    return this.#run((state) => this.#replace(state, old, replacement));
   }
 
   /**
-   * Replaces a segment with its repaired version, like `replaceSegments`. `remaining` lists the
-   * ranges that are still corrupt. If recovery had to skip corrupt batches, the producer state is
-   * rebuilt, and appends are rejected meanwhile.
+   * Replaces a segment with its repaired version, like `replaceSegments`. If recovery had to skip
+   * corrupt batches, the producer state is rebuilt, and appends are rejected meanwhile.
    */
-  async replaceRepairedSegment(
-    old: Segment,
-    remaining: readonly CorruptRange[],
-    swapFiles: () => Promise<readonly string[]>,
-  ): Promise<boolean> {
+  async replaceRepairedSegment(old: Segment, replacement: Replacement): Promise<boolean> {
     const isReplaced = await this.#run(async (state) => {
       const isProducerStateComplete =
         !state.hasSkippedCorruption || old.corruptRanges.all.length === 0;
-      if (isProducerStateComplete) return await this.#replace(state, [old], remaining, swapFiles);
+      if (isProducerStateComplete) return await this.#replace(state, [old], replacement);
       const { segments, logEndOffset, logStartOffset } = state;
       if (!segments.list.includes(old)) return false;
       const limits = { endOffset: logEndOffset, logStartOffset };
-      await this.#beforeSwap(state, [old]);
+      await this.#recordGapAfter(state, old, replacement);
       await this.#truncate(state, limits, async () => {
         await Promise.all(segments.list.map((segment) => segment.freeze()));
         await this.#removeSnapshotsAbove(old.baseOffset);
-        await swapFiles();
+        await replacement.swapFiles();
         return { ...limits, scanOffset: old.baseOffset };
       });
       return true;
     });
     if (isReplaced) this.#log.onRepaired();
     return isReplaced;
+  }
+
+  markRemovedSegments(): Promise<void> {
+    return this.#run(async (state) => {
+      const { disk, logger } = this.#dependencies;
+      const { directory } = this.#log.options;
+      // Select them first: a segment that becomes inactive meanwhile may be newer than the listing.
+      const inactive = state.segments.list.filter((segment) => segment.state === "inactive");
+      const present = new Set((await listLogFiles(disk, directory))?.segmentBases);
+      for (const segment of inactive.filter(({ baseOffset }) => !present.has(baseOffset))) {
+        const { baseOffset: offset } = segment;
+        const endOffset = state.segments.endOffsetOf(segment, state.logEndOffset);
+        logMissingSegments(logger, directory, [{ offset, endOffset }]);
+        await this.#replace(state, [segment], {
+          nextOffset: endOffset,
+          corruptRanges: [placeholderRange(offset, endOffset)],
+          swapFiles: () => writePlaceholder(disk, directory, offset).then(() => []),
+        });
+      }
+    });
   }
 
   /**
@@ -230,8 +254,7 @@ export class LogChanges {
   async #replace(
     state: LogState,
     old: readonly Segment[],
-    corruptRanges: readonly CorruptRange[],
-    swapFiles: () => Promise<readonly string[]>,
+    replacement: Replacement,
   ): Promise<boolean> {
     const { segments } = state;
     const first = must(old[0], "at least one segment must be replaced");
@@ -241,18 +264,18 @@ export class LogChanges {
       (each, i) => segments.list[at + i] === each && each.state === "inactive",
     );
     if (at < 0 || !areThere) return false;
-    await this.#beforeSwap(state, old);
+    const last = must(old.at(-1), "at least one segment must be replaced");
+    await this.#recordGapAfter(state, last, replacement);
     for (const segment of old) await segment.freeze();
     try {
-      const deletedPaths = await swapFiles();
+      const deletedPaths = await replacement.swapFiles();
       const fresh = Segment.inactive(this.#dependencies, {
         directory: this.#log.options.directory,
         baseOffset: first.baseOffset,
         indexIntervalBytes: this.#log.config().indexIntervalBytes,
       });
       await fresh.loadSize();
-      for (const range of corruptRanges) fresh.corruptRanges.add(range);
-      const last = must(old.at(-1), "at least one segment must be replaced");
+      for (const range of replacement.corruptRanges) fresh.corruptRanges.add(range);
       this.#log.invalidateCacheBelow(segments.endOffsetOf(last, state.logEndOffset));
       segments.replaceAll(segments.list.toSpliced(at, old.length, fresh));
       this.#deleted.removeAfter(this.#log.config().fileDeleteDelayMs, deletedPaths);
@@ -263,20 +286,18 @@ export class LogChanges {
   }
 
   /**
-   * Checkpoints the segments that will exist after `old` has been merged into its first member, so
-   * that recovery can tell the offset gaps of compaction from missing segments. The swap's first
-   * directory fsync makes this durable before the swap commits.
+   * Records the gap, if any, between a replacement and the segment after `last`, so that recovery
+   * does not take it for a missing segment. The swap's first directory fsync makes this durable
+   * before the swap commits.
    */
-  async #beforeSwap({ segments }: LogState, old: readonly Segment[]): Promise<void> {
-    const { directory, replicaRole } = this.#log.options;
-    if (replicaRole === undefined) return;
-    const baseOffsets = segments.list.flatMap((segment) => {
-      if (old.includes(segment)) return segment === old[0] ? [segment.baseOffset] : [];
-      // Records that are still missing after a segment must not pass for a gap of compaction.
-      const missing = segment.corruptRanges.all.filter(isMissingRange);
-      return [...new Set([segment.baseOffset, ...missing.map(({ offset }) => offset)])];
-    });
-    await checkpointSegments(this.#dependencies.disk, directory, baseOffsets);
+  async #recordGapAfter(
+    state: LogState,
+    last: Segment,
+    { nextOffset }: Replacement,
+  ): Promise<void> {
+    const endOffset = state.segments.endOffsetOf(last, state.logEndOffset);
+    const gaps = nextOffset < endOffset ? [{ offset: nextOffset, endOffset }] : [];
+    await addCompactionGaps(this.#dependencies.disk, this.#log.options.directory, gaps);
   }
 
   /**
@@ -358,7 +379,9 @@ export class LogChanges {
     try {
       await state.drain();
       state.writer.markUnflushedFrom(limits.endOffset);
-      await this.#log.options.beforeTruncation?.(limits);
+      const { directory, beforeTruncation } = this.#log.options;
+      await beforeTruncation?.(limits);
+      await truncateCompactionGaps(this.#dependencies.disk, directory, limits.endOffset);
       state.writer.stop();
       try {
         await state.writer.waitUntilIdle();
@@ -382,6 +405,7 @@ export class LogChanges {
       config: this.#log.config(),
       isClean: false,
       recoveryPoint: endOffset,
+      isRecoveryPointLost: false,
       // The value from startup may predate a truncation. A gap in newer data is never compaction's.
       cleanedOffset: Math.min(this.#log.options.cleanedOffset ?? 0, endOffset),
       logStartOffset,

@@ -499,6 +499,17 @@ export class Log {
   }
 
   /**
+   * Looks for inactive segments whose files were removed while the log was open, and replaces them
+   * with placeholders, which are repaired like corruption (rule `local-loss-stays-local`). Throws
+   * KafkaError KAFKA_STORAGE_ERROR, or NOT_LEADER_OR_FOLLOWER if the log is closed.
+   */
+  async markRemovedSegments(): Promise<void> {
+    this.ensureUsable();
+    if (this.#options.replicaRole === undefined || this.segments.list.length === 1) return;
+    await this.#changes().markRemovedSegments();
+  }
+
+  /**
    * Durably removes all batches that contain offsets at or above `endOffset`. Afterwards the log
    * ends after the last remaining batch, and the producer state and leader epoch cache match that
    * point. The caller must not append until this resolves. Throws KafkaError KAFKA_STORAGE_ERROR.

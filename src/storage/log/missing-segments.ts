@@ -1,20 +1,13 @@
 import type { Clock } from "../../base/clock.ts";
 import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
-import {
-  CorruptFileError,
-  decodeSegmentCheckpoint,
-  encodeSegmentCheckpoint,
-} from "../format/checkpoint.ts";
-import { offsetFileName, SEGMENT_CHECKPOINT } from "../format/file-names.ts";
-import {
-  type LogFiles,
-  readUnlessMissing,
-  replaceLogFile,
-  type StoredEpochs,
-} from "../format/log-files.ts";
-import { scanBatches } from "../segment/batch-scanner.ts";
+import type { SegmentGap } from "../format/checkpoint.ts";
+import { offsetFileName } from "../format/file-names.ts";
+import { replaceLogFile, type StoredEpochs } from "../format/log-files.ts";
+import { MAX_RELATIVE_OFFSET, scanBatches } from "../segment/batch-scanner.ts";
 import { MISSING_SEGMENT_PLACEHOLDER } from "../segment/corruption.ts";
+import { scanSkippingCorruption } from "../segment/resync.ts";
+import { addCompactionGaps, includesGap, loadCompactionGaps } from "./compaction-gaps.ts";
 import type { LogOptions } from "./types.ts";
 
 export interface MissingSegmentsDependencies {
@@ -25,17 +18,12 @@ export interface MissingSegmentsDependencies {
 
 /** The files of a log that show which segments it should have. */
 export interface SegmentEvidence {
-  readonly files: LogFiles;
+  readonly segmentBases: readonly number[];
   readonly epochs: StoredEpochs | null;
-  /** Whether a crash interrupted a segment swap, which can leave indexes without a segment. */
-  readonly wasSwapInterrupted: boolean;
 }
 
 /** The offsets of one or more consecutive segments that are missing. */
-interface Hole {
-  readonly offset: number;
-  readonly endOffset: number;
-}
+export type Hole = SegmentGap;
 
 /** Size of an offset index entry: a relative offset and a file position, both int32. */
 const INDEX_ENTRY_BYTES = 8;
@@ -45,8 +33,8 @@ const INDEX_ENTRY_BYTES = 8;
  * writes a placeholder segment for each hole (rule `local-loss-stays-local`). A placeholder holds
  * no valid batch, so reads, compaction and repair treat its offsets as corrupt.
  *
- * Returns the end offset of the last hole, including holes that an earlier run found, or 0 if there
- * is none. Throws DiskError.
+ * Returns the end offset of the last hole or gap of compaction, or 0 if there is none. No power loss
+ * caused these, so recovery must not truncate the log there. Throws DiskError.
  */
 export async function markMissingSegments(
   dependencies: MissingSegmentsDependencies,
@@ -55,114 +43,109 @@ export async function markMissingSegments(
 ): Promise<number> {
   const { disk, logger } = dependencies;
   const { directory } = options;
-  const holes = [
-    ...findHoleAtStart(options, evidence),
-    ...(await findHolesBetweenSegments(dependencies, options, evidence)),
-  ];
-  if (holes.length === 0) return 0;
+  const between = await findGapsBetweenSegments(dependencies, options, evidence);
+  const holes = [...findHoleAtStart(options, evidence), ...between.holes];
+  if (holes.length > 0) logMissingSegments(logger, directory, holes);
+  for (const { offset } of holes) await writePlaceholder(disk, directory, offset);
+  return [...holes, ...between.compacted].reduce((max, gap) => Math.max(max, gap.endOffset), 0);
+}
+
+export function logMissingSegments(
+  logger: Logger,
+  directory: string,
+  holes: readonly Hole[],
+): void {
   logger.error(
     { directory, missingOffsets: holes },
     "Log segments are missing. Their offsets will be fetched from another replica, and reading them " +
       "here fails until then. If no replica has them, restore the files from a backup, or give up " +
       "the records with kafka-delete-records",
   );
-  for (const { offset } of holes) {
-    await replaceLogFile(
-      disk,
-      directory,
-      offsetFileName(offset, ".log"),
-      MISSING_SEGMENT_PLACEHOLDER,
-    );
-  }
-  return Math.max(...holes.map(({ endOffset }) => endOffset));
+}
+
+/** Writes the segment file that stands in for missing segments. Throws DiskError. */
+export function writePlaceholder(disk: Disk, directory: string, baseOffset: number): Promise<void> {
+  const name = offsetFileName(baseOffset, ".log");
+  return replaceLogFile(disk, directory, name, MISSING_SEGMENT_PLACEHOLDER);
 }
 
 /**
- * Writes `segment-checkpoint`. An offset gap between two neighbors in this list is not a hole. The
- * next fsync of the directory makes the file durable. Throws DiskError.
+ * Compares the first segment with the checkpointed log start offset, which a log advances before it
+ * deletes segments. The first leader epoch must agree, because a log that was copied into the log
+ * directory has no checkpointed start offset.
  */
-export function checkpointSegments(
-  disk: Disk,
-  directory: string,
-  baseOffsets: readonly number[],
-): Promise<void> {
-  return replaceLogFile(disk, directory, SEGMENT_CHECKPOINT, encodeSegmentCheckpoint(baseOffsets));
-}
-
-/**
- * Compares the first segment with the checkpointed log start offset, which a replicated log
- * advances before it deletes segments. The first leader epoch must agree, because a log that was
- * copied into the log directory has no checkpointed start offset.
- */
-function findHoleAtStart(
-  { logStartOffset = 0, replicaRole }: LogOptions,
-  { files, epochs }: SegmentEvidence,
-): Hole[] {
-  const [endOffset = 0] = files.segmentBases;
-  const firstEpoch = epochs?.isVerified === true ? epochs.epochs.entries[0] : undefined;
-  if (replicaRole === "sole" || firstEpoch === undefined) return [];
-  const offset = Math.max(logStartOffset, firstEpoch.startOffset);
+function findHoleAtStart(options: LogOptions, { segmentBases, epochs }: SegmentEvidence): Hole[] {
+  const { logStartOffset = 0, replicaRole } = options;
+  const [endOffset = 0] = segmentBases;
+  if (replicaRole === "sole" || endOffset <= logStartOffset) return [];
+  // The placeholder may start below the log start offset, which can lie inside a batch.
+  const offset = firstEpochOffset(options, epochs, endOffset);
   return offset < endOffset ? [{ offset, endOffset }] : [];
 }
 
+/** Returns the lowest offset at which the log's first batch can have been, going by its epochs. */
+function firstEpochOffset(
+  { recoveryPoint = 0, isRecoveryPointLost = false }: LogOptions,
+  stored: StoredEpochs | null,
+  firstBase: number,
+): number {
+  if (stored?.isVerified === true) return stored.epochs.entries[0]?.startOffset ?? firstBase;
+  // The first fsync of a log writes its leader epochs. If there was one, that file has been lost.
+  const isLost = stored === null && (recoveryPoint > firstBase || isRecoveryPointLost);
+  return isLost ? Math.max(0, firstBase - MAX_RELATIVE_OFFSET) : firstBase;
+}
+
 /**
- * Checks that each segment ends where the next one starts. Above the recovery point, a gap can be
- * the result of a power loss and is left to the recovery scan. Compaction leaves gaps too, so a gap
- * among compacted segments counts only if a segment is known to have started inside it.
+ * Checks that each segment ends where the next one starts, and separates the gaps of compaction
+ * from holes, including those that already have a placeholder. Any other gap that starts at or above
+ * the recovery point can be the result of a power loss, and is left to the recovery scan.
  */
-async function findHolesBetweenSegments(
+async function findGapsBetweenSegments(
   dependencies: MissingSegmentsDependencies,
   options: LogOptions,
-  evidence: SegmentEvidence,
-): Promise<Hole[]> {
+  { segmentBases, epochs }: SegmentEvidence,
+): Promise<{ readonly holes: readonly Hole[]; readonly compacted: readonly SegmentGap[] }> {
+  const { disk } = dependencies;
   const { directory, recoveryPoint = 0, logStartOffset = 0 } = options;
-  const { files, wasSwapInterrupted } = evidence;
-  if (files.segmentBases.length < 2) return [];
-  const compacted = await loadCompactedSegments(dependencies.disk, options, evidence);
-  const compactedEndOffset = compacted.at(-1) ?? 0;
-  const known = [...compacted, ...(wasSwapInterrupted ? [] : files.strayIndexBases)];
   const holes: Hole[] = [];
-  for (const [index, baseOffset] of files.segmentBases.entries()) {
-    const endOffset = files.segmentBases[index + 1];
-    if (endOffset === undefined || endOffset <= logStartOffset) continue;
-    const segment = { directory, baseOffset, endOffset };
-    const mustBeGapless =
-      endOffset <= recoveryPoint &&
-      (endOffset > compactedEndOffset ||
-        known.some((base) => baseOffset < base && base < endOffset));
-    const offset = await findEndOffset(dependencies, segment, mustBeGapless);
-    if (offset < endOffset) holes.push({ offset, endOffset });
+  const compacted: SegmentGap[] = [];
+  const segments = segmentBases
+    .flatMap((baseOffset, index) => {
+      const endOffset = segmentBases[index + 1];
+      return endOffset === undefined ? [] : [{ directory, baseOffset, endOffset }];
+    })
+    .filter(({ endOffset }) => endOffset > logStartOffset);
+  if (segments.length === 0) return { holes, compacted };
+  const listed = await loadCompactionGaps(disk, directory);
+  const trustedEndOffset = trustedEndOffsetOf(options, epochs);
+  const checkedEndOffset = Math.max(
+    recoveryPoint,
+    trustedEndOffset,
+    ...listed.map((gap) => gap.endOffset),
+  );
+  for (const segment of segments) {
+    const { baseOffset, endOffset } = segment;
+    const offset = await findEndOffset(dependencies, segment, baseOffset < checkedEndOffset);
+    if (offset === "placeholder") holes.push({ offset: baseOffset, endOffset });
+    if (offset === "placeholder" || offset === endOffset) continue;
+    const gap = { offset, endOffset };
+    if (includesGap(listed, gap) || endOffset <= trustedEndOffset) compacted.push(gap);
+    else if (offset < recoveryPoint) holes.push(gap);
   }
-  return holes;
+  await addCompactionGaps(disk, directory, compacted);
+  return { holes, compacted };
 }
 
 /**
- * Returns the base offsets of the segments as of the last compaction, or none if the log was never
- * compacted. If the log may have been compacted without a valid `segment-checkpoint`, for example by
- * Kafka, its present segments are checkpointed instead.
+ * Returns the offset up to which gaps are accepted because the log comes from Kafka, which does not
+ * list them. Kafka's leader epoch checkpoint has no checksum.
  */
-async function loadCompactedSegments(
-  disk: Disk,
-  { directory, config, cleanedOffset = 0 }: LogOptions,
-  { files, epochs }: SegmentEvidence,
-): Promise<readonly number[]> {
-  // Kafka writes its leader epoch checkpoint without a checksum.
-  const mayBeImported = epochs === null ? config.cleanupPolicy.compacts : !epochs.isVerified;
-  const stored = mayBeImported ? null : await readSegmentCheckpoint(disk, directory);
-  if (stored !== null && cleanedOffset <= (stored.at(-1) ?? 0)) return stored;
-  await checkpointSegments(disk, directory, files.segmentBases);
-  return files.segmentBases;
-}
-
-/** Reads `segment-checkpoint`. Returns an empty list if there is no such file, and null if it is corrupt. */
-async function readSegmentCheckpoint(disk: Disk, directory: string): Promise<number[] | null> {
-  const bytes = await readUnlessMissing(disk, `${directory}/${SEGMENT_CHECKPOINT}`);
-  try {
-    return bytes === null ? [] : decodeSegmentCheckpoint(bytes);
-  } catch (error) {
-    if (error instanceof CorruptFileError) return null;
-    throw error;
-  }
+function trustedEndOffsetOf(
+  { config, recoveryPoint = 0 }: LogOptions,
+  epochs: StoredEpochs | null,
+): number {
+  if (epochs === null || epochs.isVerified) return 0;
+  return config.cleanupPolicy.compacts ? Infinity : recoveryPoint;
 }
 
 interface SegmentRange {
@@ -173,29 +156,33 @@ interface SegmentRange {
 }
 
 /**
- * Returns the offset from which records are missing between a segment and the next one, or the next
- * one's base offset if none are. Corrupt batches do not count, since reads detect those.
+ * Returns the offset after a segment's last batch. Returns the next segment's base offset without
+ * `isChecked`, or if the segment ends with corrupt bytes, which reads detect.
  */
 async function findEndOffset(
   { disk, clock }: MissingSegmentsDependencies,
   { directory, baseOffset, endOffset }: SegmentRange,
-  mustBeGapless: boolean,
-): Promise<number> {
+  isChecked: boolean,
+): Promise<number | "placeholder"> {
   const file = await disk.open(`${directory}/${offsetFileName(baseOffset, ".log")}`);
   try {
     const endPosition = await file.size();
-    if (await isPlaceholder(file, endPosition)) return baseOffset;
-    if (!mustBeGapless) return endOffset;
+    if (await isPlaceholder(file, endPosition)) return "placeholder";
+    if (!isChecked) return endOffset;
     const range = { endPosition, minOffset: baseOffset, endOffset, checksCrc: true };
-    const scanFrom = (startPosition: number) =>
-      scanBatches({ file, clock }, { startPosition, ...range }, () => "continue");
     const indexPath = `${directory}/${offsetFileName(baseOffset, ".index")}`;
-    const position = await readLastIndexedPosition(disk, indexPath);
-    const isUsable = position > 0 && position < endPosition;
-    if (isUsable && (await scanFrom(position)).nextOffset === endOffset) return endOffset;
+    const startPosition = await readLastIndexedPosition(disk, indexPath);
+    if (startPosition > 0 && startPosition < endPosition) {
+      const tail = await scanBatches(
+        { file, clock },
+        { startPosition, ...range },
+        () => "continue",
+      );
+      if (tail.nextOffset === endOffset) return endOffset;
+    }
     // The index may be wrong, so only a scan of the whole segment proves a gap.
-    const { corruption, nextOffset } = await scanFrom(0);
-    return corruption === null ? nextOffset : endOffset;
+    const whole = { startPosition: 0, durableOffset: endOffset, ...range };
+    return (await scanSkippingCorruption({ file, clock }, whole, () => "continue")).nextOffset;
   } finally {
     await file.close();
   }

@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
-import { DiskError } from "../../base/disk.ts";
+import { DiskError, isNotFound } from "../../base/disk.ts";
 import { maxInt64, toWideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -26,6 +26,7 @@ export interface ReadableLog {
   readonly writtenEndOffset: number;
   readonly awaitsRepair: boolean;
   leaderEpochAt(offset: number): number;
+  markRemovedSegments(): Promise<void>;
   /**
    * Throws KafkaError KAFKA_STORAGE_ERROR if the log has failed, or NOT_LEADER_OR_FOLLOWER if it is
    * closed.
@@ -159,6 +160,7 @@ export class LogReads {
           throw new KafkaError("NOT_LEADER_OR_FOLLOWER", error.message, { cause: error });
         }
         if (!(error instanceof DiskError)) throw error;
+        if (isNotFound(error)) await this.#log.markRemovedSegments();
         // A segment may have been removed or replaced during the read. Retry on the current
         // segments.
         if (list !== this.#log.segments.list) continue;

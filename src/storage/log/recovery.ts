@@ -58,7 +58,7 @@ export interface RecoveredLog {
  * Loads a log from its directory, which may not exist, and repairs the effects of a crash.
  *
  * After a clean shutdown, only the tail of the last segment is checked. Otherwise all batches are
- * validated, starting at the segment that contains the recovery point. The log is truncated at the
+ * validated, starting at the last segment that begins below the recovery point. The log is truncated at the
  * first invalid batch at or above that point, unless the next segment continues the log without a
  * gap. Corruption below that point is kept and logged (rule `repair-from-replica`). The log never
  * ends below its log start offset.
@@ -143,17 +143,16 @@ async function prepareFiles(
   const { directory } = options;
   const list = async (): Promise<LogFiles> =>
     must(await listLogFiles(disk, directory), "the partition directory must exist");
-  const wasSwapInterrupted = await completeSwaps(dependencies, directory);
+  await completeSwaps(dependencies, directory);
   let files = await list();
   const stored = files.segmentBases.length > 0 ? await loadLeaderEpochs(disk, directory) : null;
   let recoveryPoint = inferRecoveryPoint(options, files);
   if (options.replicaRole !== undefined) {
-    const evidence = { files, epochs: stored, wasSwapInterrupted };
+    const evidence = { segmentBases: files.segmentBases, epochs: stored };
     const inferred = { ...options, recoveryPoint };
-    const holesEndOffset = await markMissingSegments(dependencies, inferred, evidence);
-    if (holesEndOffset > 0) files = await list();
-    // A placeholder must not be taken for a torn tail, which would truncate the segments after it.
-    recoveryPoint = Math.max(recoveryPoint, holesEndOffset);
+    const gapsEndOffset = await markMissingSegments(dependencies, inferred, evidence);
+    if (gapsEndOffset > 0) files = await list();
+    recoveryPoint = Math.max(recoveryPoint, gapsEndOffset);
   }
   reportMissing(logger, options, files);
   for (const name of files.strayNames) await removeFile(disk, `${directory}/${name}`);
@@ -162,11 +161,14 @@ async function prepareFiles(
 
 /**
  * Infers a recovery point if none was checkpointed. A clean shutdown fsyncs all segments, so
- * everything before the last segment is durable, and a gap there is not a torn tail.
+ * everything before the last segment is durable, and a gap there is not a torn tail. The same is
+ * assumed if the checkpoint was lost: a torn tail that is kept can be repaired, but truncated
+ * segments may have been the only copy.
  */
 function inferRecoveryPoint(options: LogOptions, { segmentBases }: LogFiles): number {
-  const { isClean = false, recoveryPoint = 0 } = options;
-  return isClean && recoveryPoint === 0 ? (segmentBases.at(-1) ?? 0) : recoveryPoint;
+  const { isClean = false, isRecoveryPointLost = false, recoveryPoint = 0 } = options;
+  const isInferred = recoveryPoint === 0 && (isClean || isRecoveryPointLost);
+  return isInferred ? (segmentBases.at(-1) ?? 0) : recoveryPoint;
 }
 
 /** One recovery run over the files of a log. */
@@ -361,8 +363,9 @@ class Recovery {
   }
 
   /**
-   * Chooses the segment at which the scan starts, normally the one that contains the recovery
-   * point, and the leader epochs to trust before it.
+   * Chooses the segment at which the scan starts, and the leader epochs to trust before it. That is
+   * normally the segment with the last record below the recovery point. It may have been rolled
+   * after that record's fsync, so its indexes and snapshot are not known to be durable.
    */
   async #chooseStart(stored: StoredEpochs | null): Promise<{
     readonly firstIndex: number;
@@ -370,7 +373,7 @@ class Recovery {
     readonly isVerified: boolean;
   }> {
     const { segmentBases } = this.#files;
-    const startOffset = Math.min(this.#recoveryPoint, this.#options.scanOffset ?? Infinity);
+    const startOffset = Math.min(this.#recoveryPoint - 1, this.#options.scanOffset ?? Infinity);
     const found = segmentBases.findLastIndex((base) => base <= startOffset);
     const firstIndex = Math.max(0, found);
     const firstBase = must(segmentBases[firstIndex], "the log must have a segment");

@@ -19,7 +19,7 @@ import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
 import type { ProducerState } from "../format/producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";
-import { MISSING_SEGMENT_PLACEHOLDER } from "../segment/corruption.ts";
+import { MISSING_SEGMENT_PLACEHOLDER, placeholderRange } from "../segment/corruption.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
 
 export interface LogStateDependencies extends SegmentDependencies {
@@ -177,6 +177,8 @@ export class LogState {
     const { active } = this.segments;
     if (!active.isCreated) return;
     if (active.sizeBytes > 0) await active.storeIndexes(true, true);
+    // Retention may have advanced the first leader epoch, which shows where the log starts.
+    await this.#syncFiles();
     // A clean start takes a missing `.txnindex` to mean that nothing was aborted, so the file's
     // directory entry must be durable too.
     if ((await active.abortedTransactions()).length > 0) await this.syncDirectory();
@@ -201,13 +203,8 @@ export class LogState {
     for (const segment of this.segments.list) {
       if (segment.sizeBytes !== MISSING_SEGMENT_PLACEHOLDER.length) continue;
       if (segment.corruptRanges.all.length > 0) continue;
-      segment.corruptRanges.add({
-        position: 0,
-        endPosition: segment.sizeBytes,
-        offset: segment.baseOffset,
-        endOffset: this.segments.endOffsetOf(segment, this.logEndOffset),
-        reason: "a segment is missing",
-      });
+      const endOffset = this.segments.endOffsetOf(segment, this.logEndOffset);
+      segment.corruptRanges.add(placeholderRange(segment.baseOffset, endOffset));
     }
   }
 

@@ -126,13 +126,14 @@ export async function replaceWithEmptySegment(
   segments: readonly Segment[],
   offset: number,
 ): Promise<void> {
+  // The leader epochs must go first, or recovery would report the deleted segments as missing.
+  await removeFile(disk, `${directory}/${EPOCH_CHECKPOINT}`);
+  await disk.syncDir(directory);
   for (const { baseOffset } of segments.toReversed()) {
     await removeSegmentFiles(disk, directory, baseOffset);
   }
   for (const name of await disk.list(directory)) {
-    if (name.endsWith(".snapshot") || name === EPOCH_CHECKPOINT) {
-      await removeFile(disk, `${directory}/${name}`);
-    }
+    if (name.endsWith(".snapshot")) await removeFile(disk, `${directory}/${name}`);
   }
   const path = `${directory}/${offsetFileName(offset, ".log")}`;
   const file = await disk.open(path, { create: true, truncate: true });

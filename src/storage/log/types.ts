@@ -111,6 +111,8 @@ export interface LogOptions {
   readonly isClean?: boolean;
   /** The checkpointed recovery point: everything below it is known to be durable. Default: 0. */
   readonly recoveryPoint?: number;
+  /** Whether the checkpoint file with the recovery point is missing or corrupt. Default: false. */
+  readonly isRecoveryPointLost?: boolean;
   /**
    * Forces recovery to scan from this offset, even if it is below the recovery point. Default: the
    * recovery point.
@@ -142,8 +144,8 @@ export interface LogOptions {
    */
   readonly beforeTruncation?: (limits: TruncationLimits) => Promise<void>;
   /**
-   * Called before the oldest segments are deleted, once the log start offset has passed them. For a
-   * replicated log it must checkpoint that offset, or recovery would report them as missing.
+   * Called before the oldest segments are deleted, once the log start offset has passed them. It
+   * must checkpoint that offset, or recovery would report them as missing.
    */
   readonly beforeDeletion?: () => Promise<void>;
   /**

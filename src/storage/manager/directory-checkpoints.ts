@@ -70,6 +70,13 @@ export class DirectoryCheckpoints {
    * of the loss, so they stay in the files until `forgetMissing`.
    */
   readonly #missing = new Map<string, Partition>();
+  /**
+   * Whether the recovery point checkpoint was missing or corrupt at startup. Its absence is the only
+   * evidence that logs may have lost records, so it is not written until `forgetMissing`.
+   */
+  #areRecoveryPointsLost = false;
+  /** Whether `lowerHighWatermark` has changed an entry that is not written yet. */
+  #hasLoweredHighWatermarks = false;
   readonly #mailbox = new Mailbox();
   /**
    * The last content written to each file. Null after a failed write, when the content on disk is
@@ -88,14 +95,19 @@ export class DirectoryCheckpoints {
     this.#directory = directory;
   }
 
+  /** Durably writes the recovery point checkpoint of a new log directory, which must never lack it. */
+  create(): Promise<void> {
+    return this.#write("recovery-point-offset-checkpoint");
+  }
+
   /** Loads the checkpoint files. Call it after the directory's partitions have been listed. */
   async load(): Promise<void> {
     const absent = new Map<string, Partition>();
     for (const name of CHECKPOINTS) {
-      const bytes = await readUnlessMissing(this.#dependencies.disk, this.#pathOf(name));
-      if (bytes === null) continue;
-      this.#written.set(name, bytes);
-      for (const entry of this.#decode(name, bytes)) {
+      const entries = await this.#read(name);
+      if (name === "recovery-point-offset-checkpoint")
+        this.#areRecoveryPointsLost = entries === null;
+      for (const entry of entries ?? []) {
         const key = keyOf(entry);
         this.#valuesOf(name).set(key, entry);
         if (!this.#directory.partitions.has(key)) absent.set(key, entry);
@@ -113,9 +125,20 @@ export class DirectoryCheckpoints {
     return [...this.#missing.values()];
   }
 
-  /** Turns the entries of one missing partition, or of all, into stale entries. */
-  forgetMissing(keys: readonly string[] = [...this.#missing.keys()]): void {
-    for (const key of keys) if (this.#missing.delete(key)) this.remove(key);
+  /** Whether the recovery points are lost, so that no log here is known to be complete. */
+  get areRecoveryPointsLost(): boolean {
+    return this.#areRecoveryPointsLost;
+  }
+
+  /** Turns the entries of a partition into stale entries, if it is missing. */
+  forgetIfMissing(key: string): void {
+    if (this.#missing.delete(key)) this.remove(key);
+  }
+
+  /** Discards the evidence of lost files, once the controller knows of the loss. */
+  forgetMissing(): void {
+    for (const key of this.#missing.keys()) this.forgetIfMissing(key);
+    this.#areRecoveryPointsLost = false;
   }
 
   /** Returns the highest offset that the partition's log is known to have reached. */
@@ -133,11 +156,13 @@ export class DirectoryCheckpoints {
   /** Returns the checkpointed offsets with which to open the partition's log. */
   forOpening(partition: Partition): {
     readonly recoveryPoint: number;
+    readonly isRecoveryPointLost: boolean;
     readonly logStartOffset: number;
     readonly cleanedOffset: number;
   } {
     return {
       recoveryPoint: this.offsetOf("recovery-point-offset-checkpoint", partition) ?? 0,
+      isRecoveryPointLost: this.#areRecoveryPointsLost,
       logStartOffset: this.offsetOf("log-start-offset-checkpoint", partition) ?? 0,
       cleanedOffset: this.offsetOf("cleaner-offset-checkpoint", partition) ?? 0,
     };
@@ -161,6 +186,22 @@ export class DirectoryCheckpoints {
         }
         await this.#write(name);
       }
+    });
+  }
+
+  /**
+   * Durably lowers the partition's high watermark. Concurrent calls share one write, because a power
+   * loss can shorten many logs at once.
+   */
+  async lowerHighWatermark({ topic, partitionIndex }: Partition, offset: number): Promise<void> {
+    const name = "replication-offset-checkpoint";
+    const entry = { topic, partitionIndex, offset };
+    this.#valuesOf(name).set(keyOf(entry), entry);
+    this.#hasLoweredHighWatermarks = true;
+    await this.#mailbox.run(async () => {
+      if (!this.#hasLoweredHighWatermarks && this.#written.get(name) !== null) return;
+      this.#hasLoweredHighWatermarks = false;
+      await this.#write(name);
     });
   }
 
@@ -200,9 +241,9 @@ export class DirectoryCheckpoints {
     for (const values of this.#entries.values()) if (values.delete(key)) this.#staleKeys.add(key);
   }
 
-  /** Whether a checkpoint file still has an entry for an earlier log with this directory name. */
+  /** Whether there was, or may have been, an earlier log with this directory name. */
   isStale(key: string): boolean {
-    return this.#staleKeys.has(key) || this.#missing.has(key);
+    return this.#staleKeys.has(key) || this.#missing.has(key) || this.#areRecoveryPointsLost;
   }
 
   /**
@@ -227,7 +268,9 @@ export class DirectoryCheckpoints {
     await this.write("replication-offset-checkpoint", (log, { topic, partitionIndex }) => {
       const highWatermark = highWatermarkOf(topic, partitionIndex) ?? log.safeEndOffset;
       log.pruneCompletedTransactions(highWatermark);
-      return highWatermark;
+      // A follower's high watermark can cover batches that it has not stored yet. After a crash, that
+      // would look like a loss of committed records.
+      return Math.min(highWatermark, log.safeEndOffset);
     });
     await this.write("recovery-point-offset-checkpoint", (log) => log.flushedEndOffset);
   }
@@ -261,17 +304,21 @@ export class DirectoryCheckpoints {
     return this.#mailbox.close();
   }
 
-  #decode(name: CheckpointName, bytes: Buffer): readonly PartitionOffset[] {
+  /** Returns the entries of a checkpoint file, or null if it is missing or corrupt. */
+  async #read(name: CheckpointName): Promise<readonly PartitionOffset[] | null> {
+    const { disk, logger } = this.#dependencies;
+    const bytes = await readUnlessMissing(disk, this.#pathOf(name));
+    if (bytes === null) return null;
+    this.#written.set(name, bytes);
     try {
       return decodeOffsetCheckpoint(bytes);
     } catch (error) {
       if (!(error instanceof CorruptFileError)) throw error;
-      // Losing a checkpoint only makes recovery scan more.
-      this.#dependencies.logger.warn(
+      logger.warn(
         { file: this.#pathOf(name), reason: error.message },
         "Checkpoint file is corrupt; ignoring it",
       );
-      return [];
+      return null;
     }
   }
 
@@ -291,6 +338,7 @@ export class DirectoryCheckpoints {
   }
 
   async #write(name: CheckpointName): Promise<void> {
+    if (name === "recovery-point-offset-checkpoint" && this.#areRecoveryPointsLost) return;
     const content = encodeOffsetCheckpoint([...this.#valuesOf(name).values()]);
     if (this.#written.get(name)?.equals(content) === true) return;
     this.#written.set(name, null);

@@ -5,7 +5,7 @@ import {
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA,
-  SEGMENT_CHECKPOINT,
+  GAP_CHECKPOINT,
   SEGMENT_SUFFIXES,
 } from "../format/file-names.ts";
 import type { Log } from "../log/log.ts";
@@ -171,7 +171,7 @@ export class LogCopy {
 function shouldCopy(name: string): boolean {
   return (
     name === EPOCH_CHECKPOINT ||
-    name === SEGMENT_CHECKPOINT ||
+    name === GAP_CHECKPOINT ||
     SEGMENT_SUFFIXES.some((suffix) => offsetOfFileName(name, suffix) !== null)
   );
 }

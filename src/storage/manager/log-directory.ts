@@ -198,6 +198,7 @@ export class LogDirectory {
     // The process that created this directory or an ancestor may have crashed before fsyncing it.
     // This is the last chance, because the step is skipped once `meta.properties` exists.
     await syncParents(disk, this.path);
+    await this.checkpoints.create();
     await replaceFile(disk, `${this.path}/${META_PROPERTIES}`, encodeMetaProperties(meta));
     this.#meta = meta;
     logger.info({ directory: this.path, clusterId }, "Formatted new log directory");

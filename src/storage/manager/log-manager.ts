@@ -3,6 +3,7 @@ import type { DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
+import type { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { createCleaner } from "./directory-cleaning.ts";
 import { DirectoryHealth, type DirectoryLog, storageError } from "./directory-health.ts";
 import {
@@ -97,6 +98,7 @@ export class LogManager {
   #roleOf: ReplicaRoleSource = () => undefined;
   #onRecovered: () => void = () => undefined;
   #onCorruption: (id: PartitionId) => void = () => undefined;
+  #onLoss: (id: PartitionId) => Promise<void> = () => Promise.resolve();
   /** Logs in these directories that another component opened, namely the metadata log. */
   readonly #adopted = new Map<LogDirectory, DirectoryLog>();
   readonly #recoveryReport: RecoveryReport;
@@ -258,6 +260,15 @@ export class LogManager {
   }
 
   /**
+   * Sets the callback for a log that may have lost committed records (rule
+   * `local-loss-stays-local`). `openLog` waits for it before it erases the evidence, and fails if it
+   * rejects.
+   */
+  setLossListener(onLoss: (id: PartitionId) => Promise<void>): void {
+    this.#onLoss = onLoss;
+  }
+
+  /**
    * Registers a log that another component opened in one of the directories, so that it fails and
    * recovers with that directory.
    */
@@ -348,15 +359,6 @@ export class LogManager {
         const key = partitionDirectoryName(topic, partitionIndex);
         return !this.#directories.some((other) => other !== directory && other.partitions.has(key));
       }),
-    );
-  }
-
-  /** Returns the open logs in which the batches of some durable offsets are absent. */
-  logsWithMissingRecords(): readonly StoredPartition[] {
-    return this.#directories.flatMap(({ logs, partitions }) =>
-      [...logs].flatMap(([key, log]) =>
-        log.corruptRanges.some(isMissingRange) ? (partitions.get(key) ?? []) : [],
-      ),
     );
   }
 
@@ -474,10 +476,12 @@ export class LogManager {
     // directories.
     chosen.partitions.set(key, id);
     const log = await this.#health.guard(chosen, async () => {
-      chosen.checkpoints.forgetMissing([key]);
+      chosen.checkpoints.forgetIfMissing(key);
       await chosen.checkpoints.dropStale();
       const args = this.#openArguments(chosen, key, id, config);
-      return isNew ? Log.create(...args) : await Log.open(...args);
+      const opened = isNew ? Log.create(...args) : await Log.open(...args);
+      await handleLoss(opened, id, chosen.checkpoints, this.#onLoss);
+      return opened;
     });
     if (log === null) throw storageError(chosen);
     chosen.addLog(key, log);
@@ -511,7 +515,6 @@ export class LogManager {
         topicId: id.topicId,
         replicaRole: this.#roleOf(id),
         beforeDeletion: async () => {
-          if ((this.#roleOf(id) ?? "sole") === "sole") return;
           // The deletion goes ahead even if the disk is too full for the checkpoint.
           await this.#health.guard(directory, () => directory.checkpoints.writeStartOffsets());
         },
@@ -654,6 +657,29 @@ export class LogManager {
 }
 
 /**
+ * Calls `onLoss` if a log that was just opened may lack committed records. Then lowers a high
+ * watermark above its end, which after another crash would make the new records at those offsets
+ * look committed. Closes the log and rethrows if either step fails.
+ */
+async function handleLoss(
+  log: Log,
+  id: PartitionId,
+  checkpoints: DirectoryCheckpoints,
+  onLoss: (id: PartitionId) => Promise<void>,
+): Promise<void> {
+  const { logEndOffset, corruptRanges } = log;
+  const isShort = logEndOffset < (checkpoints.offsetOf("replication-offset-checkpoint", id) ?? 0);
+  if (!isShort && !checkpoints.areRecoveryPointsLost && !corruptRanges.some(isMissingRange)) return;
+  try {
+    await onLoss(id);
+    if (isShort) await checkpoints.lowerHighWatermark(id, logEndOffset);
+  } catch (error) {
+    await log.close();
+    throw error;
+  }
+}
+
+/**
  * Recovers and cleanly closes a log that the broker has not opened because its topic is unknown, so
  * that it does not prevent the next clean shutdown. Throws DiskError.
  */
@@ -669,6 +695,8 @@ async function recoverUnopened(
     {
       directory: `${directory.path}/${key}`,
       config: DEFAULT_LOG_CONFIG,
+      // Without a role, recovery would not recognize placeholders and the gaps of compaction.
+      replicaRole: "sole",
       ...directory.checkpoints.forOpening(stored),
     },
   );

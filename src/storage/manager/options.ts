@@ -50,7 +50,7 @@ export interface LogManagerOptions {
   /** The log cleaner's config. Omit it to disable compaction (log.cleaner.enable=false). */
   readonly cleaner?: LogCleanerOptions;
   /**
-   * Whether the checkpoints keep the entries of `vanishedLogs` until `finishStart`, so that a crash
+   * Whether the checkpoints keep the evidence of lost files until `finishStart`, so that a crash
    * before the owner has reported the loss does not hide it. Default: false.
    */
   readonly remembersVanishedLogs?: boolean;

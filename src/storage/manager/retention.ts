@@ -147,6 +147,8 @@ export class Retention {
   }
 
   async #applyTo({ log, highWatermark }: RetainedLog): Promise<void> {
+    // Old segments are rarely read, so nothing else may notice that one is gone.
+    await log.markRemovedSegments();
     const segments = await log.segmentSummaries();
     const observations = this.#observe(log, segments);
     const nowMs = this.#clock.nowMs();

@@ -17,7 +17,7 @@ import {
 import { BatchSource, CHUNK_BYTES } from "./batch-source.ts";
 
 /** Largest offset, relative to the segment's base offset, that an index entry can hold. */
-const MAX_RELATIVE_OFFSET = 0x7fffffff;
+export const MAX_RELATIVE_OFFSET = 0x7fffffff;
 /** Number of batches processed between clock reads. */
 const BATCHES_PER_CLOCK_CHECK = 64;
 

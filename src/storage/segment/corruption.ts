@@ -30,6 +30,12 @@ export const MISSING_SEGMENT_PLACEHOLDER = Buffer.from(
   "utf8",
 );
 
+/** Returns the corrupt range of a placeholder that stands in for the given offsets. */
+export function placeholderRange(offset: number, endOffset: number): CorruptRange {
+  const endPosition = MISSING_SEGMENT_PLACEHOLDER.length;
+  return { position: 0, endPosition, offset, endOffset, reason: "a segment is missing" };
+}
+
 /** Whether the batches of a corrupt range are absent from the disk, as opposed to unreadable. */
 export function isMissingRange({ position, endPosition }: CorruptRange): boolean {
   const isPlaceholder = position === 0 && endPosition === MISSING_SEGMENT_PLACEHOLDER.length;

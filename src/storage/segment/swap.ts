@@ -107,13 +107,12 @@ export async function removeCleaned(
  * Completes or rolls back segment swaps that a crash interrupted. This is the first step of
  * recovery. A committed swap is completed, the files of an uncommitted one are deleted, and so are
  * segments that were waiting for deletion. Afterwards no file ends in `.cleaned`, `.swap` or
- * `.deleted`. It is safe to crash and repeat this at any point. Returns whether a swap was
- * completed. Throws DiskError.
+ * `.deleted`. It is safe to crash and repeat this at any point. Throws DiskError.
  */
 export async function completeSwaps(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
   directory: string,
-): Promise<boolean> {
+): Promise<void> {
   const names = await disk.list(directory);
   const remove = async (isGone: (name: string) => boolean): Promise<void> => {
     for (const name of names.filter(isGone)) await removeFile(disk, `${directory}/${name}`);
@@ -136,7 +135,6 @@ export async function completeSwaps(
   }
   // Delete the indexes of uncommitted swaps. Those of committed swaps have already been renamed.
   await remove((name) => name.endsWith(SWAP_SUFFIX));
-  return committed.length > 0;
 }
 
 /**

@@ -13,6 +13,7 @@ import {
 } from "../../protocol/records/batch.ts";
 import { decompressBatch, iterateBatchRecords } from "../../protocol/records/record.ts";
 import { type BatchVisitor, scanBatches, BatchTimeSlice } from "./batch-scanner.ts";
+import { isMissingRange } from "./corruption.ts";
 import type { Segment, SegmentView } from "./segment.ts";
 import type { TimestampOffset } from "../format/time-index.ts";
 
@@ -61,6 +62,7 @@ export async function findFirstAtOrAfter(
     const found = await withRebuild(segment, (view) =>
       searchSegment(dependencies, segment, view, timestampMs, range),
     );
+    throwIfMissing(segment, { ...range, endOffset: found?.offset ?? range.endOffset });
     if (found !== null) return found;
   }
   return null;
@@ -86,6 +88,19 @@ export async function findMaxTimestamp(
     if (found !== null) best = found;
   }
   return best;
+}
+
+/**
+ * Throws KafkaError CORRUPT_MESSAGE if the segment lacks records in the range. One of them may be the
+ * first match, and a consumer that seeks to a later one would skip them unnoticed.
+ */
+function throwIfMissing(segment: Segment, { startOffset, endOffset }: SearchRange): void {
+  const missing = segment.corruptRanges.all.find(
+    (range) => isMissingRange(range) && range.offset < endOffset && range.endOffset > startOffset,
+  );
+  if (missing === undefined) return;
+  const offsets = `${missing.offset} to ${missing.endOffset - 1}`;
+  throw new KafkaError("CORRUPT_MESSAGE", `${segment.directory}: offsets ${offsets} are missing`);
 }
 
 function segmentsIn(segments: readonly Segment[], range: SearchRange): Segment[] {

@@ -62,8 +62,11 @@ export class Machine {
     return copy;
   }
 
-  openLogs(): Promise<LogManager> {
-    return LogManager.open(this, { logDirs: [LOG_DIR], nodeId: NODE_ID, clusterId: null });
+  async openLogs(): Promise<LogManager> {
+    const options = { logDirs: [LOG_DIR], nodeId: NODE_ID, clusterId: null };
+    const logs = await LogManager.open(this, options);
+    logs.setReplicaRoleSource(() => "leader");
+    return logs;
   }
 
   openRaft(logs: LogManager): Promise<RaftDriver> {

@@ -87,6 +87,8 @@ export class Node {
       { ...shared, random, offload: OFFLOAD },
       { logDirs: setup.logDirs, nodeId: NODE_ID, clusterId: CLUSTER_ID, cleaner: CLEANER },
     );
+    // As for a replicated partition, recovery looks for missing segments, and must find none.
+    manager.setReplicaRoleSource(() => "leader");
     const [first] = manager.directories;
     if (!setup.hasMetadata || first === undefined) return new Node(setup, manager, null);
     const raft = await RaftDriver.open(

@@ -7,6 +7,7 @@ import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { parsePartitionDirectoryName } from "../../../src/storage/format/file-names.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import type { PartitionId } from "../../../src/storage/manager/log-manager.ts";
+import { isMissingRange } from "../../../src/storage/segment/corruption.ts";
 import { readViolations, readLog } from "./reads.ts";
 import { Transactions } from "./transactions.ts";
 import {
@@ -207,6 +208,12 @@ async function readAll(logs: Logs): Promise<Pick<Outcome, "violations" | "logs">
     if (log.failure !== null) {
       violations.push(
         `corruption-is-not-torn-tail: ${key} is offline after a power loss: ${log.failure.message}`,
+      );
+      continue;
+    }
+    if (log.corruptRanges.some(isMissingRange)) {
+      violations.push(
+        `local-loss-stays-local: a crash makes ${key} look as if it had lost segments`,
       );
       continue;
     }

@@ -158,6 +158,7 @@ export class Machine {
         { logDirs: DIRECTORIES, nodeId: 1, clusterId: null, cleaner: CLEANER },
       );
       closers.push(() => manager.close(null));
+      manager.setReplicaRoleSource(() => "leader");
       const raft = await RaftDriver.open(
         { disk, clock, logger, timers, random },
         {

@@ -61,9 +61,13 @@ const leaderOf = (world: ClusterWorld) => must(world.partitionLeader(PARTITION),
 
 /** Writes one segment with the given keys on every running replica. */
 async function writeSegment(world: ClusterWorld, keys: readonly string[]): Promise<void> {
+  for (const node of world.brokers) if (node.isRunning) logOf(world, node).rollSegment();
+  await write(world, keys);
+}
+
+async function write(world: ClusterWorld, keys: readonly string[]): Promise<void> {
   const partition = world.replica(leaderOf(world), PARTITION);
   if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
-  for (const node of world.brokers) if (node.isRunning) logOf(world, node).rollSegment();
   for (const key of keys) {
     const records = [{ key: Buffer.from(key), value: Buffer.from("value") }];
     const batch = buildBatch({ records, timestampMs: world.clock.wallMs });
@@ -166,6 +170,56 @@ describe("a partition", { timeout: 60_000 }, () => {
       await lose(last, "a middle segment");
       for (const node of world.brokers) world.start(node);
       await expectEverywhere(world, [...ALL_OFFSETS, 8]);
+    }));
+
+  test.each(Object.keys(LOSSES) as LossName[])(
+    "loses nothing if its last ISR member loses %s and all checkpoints",
+    (loss) =>
+      run({ "min.insync.replicas": "1" }, async (world) => {
+        await fill(world);
+        const last = leaderOf(world);
+        for (const node of world.brokers) if (node !== last) await node.stop();
+        await last.stop();
+        await lose(last, loss);
+        const { durable } = last.disk;
+        for (const path of [...durable.files().keys()]) {
+          const isLost = path.endsWith("-checkpoint") && !path.includes("__cluster_metadata");
+          if (isLost) await durable.remove(path);
+        }
+        await last.start();
+        await world.sleep(2_000);
+        expect(world.partition(PARTITION)).toMatchObject({ leader: -1 });
+        for (const node of world.brokers) if (node !== last) world.start(node);
+        await expectEverywhere(world, ALL_OFFSETS);
+      }),
+  );
+
+  test("keeps the unsynced records that only its last ISR member has lost", () =>
+    run({ "min.insync.replicas": "1", "flush.messages": "1000" }, async (world) => {
+      await fill(world);
+      // A roll fsyncs the log, so write the last record after that has finished.
+      await writeSegment(world, []);
+      await world.sleep(500);
+      await write(world, ["e1"]);
+      const last = leaderOf(world);
+      for (const node of world.brokers) if (node !== last) await node.stop();
+      await world.sleep(500);
+      expect(logOf(world, last).flushedEndOffset).toBe(8);
+      await lose(last, "its last segment");
+      await last.start();
+      await world.sleep(2_000);
+      expect(world.partition(PARTITION)).toMatchObject({ leader: -1 });
+      for (const node of world.brokers) if (node !== last) world.start(node);
+      await expectEverywhere(world, [...ALL_OFFSETS, 8]);
+    }));
+
+  test("repairs a segment that is removed while the broker runs", () =>
+    run({}, async (world) => {
+      await fill(world);
+      const node = leaderOf(world);
+      await node.process!.faults.remove(logOf(world, node).segments.list[1]!.path(".log"));
+      await until(world, () => world.partition(PARTITION)!.leader !== node.id, "it has resigned");
+      await expectEverywhere(world, ALL_OFFSETS);
     }));
 
   test("repairs a missing segment that had been compacted", () =>

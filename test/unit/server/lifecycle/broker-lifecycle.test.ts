@@ -53,7 +53,7 @@ async function registered() {
     directoryOf: () => null,
     lostLogs: {
       vanishedLogs: () => [],
-      logsWithMissingRecords: () => [],
+      setLossListener: () => undefined,
       deleteLog: () => Promise.resolve(),
     },
     storedPartitions: {

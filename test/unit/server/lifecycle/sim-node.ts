@@ -201,7 +201,7 @@ export async function startNode(
     directoryOf: over.directoryOf ?? (() => null),
     lostLogs: {
       vanishedLogs: () => [],
-      logsWithMissingRecords: () => [],
+      setLossListener: () => undefined,
       deleteLog: () => Promise.resolve(),
     },
     storedPartitions: over.storedPartitions ?? {

@@ -484,6 +484,12 @@ describe("segments", () => {
 });
 
 describe("replaceSegments", () => {
+  const never = {
+    nextOffset: 6,
+    corruptRanges: [],
+    swapFiles: (): Promise<never> => Promise.reject(new Error("must not be called")),
+  };
+
   test("blocks reads during the swap and serves the new segment afterwards", async () => {
     const { log, disk } = await filled(10);
     // Pretend that compaction removed the batch at offset 1.
@@ -492,13 +498,15 @@ describe("replaceSegments", () => {
     const until = new Promise<void>((resolve) => {
       release = resolve;
     });
-    const replacing = log.rewriter.replaceSegments(log.segments.list.slice(0, 2), async () => {
+    const swapFiles = async (): Promise<string[]> => {
       await until;
       disk.put(file(0, ".log"), kept);
       for (const suffix of [".index", ".timeindex"]) await disk.remove(file(0, suffix));
       await disk.rename(file(3, ".log"), file(3, ".log.deleted"));
       return [file(3, ".log.deleted")];
-    });
+    };
+    const old = log.segments.list.slice(0, 2);
+    const replacing = log.rewriter.replaceSegments(old, { ...never, swapFiles });
     await settle();
     const reading = log.read({ offset: 1, endOffset: 10, maxBytes: 10_000, minOneBatch: true });
     await settle();
@@ -514,7 +522,6 @@ describe("replaceSegments", () => {
     const { log } = await filled(10);
     const segments = new Map(log.segments.list.map((each) => [each.baseOffset, each]));
     await log.removeSegmentsBelow(3, "test");
-    const never = (): Promise<never> => Promise.reject(new Error("must not be called"));
     for (const bases of [[0, 3], [3, 9], [9], [6, 9]]) {
       const old = bases.map((base) => segments.get(base)!);
       expect(await log.rewriter.replaceSegments(old, never), String(bases)).toBe(false);
@@ -525,7 +532,6 @@ describe("replaceSegments", () => {
     const { log } = await filled(10);
     const old = log.segments.list.slice(0, 2);
     void log.truncateTo(9);
-    const never = (): Promise<never> => Promise.reject(new Error("must not be called"));
     expect(await log.rewriter.replaceSegments(old, never)).toBe(false);
     expect(log.segmentBaseOffsets.slice(0, 2)).toEqual([0, 3]);
   });

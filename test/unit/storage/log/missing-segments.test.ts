@@ -1,8 +1,12 @@
 import { describe, expect, test } from "vitest";
+import { readMissing } from "../../../../src/replica/missing-batches.ts";
+import { InlineOffload } from "../../../../src/server/process/offload.ts";
+import { repairLog } from "../../../../src/storage/cleaner/log-repair.ts";
+import type { FetchMissing } from "../../../../src/storage/cleaner/segment-repair.ts";
 import { encodeEpochCheckpoint } from "../../../../src/storage/format/checkpoint.ts";
 import { offsetFileName } from "../../../../src/storage/format/file-names.ts";
 import type { Log, LogOptions } from "../../../../src/storage/log/log.ts";
-import { checkpointSegments } from "../../../../src/storage/log/missing-segments.ts";
+import { addCompactionGaps } from "../../../../src/storage/log/compaction-gaps.ts";
 import {
   batchOf,
   checkpointText,
@@ -31,6 +35,22 @@ async function logWithout(...baseOffsets: readonly number[]) {
       await world.disk.remove(`${DIRECTORY}/${name}`);
   }
   return world;
+}
+
+const EPOCHS = `${DIRECTORY}/leader-epoch-checkpoint`;
+const segmentAt = (offset: number): string => `${DIRECTORY}/${offsetFileName(offset, ".log")}`;
+
+/** Returns a function that fetches from another replica, which lacks the given segments. */
+async function replicaWithout(...baseOffsets: readonly number[]): Promise<FetchMissing> {
+  const log = await (await logWithout(...baseOffsets)).open(COMPACTED, { isClean: true });
+  return (range, offset) =>
+    readMissing(log, { topicId: "" as never, partitionIndex: 0, range, offset });
+}
+
+function flipBit({ disk }: ReturnType<typeof logWorld>, path: string): void {
+  const bytes = disk.content(path);
+  bytes[70]! ^= 1;
+  disk.put(path, bytes);
 }
 
 const holesOf = (log: Log) => log.corruptRanges.map(({ offset, endOffset }) => [offset, endOffset]);
@@ -70,6 +90,63 @@ describe.each([
     }
   });
 
+  test.each([0, 4])(
+    "finds segment %i missing without the leader epoch checkpoint",
+    async (base) => {
+      const { open, disk } = await logWithout(base);
+      await disk.remove(EPOCHS);
+      const log = await open(config, CLEAN);
+      expect([log.logStartOffset, holesOf(log)]).toEqual([0, [[base, base + 4]]]);
+    },
+  );
+
+  test("keeps the later segments after a crash if all checkpoints are lost", async () => {
+    const { open, disk } = await logWithout(4);
+    await disk.remove(EPOCHS);
+    const log = await open(config, { replicaRole: "follower", isRecoveryPointLost: true });
+    expect([log.logEndOffset, holesOf(log)]).toEqual([16, [[4, 8]]]);
+  });
+
+  test("keeps the later segments if the recovery point is inside the hole", async () => {
+    const { open } = await logWithout(4);
+    const log = await open(config, { replicaRole: "follower", recoveryPoint: 6 });
+    expect([log.logEndOffset, holesOf(log)]).toEqual([16, [[4, 8]]]);
+  });
+
+  test("finds the hole after a segment with a corrupt batch", async () => {
+    const world = await logWithout(4);
+    flipBit(world, segmentAt(0));
+    expect(holesOf(await world.open(config, CLEAN))).toContainEqual([4, 8]);
+  });
+
+  test("is repaired if the log start offset is inside a missing batch", async () => {
+    const { open, dependencies } = await logWithout(0);
+    const log = await open(config, { ...CLEAN, logStartOffset: 1 });
+    await repairLog(dependencies, log, await replicaWithout());
+    expect([log.logStartOffset, holesOf(log)]).toEqual([1, []]);
+    expect(await readAll(log)).toHaveLength(8);
+  });
+
+  test("fails a lookup by timestamp that would skip the hole", async () => {
+    const log = await (await logWithout(0)).open(config, CLEAN);
+    const lookup = log.findByTimestamp(0n, 16, await InlineOffload.open());
+    await expect(lookup).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+  });
+
+  test.each(["a read", "a periodic check"])(
+    "notices a removal while it is open, by %s",
+    async (by) => {
+      const { open, disk, dependencies } = await logWithout();
+      const log = await open(config, CLEAN);
+      await disk.remove(segmentAt(4));
+      if (by === "a periodic check") await log.markRemovedSegments();
+      else await expect(readAll(log)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+      expect(holesOf(log)).toEqual([[4, 8]]);
+      await repairLog(dependencies, log, await replicaWithout());
+      expect(await readAll(log)).toHaveLength(8);
+    },
+  );
+
   test("remembers the hole after a truncation above it", async () => {
     const log = await (await logWithout(4)).open(config, CLEAN);
     await log.truncateTo(14);
@@ -96,30 +173,60 @@ test("segments below the checkpointed log start offset are not missing", async (
   expect([holesOf(log), logged]).toEqual([[], []]);
 });
 
+test("a missing tail stays known when only a corrupt batch before it is repaired", async () => {
+  const world = await logWithout(12);
+  flipBit(world, segmentAt(8));
+  const log = await world.open({}, CLEAN);
+  await expect(readAll(log)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+  await repairLog(world.dependencies, log, await replicaWithout(12));
+  expect(holesOf(log)).toEqual([[12, 16]]);
+  await log.close();
+  expect(holesOf(await world.open({}, CLEAN))).toEqual([[12, 16]]);
+});
+
 describe("an offset gap in a compacted log", () => {
-  const COMPACTED_TO_12 = { ...CLEAN, cleanedOffset: 12 };
+  /** Returns a log in which compaction has removed offsets 4 to 7. */
+  async function compacted() {
+    const world = await logWithout(4);
+    await addCompactionGaps(world.disk, DIRECTORY, [{ offset: 4, endOffset: 8 }]);
+    return world;
+  }
 
-  test("is not a hole if compaction merged the segment into its predecessor", async () => {
-    const { open, disk } = await logWithout(4);
-    await checkpointSegments(disk, DIRECTORY, [0, 8, 12]);
-    expect(holesOf(await open(COMPACTED, COMPACTED_TO_12))).toEqual([]);
-  });
-
-  test("is a hole if the segment existed after the last compaction", async () => {
-    const { open, disk } = await logWithout(4);
-    await checkpointSegments(disk, DIRECTORY, [0, 4, 8, 12]);
-    expect(holesOf(await open(COMPACTED, COMPACTED_TO_12))).toEqual([[4, 8]]);
-  });
-
-  test("is not a hole if the log was compacted without a segment checkpoint", async () => {
+  test("is a hole unless compaction is known to have left it", async () => {
     const { open } = await logWithout(4);
-    expect(holesOf(await open(COMPACTED, COMPACTED_TO_12))).toEqual([]);
+    expect(holesOf(await open(COMPACTED, { ...CLEAN, cleanedOffset: 12 }))).toEqual([[4, 8]]);
+  });
+
+  test("is not a hole if a repair copied it from another replica", async () => {
+    const { open, dependencies } = await logWithout(4);
+    const log = await open(COMPACTED, CLEAN);
+    await repairLog(dependencies, log, await replicaWithout(4));
+    await log.close();
+    expect(holesOf(await open(COMPACTED, CLEAN))).toEqual([]);
+  });
+
+  test("does not end the log after a crash without a recovery point", async () => {
+    const log = await (await compacted()).open(COMPACTED, { replicaRole: "follower" });
+    expect([log.logEndOffset, holesOf(log)]).toEqual([16, []]);
+  });
+
+  test("is a hole if its offsets were written again after a truncation", async () => {
+    const { open, disk } = await compacted();
+    const log = await open(COMPACTED, CLEAN);
+    await log.truncateTo(4);
+    for (let index = 0; index < 3; index += 1) {
+      log.rollSegment();
+      log.append(batchOf(4), CLIENT);
+    }
+    await log.close();
+    await disk.remove(segmentAt(4));
+    expect(holesOf(await open(COMPACTED, CLEAN))).toEqual([[4, 8]]);
   });
 
   test("is not a hole on any start if the log was copied from Kafka", async () => {
     const { open, disk } = await logWithout(4);
     const epochs = checkpointText(encodeEpochCheckpoint([{ epoch: 0, startOffset: 0 }]));
-    disk.put(`${DIRECTORY}/leader-epoch-checkpoint`, Buffer.from(epochs));
+    disk.put(EPOCHS, Buffer.from(epochs));
     for (let start = 0; start < 2; start += 1) {
       const log = await open(COMPACTED, CLEAN);
       expect(holesOf(log)).toEqual([]);

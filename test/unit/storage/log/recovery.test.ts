@@ -388,6 +388,15 @@ test("recovery writes a producer snapshot at each segment boundary, as a roll do
   for (const path of boundaries) expect(after.content(path), path).toEqual(whole.content(path));
 });
 
+test("recovery finishes a rolled segment that ends exactly at the recovery point", async () => {
+  const whole = await killed(7, SMALL);
+  const lost = [file(0, ".index"), file(0, ".timeindex"), file(5, ".snapshot")];
+  const crashed = whole.clone();
+  for (const path of lost) await crashed.remove(path);
+  const { disk } = await recovered(crashed, SMALL, { recoveryPoint: 5 });
+  for (const path of lost) expect(disk.content(path)).toEqual(whole.content(path));
+});
+
 describe("corruption below the recovery point", () => {
   test.each<[string, (disk: ScriptedDisk) => void]>([
     [
@@ -441,7 +450,7 @@ describe("corruption below the recovery point", () => {
 
   test("is not searched for in fully flushed segments, which are validated on read", async () => {
     const disk = await killed(12, SMALL);
-    const { disk: after } = await recovered(disk, SMALL, { recoveryPoint: 10 });
+    const { disk: after } = await recovered(disk, SMALL, { recoveryPoint: 11 });
     expect(after.count("read", file(0, ".log"))).toBe(0);
     expect(after.count("read", file(5, ".log"))).toBe(0);
   });

@@ -119,7 +119,7 @@ describe("log directory identity", () => {
       "datasync /data/meta.properties.tmp",
       "rename /data/meta.properties.tmp",
       "syncDir /data",
-    ].map((call) => calls.indexOf(call));
+    ].map((call) => calls.lastIndexOf(call));
     expect(order).toEqual(order.toSorted((a, b) => a - b));
     expect(order[0]).toBeGreaterThan(-1);
     expect(manager.previousBrokerEpoch).toBeNull();
@@ -548,6 +548,51 @@ describe("clean shutdown", () => {
       await again.close(12);
     }
     expect(counts).toEqual([1, 1, 0]);
+  });
+
+  /** Starts, opens the first partition, and returns whether a loss was reported for it. */
+  async function isLossReported(disk: ScriptedDisk, isDelivered: boolean): Promise<boolean> {
+    const world = managerWorld(disk);
+    const manager = await world.start({ remembersVanishedLogs: true });
+    manager.setHighWatermarkSource((...id) => manager.checkpointedHighWatermark(...id));
+    let isReported = false;
+    manager.setLossListener(() => {
+      isReported = true;
+      return isDelivered ? Promise.resolve() : Promise.reject(new Error("no controller"));
+    });
+    const opening = manager.openLog(partition(0), CONFIG);
+    if (isDelivered) await opening.then(() => manager.finishStart());
+    else await expect(opening).rejects.toThrow("no controller");
+    await manager.close(12);
+    return isReported;
+  }
+
+  test("reports a log that ends below its high watermark, and only then lowers that", async () => {
+    const { start, disk } = managerWorld();
+    const manager = await start();
+    (await manager.openLog(partition(0), CONFIG)).append(batchOf(3), CLIENT);
+    await manager.close(11);
+    const path = "/data/replication-offset-checkpoint";
+    disk.put(path, Buffer.from("0\n1\ntopic 0 5\n"));
+    expect(await isLossReported(disk, false)).toBe(true);
+    const world = managerWorld(disk.clone());
+    await (await world.start()).openLog(partition(0), CONFIG);
+    expect(checkpointText(world.disk.content(path))).toBe("0\n1\ntopic 0 3\n");
+    expect([await isLossReported(disk, true), await isLossReported(disk, true)]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  test("reports every log while the recovery point checkpoint is lost", async () => {
+    const { start, disk } = managerWorld();
+    await (await start()).close(11);
+    expect(await isLossReported(disk, true)).toBe(false);
+    await disk.remove("/data/recovery-point-offset-checkpoint");
+    const reports: boolean[] = [];
+    for (const isDelivered of [false, true, true])
+      reports.push(await isLossReported(disk, isDelivered));
+    expect(reports).toEqual([true, true, false]);
   });
 
   test("reports no broker epoch for a broker that never registered", async () => {
