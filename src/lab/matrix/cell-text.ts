@@ -7,6 +7,7 @@ const NOTABLE_RULES: ReadonlySet<Rule> = new Set([
   "restart-fencing",
   "strict-min-isr",
   "repair-from-replica",
+  "local-loss-stays-local",
   "best-log-election",
 ]);
 const LOSS_ORDER: readonly Loss[] = [

@@ -34,6 +34,7 @@ export type Rule =
   | "controller-approves-isr"
   | "fsync-failure-is-final"
   | "repair-from-replica"
+  | "local-loss-stays-local"
   | "best-log-election"
   | "resign-on-disk-failure"
   | "leader-lease";
@@ -142,7 +143,7 @@ function withoutLeader(
   state: State,
   { losesUnsynced, isIsolated, rules }: LeaderLoss,
 ): Expectation {
-  const { config, startIsr, eligible } = state;
+  const { config, startIsr, eligible, holders } = state;
   const { flush, isUncleanElectionEnabled } = config;
   const [next, ...others] = eligible.filter((replica) => replica !== "L");
   if (next !== undefined) {
@@ -155,7 +156,10 @@ function withoutLeader(
     );
   }
   if (isUncleanElectionEnabled) return elected(state, ["F1", "F2"], isIsolated, []);
-  return losesUnsynced ? unsynced(state, "stops", rules) : noLoss("stops", rules);
+  if (!losesUnsynced || flush === "every") return noLoss("stops", rules);
+  // The leader finds its log below its checkpointed high watermark, so all logs are compared.
+  if (holders.length > 1) return noLoss("stops", [...rules, "local-loss-stays-local"]);
+  return unsynced(state, "stops", rules);
 }
 
 /**

@@ -56,12 +56,13 @@ test(
 );
 
 test(
-  "eligible leader replicas keep the records when the last in-sync replica loses power",
+  "a follower keeps the committed records when the last in-sync replica loses power",
   TIMEOUT,
   async () => {
     const row = "acks=all,min-isr=2,flush=never,isr=1";
-    await runUntilLoss(`${row},elr=off`, "power-loss-leader");
-    expect(losing(await run(`${row}/power-loss-leader`, 1))).not.toContain(row);
+    for (const each of [row, `${row},elr=off`]) {
+      expect(losing(await run(`${each}/power-loss-leader`, 1))).not.toContain(each);
+    }
   },
 );
 
