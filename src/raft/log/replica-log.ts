@@ -109,15 +109,15 @@ export class ReplicaLog {
   #runTruncation(truncation: () => Promise<void>): void {
     this.#inOrder(() => {
       this.#isTruncating = true;
-      void this.#directoryWrites.run(truncation).then(
-        () => this.#finishTruncation(this.#waiting),
-        (error: unknown) => {
-          // The log has failed and notifies its listener. Drop the queued changes.
+      void this.#directoryWrites
+        .run(truncation)
+        .then(() => this.#finishTruncation(this.#waiting))
+        .catch((error: unknown) => {
+          // The log was closed, or has failed and notifies its listener. Drop the queued changes.
           if (error instanceof DiskError) this.#log.fail(error);
           else if (!(error instanceof KafkaError)) throw error;
           this.#finishTruncation([]);
-        },
-      );
+        });
     });
   }
 
