@@ -14,7 +14,7 @@ import { logMissingSegments, writePlaceholder } from "./missing-segments.ts";
 import type { LogState } from "./state.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
-import { type CorruptRange, placeholderRange } from "../segment/corruption.ts";
+import { type CorruptRange, isMissingRange, placeholderRange } from "../segment/corruption.ts";
 
 /** The view of a Log that LogChanges needs in order to modify its segments. */
 export interface ChangeableLog {
@@ -397,11 +397,12 @@ export class LogChanges {
 
   async #reopen(old: LogState, reopening: ReopeningOptions): Promise<void> {
     const { endOffset, logStartOffset, scanOffset = endOffset } = reopening;
+    const hasHole = old.segments.list.some((each) => each.corruptRanges.all.some(isMissingRange));
     const options = {
       ...this.#log.options,
       scanOffset,
-      // Missing segments were replaced with placeholders when the log was opened.
-      replicaRole: undefined,
+      // The search reads every segment. It is needed only for a missing tail, which had no placeholder.
+      replicaRole: hasHole ? this.#log.options.replicaRole : undefined,
       config: this.#log.config(),
       isClean: false,
       recoveryPoint: endOffset,

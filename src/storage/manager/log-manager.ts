@@ -357,7 +357,10 @@ export class LogManager {
     return this.#directories.flatMap((directory) =>
       directory.vanished.filter(({ topic, partitionIndex }) => {
         const key = partitionDirectoryName(topic, partitionIndex);
-        return !this.#directories.some((other) => other !== directory && other.partitions.has(key));
+        // A directory without a topic id is the remains of a creation that a crash interrupted.
+        return this.#directories.every(
+          (other) => other === directory || (other.partitions.get(key)?.topicId ?? null) === null,
+        );
       }),
     );
   }

@@ -39,11 +39,8 @@ const KNOWN_NAMES = new RegExp(
 export async function checkFiles(image: Image, before: Outcome): Promise<string[]> {
   const violations: string[] = [];
   const disk = diskOf(image);
-  for (const { key, compacts, startOffset } of before.logs.values()) {
-    const directory = must(
-      image.directories.find((path) => path.endsWith(`/${key}`)),
-      "an open log must have a directory",
-    );
+  for (const { key, path, compacts, startOffset } of before.logs.values()) {
+    const directory = `${path}/${key}`;
     const report = (id: string, text: string): unknown => violations.push(`${id}: ${key}: ${text}`);
     for (const name of await disk.list(directory)) {
       if (!KNOWN_NAMES.test(name)) report("atomic-segment-changes", `${name} was left behind`);

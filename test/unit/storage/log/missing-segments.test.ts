@@ -147,6 +147,13 @@ describe.each([
     },
   );
 
+  test("remembers a missing tail after appends and a truncation above it", async () => {
+    const log = await (await logWithout(12)).open(config, CLEAN);
+    for (let index = 0; index < 2; index += 1) log.append(batchOf(2), CLIENT);
+    await log.truncateTo(18);
+    expect([log.logEndOffset, holesOf(log)]).toEqual([18, [[12, 16]]]);
+  });
+
   test("remembers the hole after a truncation above it", async () => {
     const log = await (await logWithout(4)).open(config, CLEAN);
     await log.truncateTo(14);

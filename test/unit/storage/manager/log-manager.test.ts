@@ -550,6 +550,17 @@ describe("clean shutdown", () => {
     expect(counts).toEqual([1, 1, 0]);
   });
 
+  test("does not take a removed log for moved because of an empty directory elsewhere", async () => {
+    const { start, disk } = managerWorld();
+    const logDirs = ["/data", "/other"];
+    const manager = await start({ logDirs });
+    (await manager.openLog(partition(0), CONFIG)).append(batchOf(1), CLIENT);
+    await manager.close(11);
+    await disk.memory.remove("/data/topic-0");
+    await disk.mkdir("/other/topic-0");
+    expect((await start({ logDirs })).vanishedLogs()).toHaveLength(1);
+  });
+
   /** Starts, opens the first partition, and returns whether a loss was reported for it. */
   async function isLossReported(disk: ScriptedDisk, isDelivered: boolean): Promise<boolean> {
     const world = managerWorld(disk);
