@@ -5,16 +5,18 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { TopicIdPartition, LogEnds } from "../../replica/partition/log-ends.ts";
 import type { ActiveController } from "./active-controller.ts";
 import {
-  type AwaitedPartition,
   type BestLog,
   bestLogOptions,
+  chooseBestAvailable,
   chooseBestLeader,
   electBestLog,
+  needsBestLogElection,
+  type LeaderlessPartition,
+  leaderlessPartitions,
   type ReportedLogEnd,
-  partitionsAwaitingBestLog,
 } from "./best-log.ts";
 import { partitionRules } from "./partition-change.ts";
-import { type MetadataImage, NO_LEADER } from "../metadata/image.ts";
+import type { MetadataImage } from "../metadata/image.ts";
 import { type ActiveBroker, activeBrokers } from "../metadata/image-queries.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
@@ -40,25 +42,20 @@ export interface BestLogElectionsDependencies {
   readonly waitMs: () => number;
 }
 
+/** What the controller knows about one offline partition. */
 interface PendingElection {
-  readonly sinceMs: number;
+  /** When the partition was first seen without a leader. */
+  readonly offlineSinceMs: number;
+  /** When it was first seen with an empty ISR and ELR, or null if they still have a member. */
+  readonly recoveringSinceMs: number | null;
   /** The partition's leader epoch. Logs can have grown if it changes, so the reports are void. */
   readonly leaderEpoch: number;
   /** The log ends reported so far, by broker id. */
   readonly logEnds: Map<number, ReportedLogEnd>;
 }
 
-/** The leaderless partitions of one version of the image's topics. */
-interface OfflinePartitions {
-  readonly topics: unknown;
-  /** The partitions that need a best-log election. */
-  readonly awaited: readonly AwaitedPartition[];
-  /** The partitions that wait for a member of their ISR or ELR instead. */
-  readonly eligible: readonly AwaitedPartition[];
-}
-
 /** An offline partition, and the brokers whose replicas it is waiting for. */
-interface Wait extends AwaitedPartition {
+interface Wait extends LeaderlessPartition {
   readonly brokerIds: readonly number[];
 }
 
@@ -74,18 +71,17 @@ const MAX_LOGGED_PARTITIONS = 20;
 const ELECTED = "Elected the replica with the most complete log because the ISR and ELR are empty";
 
 /**
- * Recovers partitions whose ISR and ELR are both empty. It asks the last known ELR members for
- * their log ends and elects the replica with the most complete log, once all have responded (rule
+ * Recovers offline partitions. It asks their replicas for their log ends. Once the ISR and ELR are
+ * empty and all last known ELR members have responded, it elects the most complete log (rule
  * `best-log-election`). Only a topic that allows unclean elections stops waiting, after
  * holdfast.recovery.wait.ms. It also logs which replicas the offline partitions are waiting for.
  */
 export class BestLogElections {
   readonly #dependencies: BestLogElectionsDependencies;
-  /** Elections in progress, keyed by topic id and partition index. */
+  /** One entry per offline partition, keyed by topic id and partition index. */
   #pending = new Map<string, PendingElection>();
-  #cache: OfflinePartitions | null = null;
-  /** When each offline partition was first seen without a leader, keyed like `#pending`. */
-  #offlineSinceMs = new Map<string, number>();
+  /** The offline partitions of one version of the image's topics. */
+  #cache: { readonly topics: unknown; readonly offline: LeaderlessPartition[] } | null = null;
   /** When the warning for each set of awaited brokers was last logged. */
   #warnedMs = new Map<string, number>();
   readonly #brokersInFlight = new Set<number>();
@@ -98,7 +94,6 @@ export class BestLogElections {
   reset(): void {
     this.#pending.clear();
     this.#cache = null;
-    this.#offlineSinceMs.clear();
     this.#warnedMs.clear();
   }
 
@@ -106,12 +101,10 @@ export class BestLogElections {
    * Returns the available replica with the most complete log, for an unclean election that an
    * operator has requested. Returns null if no replica has reported its log end.
    */
-  bestAvailable(image: MetadataImage, each: AwaitedPartition): number | null {
-    const pending = this.#pending.get(keyOf(each));
+  bestAvailable(image: MetadataImage, offline: LeaderlessPartition): number | null {
+    const pending = this.#pending.get(keyOf(offline));
     if (pending === undefined) return null;
-    const options = { copyCount: 1, isUnclean: true };
-    const best = chooseBestLeader(image, each.partition, pending.logEnds, options);
-    return best.kind === "elect" ? best.brokerId : null;
+    return chooseBestAvailable(image, offline.partition, pending.logEnds);
   }
 
   /**
@@ -122,17 +115,18 @@ export class BestLogElections {
     const { controller, clock } = this.#dependencies;
     const { image } = controller;
     if (image === null) return;
-    const { awaited, eligible } = this.#offlineOf(image);
+    const offline = this.#offlineOf(image);
     const nowMs = clock.nowMs();
     // Drop the state of partitions that have a leader again: their logs can grow, so a later
     // election must start over.
     this.#pending = new Map(
-      awaited.map((each) => [keyOf(each), this.#pendingOf(each, nowMs)] as const),
+      offline.map((each) => [keyOf(each), this.#pendingOf(each, nowMs)] as const),
     );
-    const waits = this.#elect(image, awaited, nowMs);
-    this.#warn([...waits, ...eligible.map(waitForEligible)], nowMs);
+    const recovering = offline.filter(({ partition }) => needsBestLogElection(partition));
+    const waits = this.#elect(image, recovering, nowMs);
+    this.#warn([...waits, ...offline.flatMap(waitForEligible)], nowMs);
     for (const broker of activeBrokers(image)) {
-      const requested = awaited
+      const requested = offline
         .filter((each) => this.#needsLogEnd(each, broker))
         .slice(0, MAX_PARTITIONS_PER_REQUEST);
       if (requested.length > 0 && !this.#brokersInFlight.has(broker.brokerId))
@@ -140,26 +134,28 @@ export class BestLogElections {
     }
   }
 
-  #offlineOf(image: MetadataImage): OfflinePartitions {
+  #offlineOf(image: MetadataImage): LeaderlessPartition[] {
     if (this.#cache?.topics !== image.topicsById) {
-      this.#cache = {
-        topics: image.topicsById,
-        awaited: partitionsAwaitingBestLog(image),
-        eligible: partitionsAwaitingEligible(image),
-      };
+      this.#cache = { topics: image.topicsById, offline: leaderlessPartitions(image) };
     }
-    return this.#cache;
+    return this.#cache.offline;
   }
 
-  #pendingOf(each: AwaitedPartition, nowMs: number): PendingElection {
+  #pendingOf(each: LeaderlessPartition, nowMs: number): PendingElection {
     const known = this.#pending.get(keyOf(each));
     const { leaderEpoch } = each.partition;
-    if (known?.leaderEpoch === leaderEpoch) return known;
-    return { sinceMs: known?.sinceMs ?? nowMs, leaderEpoch, logEnds: new Map() };
+    const isRecovering = needsBestLogElection(each.partition);
+    return {
+      offlineSinceMs: known?.offlineSinceMs ?? nowMs,
+      recoveringSinceMs: isRecovering ? (known?.recoveringSinceMs ?? nowMs) : null,
+      leaderEpoch,
+      logEnds:
+        known?.leaderEpoch === leaderEpoch ? known.logEnds : new Map<number, ReportedLogEnd>(),
+    };
   }
 
-  #needsLogEnd(each: AwaitedPartition, { brokerId, brokerEpoch }: ActiveBroker): boolean {
-    if (!each.partition.lastKnownElr.includes(brokerId)) return false;
+  #needsLogEnd(each: LeaderlessPartition, { brokerId, brokerEpoch }: ActiveBroker): boolean {
+    if (!each.partition.replicas.includes(brokerId)) return false;
     const pending = this.#pending.get(keyOf(each));
     // No entry means that this poll has just elected a leader.
     if (pending === undefined) return false;
@@ -168,7 +164,10 @@ export class BestLogElections {
     return known?.brokerEpoch !== brokerEpoch || known.isOffline;
   }
 
-  async #requestLogEnds(broker: ActiveBroker, awaited: readonly AwaitedPartition[]): Promise<void> {
+  async #requestLogEnds(
+    broker: ActiveBroker,
+    awaited: readonly LeaderlessPartition[],
+  ): Promise<void> {
     const { fetchLogEnds, logger } = this.#dependencies;
     const { brokerId } = broker;
     const requested = awaited.map(({ topic: { topicId }, partition: { partitionIndex } }) => ({
@@ -200,7 +199,7 @@ export class BestLogElections {
   }
 
   /** Elects a leader wherever possible, and returns the partitions that have to wait. */
-  #elect(image: MetadataImage, awaited: readonly AwaitedPartition[], nowMs: number): Wait[] {
+  #elect(image: MetadataImage, awaited: readonly LeaderlessPartition[], nowMs: number): Wait[] {
     const { controller, topicConfigs, logger, waitMs } = this.#dependencies;
     const rulesOf = partitionRules(image, topicConfigs);
     const waits: Wait[] = [];
@@ -209,8 +208,8 @@ export class BestLogElections {
       const key = keyOf({ topic, partition });
       const pending = this.#pending.get(key);
       if (pending === undefined) continue;
-      const { logEnds, sinceMs } = pending;
-      const isDeadlinePassed = nowMs - sinceMs >= waitMs();
+      const { logEnds, recoveringSinceMs } = pending;
+      const isDeadlinePassed = nowMs - (recoveringSinceMs ?? nowMs) >= waitMs();
       const { partitionIndex, partitionEpoch } = partition;
       const options = bestLogOptions(partition, rulesOf(topic), isDeadlinePassed);
       const best = chooseBestLeader(image, partition, logEnds, options);
@@ -238,18 +237,15 @@ export class BestLogElections {
 
   /** Logs one warning for each set of brokers that offline partitions are waiting for. */
   #warn(waits: readonly Wait[], nowMs: number): void {
-    const offlineSinceMs = new Map<string, number>();
     const groups = new Map<string, Wait[]>();
     for (const wait of waits) {
-      const sinceMs = this.#offlineSinceMs.get(keyOf(wait)) ?? nowMs;
-      offlineSinceMs.set(keyOf(wait), sinceMs);
+      const sinceMs = this.#pending.get(keyOf(wait))?.offlineSinceMs ?? nowMs;
       if (nowMs - sinceMs < WARN_AFTER_MS) continue;
       const brokers = wait.brokerIds.toSorted((a, b) => a - b).join(", ");
       const group = groups.get(brokers) ?? [];
       groups.set(brokers, group);
       group.push(wait);
     }
-    this.#offlineSinceMs = offlineSinceMs;
     this.#warnedMs = new Map(
       [...this.#warnedMs].filter(([key, ms]) => groups.has(key) && nowMs - ms < WARN_INTERVAL_MS),
     );
@@ -264,7 +260,7 @@ export class BestLogElections {
 /** Logs the log ends that decided an election, as a warning if it may have lost records. */
 function logElection(
   logger: Logger,
-  { topic, partition: { partitionIndex } }: AwaitedPartition,
+  { topic, partition: { partitionIndex } }: LeaderlessPartition,
   best: BestLog,
   logEnds: PendingElection["logEnds"],
 ): void {
@@ -295,28 +291,23 @@ function logWait(logger: Logger, brokers: string, group: readonly Wait[]): void 
       partitions,
       partitionCount: group.length,
     },
-    `Partition ${topic.name}-${partitionIndex}${others} is offline, waiting for replicas that may ` +
-      `have committed records that no other replica has: ${brokers}. Bring those brokers and their ` +
-      "logs back. To elect another replica and risk losing the records, run " +
+    `Partition ${topic.name}-${partitionIndex}${others} is offline, waiting for the replicas on ` +
+      `brokers [${brokers}], which may have committed records that no other replica has. Start those ` +
+      "brokers, or check their logs for disk errors if they are running. To elect the best available " +
+      "replica and risk losing the records, run " +
       "kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean " +
       `--topic ${topic.name} --partition ${partitionIndex}`,
   );
 }
 
-/** Lists the replicated partitions that have no leader although their ISR or ELR has a member. */
-function partitionsAwaitingEligible(image: MetadataImage): AwaitedPartition[] {
-  return [...image.topicsById.values()].flatMap((topic) =>
-    topic.partitions
-      .filter(({ leader, replicas }) => leader === NO_LEADER && replicas.length > 1)
-      .filter(({ isr, eligibleLeaderReplicas }) => isr.length + eligibleLeaderReplicas.length > 0)
-      .map((partition) => ({ topic, partition })),
-  );
+/** Returns the wait for the members of the partition's ISR and ELR, if they have any. */
+function waitForEligible({ topic, partition }: LeaderlessPartition): Wait[] {
+  const brokerIds = [...partition.isr, ...partition.eligibleLeaderReplicas];
+  return brokerIds.length > 0 && partition.replicas.length > 1
+    ? [{ topic, partition, brokerIds }]
+    : [];
 }
 
-function waitForEligible({ topic, partition }: AwaitedPartition): Wait {
-  return { topic, partition, brokerIds: [...partition.isr, ...partition.eligibleLeaderReplicas] };
-}
-
-function keyOf({ topic, partition }: AwaitedPartition): string {
+function keyOf({ topic, partition }: LeaderlessPartition): string {
   return `${topic.topicId}-${partition.partitionIndex}`;
 }

@@ -75,25 +75,56 @@ export function chooseBestLog(
 }
 
 /**
- * Runs `chooseBestLog` on the reports of active brokers that have not restarted since they
- * reported. A replica in a failed log directory counts as offline.
+ * Runs `chooseBestLog` on the partition's last known ELR.
+ *
+ * A replica whose disk is wiped leaves that set, although it may have been one of the `copyCount`
+ * copies. Every other replica therefore counts as a lost copy until it reports that it has records.
  */
 export function chooseBestLeader(
   image: MetadataImage,
   partition: PartitionImage,
   logEnds: ReadonlyMap<number, ReportedLogEnd>,
-  options: BestLogOptions,
+  { copyCount, isUnclean }: BestLogOptions,
 ): BestLog {
+  const { replicas, lastKnownElr } = partition;
+  const current = currentLogEnds(image, partition, logEnds);
+  const possiblyWiped = replicas.filter(
+    (id) => !lastKnownElr.includes(id) && (current.get(id)?.endOffset ?? 0) === 0,
+  );
+  const options = { copyCount: Math.max(1, copyCount - possiblyWiped.length), isUnclean };
+  return chooseBestLog(lastKnownElr, current, options);
+}
+
+/** Returns the replica with the most complete of the reported logs, or null if none can lead. */
+export function chooseBestAvailable(
+  image: MetadataImage,
+  partition: PartitionImage,
+  logEnds: ReadonlyMap<number, ReportedLogEnd>,
+): number | null {
+  const current = currentLogEnds(image, partition, logEnds);
+  const best = chooseBestLog(partition.replicas, current, { copyCount: 1, isUnclean: true });
+  return best.kind === "elect" ? best.brokerId : null;
+}
+
+/**
+ * Returns the reports of active brokers that have not restarted since they reported. A replica in a
+ * failed log directory counts as offline.
+ */
+function currentLogEnds(
+  image: MetadataImage,
+  partition: PartitionImage,
+  logEnds: ReadonlyMap<number, ReportedLogEnd>,
+): Map<number, ReportedLogEnd> {
   const canLead = canLeadIn(image, partition);
-  const counting = new Map<number, ReportedLogEnd>();
+  const current = new Map<number, ReportedLogEnd>();
   for (const [brokerId, logEnd] of logEnds) {
     const broker = image.brokers.get(brokerId);
     if (broker?.brokerEpoch !== logEnd.brokerEpoch || broker.isFenced) continue;
-    if (canLead(brokerId)) counting.set(brokerId, logEnd);
+    if (canLead(brokerId)) current.set(brokerId, logEnd);
     else if (!isReplicaDirectoryOnline(broker, partition))
-      counting.set(brokerId, { ...logEnd, isOffline: true });
+      current.set(brokerId, { ...logEnd, isOffline: true });
   }
-  return chooseBestLog(partition.lastKnownElr, counting, options);
+  return current;
 }
 
 /**
@@ -117,23 +148,23 @@ function isGreater(a: ReportedLogEnd, b: ReportedLogEnd): boolean {
   return a.lastEpoch === b.lastEpoch ? a.endOffset > b.endOffset : a.lastEpoch > b.lastEpoch;
 }
 
-/** A partition that is waiting for a best-log election. */
-export interface AwaitedPartition {
+/** A partition without a leader. */
+export interface LeaderlessPartition {
   readonly topic: TopicImage;
   readonly partition: PartitionImage;
 }
 
-/**
- * Lists the partitions that need a best-log election: no leader, an empty ISR and ELR, and at least
- * one last known ELR member.
- */
-export function partitionsAwaitingBestLog(image: MetadataImage): AwaitedPartition[] {
+/** Lists the partitions that have no leader. */
+export function leaderlessPartitions(image: MetadataImage): LeaderlessPartition[] {
   return [...image.topicsById.values()].flatMap((topic) =>
-    topic.partitions.filter(isAwaiting).map((partition) => ({ topic, partition })),
+    topic.partitions
+      .filter(({ leader }) => leader === NO_LEADER)
+      .map((partition) => ({ topic, partition })),
   );
 }
 
-function isAwaiting(partition: PartitionImage): boolean {
+/** Whether the partition has no leader, an empty ISR and ELR, and a last known ELR member. */
+export function needsBestLogElection(partition: PartitionImage): boolean {
   const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = partition;
   const isStranded = leader === NO_LEADER && isr.length + eligibleLeaderReplicas.length === 0;
   return isStranded && lastKnownElr.length > 0;
@@ -168,7 +199,7 @@ export function electBestLog(
   if (topic === undefined || partition === undefined)
     return errorResult("UNKNOWN_TOPIC_OR_PARTITION");
   if (partition.partitionEpoch !== partitionEpoch) return errorResult("INVALID_UPDATE_VERSION");
-  if (!isAwaiting(partition)) return errorResult("ELECTION_NOT_NEEDED");
+  if (!needsBestLogElection(partition)) return errorResult("ELECTION_NOT_NEEDED");
   const rules = partitionRules(image, topicConfigs)(topic);
   const options = bestLogOptions(partition, rules, isDeadlinePassed);
   const best = chooseBestLeader(image, partition, command.logEnds, options);

@@ -14,7 +14,7 @@ import { balanceLeaders, electLeaderlessPartitions } from "./leader-balance.ts";
 import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
-import type { AwaitedPartition } from "./best-log.ts";
+import type { LeaderlessPartition } from "./best-log.ts";
 import { type FetchLogEnds, BestLogElections } from "./best-log-elections.ts";
 
 export interface PeriodicTasksDependencies {
@@ -110,7 +110,7 @@ export class PeriodicTasks {
   }
 
   /** See `BestLogElections.bestAvailable`. */
-  bestAvailable(image: MetadataImage, partition: AwaitedPartition): number | null {
+  bestAvailable(image: MetadataImage, partition: LeaderlessPartition): number | null {
     return this.#bestLogs?.bestAvailable(image, partition) ?? null;
   }
 

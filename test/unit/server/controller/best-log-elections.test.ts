@@ -96,6 +96,7 @@ describe("BestLogElections", () => {
   }
 
   const partition = () => image.topicsById.get(topicId)!.partitions[0]!;
+  const requestCount = (id: number) => requests.filter(([brokerId]) => brokerId === id).length;
 
   function enableUncleanElections(): void {
     const config = { name: "unclean.leader.election.enable", value: "true" };
@@ -116,7 +117,7 @@ describe("BestLogElections", () => {
     for (const ms of [0, 10_000, 10_000]) await pollAfter(bestLogs, ms);
     expect(warnings).toHaveLength(1);
     expect(warnings[0]).toMatch(
-      /x-0 is offline.*: 3\. .*--election-type unclean --topic x --partition 0$/,
+      /x-0 is offline.* brokers \[3\].*--election-type unclean --topic x --partition 0$/,
     );
     await pollAfter(bestLogs, 3_600_000);
     expect([partition().leader, warnings.length]).toEqual([-1, 2]);
@@ -130,7 +131,19 @@ describe("BestLogElections", () => {
     image = apply(image, [metadataRecord("partitionChange", fields)]);
     const bestLogs = elections();
     for (const ms of [0, 10_000]) await pollAfter(bestLogs, ms);
-    expect(warnings).toEqual([expect.stringMatching(/x-0 is offline.*: 1\. /)]);
+    expect(warnings).toEqual([expect.stringMatching(/x-0 is offline.* brokers \[1\]/)]);
+  });
+
+  test.each([
+    ["an ELR member", { eligibleLeaderReplicas: [1], lastKnownElr: [2, 3] }],
+    ["the last known ELR", { lastKnownElr: [1, 2] }],
+  ])("offers the best log of all replicas to a forced election that skips %s", async (_, sets) => {
+    image = apply(image, [metadataRecord("partitionChange", { topicId, partitionId: 0, ...sets })]);
+    ends.set(2, 5).set(3, 9);
+    const bestLogs = elections();
+    await pollAfter(bestLogs, 0);
+    const leaderless = { topic: image.topicsById.get(topicId)!, partition: partition() };
+    expect([partition().leader, bestLogs.bestAvailable(image, leaderless)]).toEqual([-1, 3]);
   });
 
   test("requests the end of an offline log again until it has been opened", async () => {
@@ -163,7 +176,7 @@ describe("BestLogElections", () => {
     ]);
     elections().poll();
     await settle();
-    expect(requests.map(([brokerId]) => brokerId).sort()).toEqual([2, 3]);
+    expect([requestCount(2), requestCount(3)]).toEqual([1, 1]);
     expect(partition()).toMatchObject({ leader: 3, isr: [3], leaderRecoveryState: 0 });
   });
 
@@ -176,7 +189,7 @@ describe("BestLogElections", () => {
     expect(partition().leader).toBe(-1);
     bestLogs.poll();
     await settle();
-    expect(requests.map(([brokerId]) => brokerId).sort()).toEqual([2, 3, 3]);
+    expect([requestCount(2), requestCount(3)]).toEqual([1, 2]);
     clock.advanceSync(WAIT_MS);
     bestLogs.poll();
     expect(partition()).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
@@ -190,7 +203,7 @@ describe("BestLogElections", () => {
     const bestLogs = elections();
     bestLogs.poll();
     await settle();
-    expect(requests).toHaveLength(2);
+    expect([requestCount(2), requestCount(3)]).toEqual([1, 1]);
     ends.set(2, 5).set(3, 9);
     bestLogs.poll();
     await settle();
@@ -236,7 +249,7 @@ describe("BestLogElections", () => {
     ]);
     elections().poll();
     await settle();
-    expect(requests.map(([brokerId]) => brokerId)).toEqual([2]);
+    expect([requestCount(2), requestCount(3)]).toEqual([1, 0]);
     expect(partition().leader).toBe(-1);
   });
 

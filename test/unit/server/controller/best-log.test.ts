@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import {
   chooseBestLog,
   electBestLog,
+  needsBestLogElection,
   type ReportedLogEnd,
-  partitionsAwaitingBestLog,
 } from "../../../../src/server/controller/best-log.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
@@ -145,7 +145,7 @@ describe("electBestLog", () => {
   };
 
   test("elects the best log as recovered, and keeps the other candidates in the last known ELR", () => {
-    expect(partitionsAwaitingBestLog(leaderless).map(({ topic: { name } }) => name)).toEqual(["x"]);
+    expect(needsBestLogElection(partitionOf(leaderless))).toBe(true);
     const { error, partition } = elect(leaderless, reported(leaderless, [2, 5], [3, 9]));
     expect(error).toBeNull();
     expect(partition).toMatchObject({
@@ -177,7 +177,7 @@ describe("electBestLog", () => {
       lastKnownElr: [2],
     });
     expect(elect(waiting, logEnds).error).toBe("ELECTION_NOT_NEEDED");
-    expect(partitionsAwaitingBestLog(waiting)).toEqual([]);
+    expect(needsBestLogElection(partitionOf(waiting))).toBe(false);
   });
 
   test("falls back to an unclean election only after the deadline and if enabled", () => {
@@ -187,6 +187,18 @@ describe("electBestLog", () => {
     // No unclean election happens while a best-log election is pending.
     expect(electLeaderlessPartitions(enabled, topicConfigs).records).toEqual([]);
     expect(elect(enabled, new Map(), late).partition.leaderRecoveryState).toBe(1);
+  });
+
+  test("leaves out an offline log only if no other copy can have been wiped", () => {
+    const config = { resourceType: 2, resourceName: "x", name: "min.insync.replicas", value: "2" };
+    const image = apply(leaderless, [metadataRecord("config", config)]);
+    const { brokerEpoch } = image.brokers.get(2)!;
+    const leaderWith = (...others: (readonly [number, number])[]) => {
+      const offline = log(-1, 0, { brokerEpoch, isOffline: true });
+      const logEnds = new Map([[2, offline], ...reported(image, [3, 5], ...others)]);
+      return elect(image, logEnds).partition.leader;
+    };
+    expect([leaderWith(), leaderWith([1, 0]), leaderWith([1, 4])]).toEqual([-1, -1, 3]);
   });
 
   test("waits for a candidate whose directory has failed if it may have the only copy", () => {

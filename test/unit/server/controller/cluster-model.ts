@@ -11,7 +11,8 @@ import {
 } from "../../../../src/server/controller/alter-partition.ts";
 import {
   electBestLog,
-  partitionsAwaitingBestLog,
+  leaderlessPartitions,
+  needsBestLogElection,
 } from "../../../../src/server/controller/best-log.ts";
 import {
   fenceBroker,
@@ -393,7 +394,8 @@ export class ClusterModel {
 
   /** Runs best-log elections with the log lengths of the running brokers. */
   #recover(): void {
-    for (const { topic: found, partition } of partitionsAwaitingBestLog(this.image)) {
+    for (const { topic: found, partition } of leaderlessPartitions(this.image)) {
+      if (!needsBestLogElection(partition)) continue;
       const logEnds = new Map(
         partition.lastKnownElr.flatMap((id) => {
           const { brokerEpoch } = this.#machine(id);
