@@ -25,7 +25,11 @@ import { NOT_A_NODE } from "./hello.ts";
 const UNVERIFIED_TIMEOUT_MS = 10_000;
 /** Beyond this many unverified connections the oldest is closed, which bounds the memory they use. */
 const MAX_UNVERIFIED_CONNECTIONS = 64;
-const MAX_STREAMS_PER_CONNECTION = 16;
+/** Incomplete messages may use the memory of this many messages of the max size, in total. */
+const MAX_INCOMPLETE_MESSAGES = 2;
+const MEMORY_CHECK_INTERVAL_MS = 250;
+/** A node opens one connection per stream. */
+const MAX_STREAMS_PER_CONNECTION = 1;
 const BACKLOG = 511;
 /** A rejection may quote the client's handshake, and it must still fit into an HTTP/2 header. */
 const MAX_REJECTION_CHARACTERS = 1_000;
@@ -38,6 +42,8 @@ export interface GrpcListenerOptions {
   /** Null for plaintext. */
   readonly tls: RpcTls | null;
   readonly maxMessageBytes: number;
+  /** Beyond this many connections, the one that has been silent longest is closed. */
+  readonly maxConnections: number;
 }
 
 interface PeerConnection {
@@ -46,11 +52,15 @@ interface PeerConnection {
   streamCount: number;
   /** Closes the connection if it stays unverified. */
   timer: Timer | null;
+  /** When the last message arrived, or else the connection. */
+  lastMessageMs: number;
+  /** The socket's `bytesRead` at that time. */
+  bytesReadAtLastMessage: number;
 }
 
 /**
  * The gRPC server for other nodes. It accepts TCP connections itself and then hands them to grpc-js,
- * which has no way to limit connections that never complete a handshake.
+ * which has no way to limit connections, or the memory of messages that never complete.
  */
 export class GrpcListener implements Listener {
   readonly host: string;
@@ -61,6 +71,10 @@ export class GrpcListener implements Listener {
   readonly #injector: ConnectionInjector;
   /** Keyed by the peer's `address:port`, as `getPeer()` of a call returns it. Oldest first. */
   readonly #connections = new Map<string, PeerConnection>();
+  readonly #maxConnections: number;
+  readonly #maxIncompleteBytes: number;
+  /** Runs while any stream is open. */
+  #memoryCheck: Timer | null = null;
   #isClosed = false;
 
   /** Starts listening. Rejects with the system's error, whose `code` is for example EADDRINUSE. */
@@ -89,6 +103,8 @@ export class GrpcListener implements Listener {
     this.port = address.port;
     this.#clock = dependencies.clock;
     this.#netServer = netServer;
+    this.#maxConnections = options.maxConnections;
+    this.#maxIncompleteBytes = MAX_INCOMPLETE_MESSAGES * options.maxMessageBytes;
     this.#server = new Server({
       ...COMMON_OPTIONS,
       "grpc.max_receive_message_length": options.maxMessageBytes,
@@ -106,6 +122,7 @@ export class GrpcListener implements Listener {
   close(): Promise<void> {
     if (!this.#isClosed) {
       this.#isClosed = true;
+      this.#memoryCheck?.cancel();
       this.#netServer.close();
       for (const { socket } of this.#connections.values()) socket.destroy();
       this.#server.forceShutdown();
@@ -115,7 +132,13 @@ export class GrpcListener implements Listener {
 
   #onConnection(socket: Socket): void {
     const remote = `${socket.remoteAddress ?? ""}:${socket.remotePort ?? 0}`;
-    const connection: PeerConnection = { socket, streamCount: 0, timer: null };
+    const connection: PeerConnection = {
+      socket,
+      streamCount: 0,
+      timer: null,
+      lastMessageMs: this.#clock.nowMs(),
+      bytesReadAtLastMessage: 0,
+    };
     this.#connections.set(remote, connection);
     socket.on("error", () => undefined);
     socket.once("close", () => {
@@ -123,7 +146,7 @@ export class GrpcListener implements Listener {
       if (this.#connections.get(remote) === connection) this.#connections.delete(remote);
     });
     this.#startUnverifiedTimer(connection);
-    this.#evictOldestUnverified();
+    this.#limitConnections();
     this.#injector.injectConnection(socket);
   }
 
@@ -131,11 +154,42 @@ export class GrpcListener implements Listener {
     connection.timer = this.#clock.after(UNVERIFIED_TIMEOUT_MS, () => connection.socket.destroy());
   }
 
-  #evictOldestUnverified(): void {
-    const unverified = [...this.#connections.values()].filter(
-      ({ socket, streamCount }) => streamCount === 0 && !socket.destroyed,
-    );
-    if (unverified.length > MAX_UNVERIFIED_CONNECTIONS) unverified[0]?.socket.destroy();
+  #openConnections(): PeerConnection[] {
+    return [...this.#connections.values()].filter(({ socket }) => !socket.destroyed);
+  }
+
+  #limitConnections(): void {
+    const open = this.#openConnections();
+    const unverified = open.filter(({ streamCount }) => streamCount === 0);
+    if (unverified.length > MAX_UNVERIFIED_CONNECTIONS) {
+      unverified[0]?.socket.destroy();
+    } else if (open.length > this.#maxConnections) {
+      open.reduce((a, b) => (b.lastMessageMs < a.lastMessageMs ? b : a)).socket.destroy();
+    }
+  }
+
+  #scheduleMemoryCheck(): void {
+    this.#memoryCheck ??= this.#clock.after(MEMORY_CHECK_INTERVAL_MS, () => {
+      this.#memoryCheck = null;
+      const open = this.#openConnections();
+      this.#limitIncompleteMessages(open);
+      if (open.some(({ streamCount }) => streamCount > 0)) this.#scheduleMemoryCheck();
+    });
+  }
+
+  /** Closes the connections with the largest incomplete messages until the rest fit into the limit. */
+  #limitIncompleteMessages(open: readonly PeerConnection[]): void {
+    const incomplete = open
+      .map(({ socket, bytesReadAtLastMessage }) => ({
+        socket,
+        sizeBytes: socket.bytesRead - bytesReadAtLastMessage,
+      }))
+      .sort((a, b) => a.sizeBytes - b.sizeBytes);
+    let totalBytes = 0;
+    for (const { socket, sizeBytes } of incomplete) {
+      totalBytes += sizeBytes;
+      if (totalBytes > this.#maxIncompleteBytes) socket.destroy();
+    }
   }
 
   #onCall(call: ServerCall, service: RpcService): void {
@@ -173,6 +227,11 @@ export class GrpcListener implements Listener {
       },
     });
     stream.listen(onStream(stream));
+    call.on("data", () => {
+      connection.lastMessageMs = this.#clock.nowMs();
+      connection.bytesReadAtLastMessage = socket.bytesRead;
+    });
+    this.#scheduleMemoryCheck();
     call.on("close", () => stream.finish(LOST));
     call.on("end", () => {
       // A broken connection also ends the request stream, so "end" alone does not mean a half-close.

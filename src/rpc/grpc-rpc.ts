@@ -39,6 +39,9 @@ export interface GrpcRpcOptions {
 /** Larger than a forwarded request of the default socket.request.max.bytes, which is 100 MiB. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
+/** Each node needs about three connections. The limit keeps file descriptors free for the logs. */
+const MAX_CONNECTIONS = 4_096;
+
 const CLIENT_OPTIONS: ChannelOptions = {
   "grpc.max_receive_message_length": -1,
   // The flow control window from server to client, the direction in which records travel. The other
@@ -78,7 +81,13 @@ export class GrpcRpc implements Rpc {
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener> {
     return GrpcListener.open(
       { clock: this.#clock },
-      { address, services, tls: this.#tls, maxMessageBytes: this.#maxMessageBytes },
+      {
+        address,
+        services,
+        tls: this.#tls,
+        maxMessageBytes: this.#maxMessageBytes,
+        maxConnections: MAX_CONNECTIONS,
+      },
     );
   }
 
