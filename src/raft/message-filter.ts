@@ -25,6 +25,13 @@ export type FilteredNode = Pick<
  */
 export const MAX_EPOCHS_PER_SECOND = 10_000;
 
+/**
+ * Unknown candidates are admitted for OPEN_ELECTION_TIMEOUTS out of every PERIOD_ELECTION_TIMEOUTS.
+ * That is enough for one election, and leaves the known voters time for their own.
+ */
+const OPEN_ELECTION_TIMEOUTS = 2;
+const PERIOD_ELECTION_TIMEOUTS = 12;
+
 const WARNING_INTERVAL_MS = 10_000;
 
 /**
@@ -36,7 +43,8 @@ const WARNING_INTERVAL_MS = 10_000;
  *
  * There is one exception. This node may have missed the Voters record that added a candidate, and
  * the candidate may need its vote (KIP-853). So once the known voters have had time to elect a
- * leader and have not, an unknown replica may request a vote and announce its epoch.
+ * leader and have not, an unknown replica may request a vote and announce its epoch. Each such
+ * message restarts the election timeout, so they are admitted only part of the time.
  */
 export class MessageFilter {
   readonly #dependencies: MessageFilterDependencies;
@@ -46,6 +54,8 @@ export class MessageFilter {
   #leader: { readonly key: ReplicaKey; readonly epoch: number } | null = null;
   /** The highest epoch that a message may carry until `untilMs`. */
   #epochLimit = { maxEpoch: 0, untilMs: -Infinity };
+  /** When the current period of admitting unknown candidates began. */
+  #openedAtMs = -Infinity;
   #warnedAtMs = -Infinity;
 
   constructor(dependencies: MessageFilterDependencies) {
@@ -61,9 +71,9 @@ export class MessageFilter {
   /** Returns the message to pass to the core, or null to ignore it. */
   admit(node: FilteredNode, from: ReplicaKey, message: Message): Message | null {
     const isAllowed =
-      this.#isMember(node, from) ||
+      this.#isMember(node, from, message) ||
       isHarmless(message, node.epoch) ||
-      (isCandidacy(message) && this.#isLeaderOverdue(node));
+      (isCandidacy(message) && this.#isLeaderOverdue(node) && this.#maybeAdmitCandidate());
     if (!isAllowed) {
       this.#warn(from, message, "the sender is neither a voter nor a registered broker");
       return null;
@@ -81,13 +91,15 @@ export class MessageFilter {
     return message;
   }
 
-  #isMember(node: FilteredNode, from: ReplicaKey): boolean {
+  #isMember(node: FilteredNode, from: ReplicaKey, { epoch }: Message): boolean {
     // A removed voter can still be elected until its removal is committed.
     if (node.voters.has(from) || node.previousVoters?.has(from) === true) return true;
     // The leader is missing from the local voter set while this node replays an old part of the log.
     if (from.nodeId === node.leaderId) {
       const leader = this.#leader;
-      if (leader?.epoch !== node.epoch || isSameReplica(leader.key, from)) return true;
+      // Until it has responded as the leader, the sender may not raise the epoch.
+      const hasResponded = leader?.epoch === node.epoch;
+      if (hasResponded ? isSameReplica(leader.key, from) : epoch === node.epoch) return true;
     }
     // A broker can learn an epoch from a candidate that then crashes. The broker cannot fetch again
     // until the voters have reached that epoch too.
@@ -100,6 +112,15 @@ export class MessageFilter {
     const waitMs =
       timing.fetchTimeoutMs + 2 * timing.electionTimeoutMs + timing.electionBackoffMaxMs;
     return node.role !== "leader" && clock.nowMs() - this.#leaderContactMs >= waitMs;
+  }
+
+  /** Whether unknown candidates are admitted now. Starts a new period if the last one is over. */
+  #maybeAdmitCandidate(): boolean {
+    const { clock, timing } = this.#dependencies;
+    const elapsedTimeouts = (clock.nowMs() - this.#openedAtMs) / timing.electionTimeoutMs;
+    if (elapsedTimeouts < PERIOD_ELECTION_TIMEOUTS) return elapsedTimeouts < OPEN_ELECTION_TIMEOUTS;
+    this.#openedAtMs = clock.nowMs();
+    return true;
   }
 
   #maxEpoch(node: FilteredNode): number {

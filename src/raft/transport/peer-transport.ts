@@ -1,3 +1,4 @@
+import type { Uuid } from "../../base/ids.ts";
 import {
   type RpcAddress,
   type RpcOpening,
@@ -29,11 +30,6 @@ export interface PeerTransportOptions {
   readonly bootstrap: readonly RpcAddress[];
 }
 
-interface IncomingStream {
-  readonly hello: Hello;
-  readonly stream: RpcStream;
-}
-
 /**
  * The RaftTransport over RPC streams. It keeps one outgoing stream to each node with a known
  * address. Other nodes, such as observers, get their responses on the stream that they opened.
@@ -52,8 +48,11 @@ export class PeerTransport implements RaftTransport {
    * before the first.
    */
   readonly #bootstrapLinks = new Map<PeerLink, number | null>();
-  /** The newest incoming stream from each node, by node id. */
-  readonly #incomingStreams = new Map<number, IncomingStream>();
+  /**
+   * The newest incoming stream from each replica, by node id and directory id. A process that claims
+   * another node's id therefore cannot replace that node's stream.
+   */
+  readonly #incomingStreams = new Map<number, Map<Uuid, RpcStream>>();
   /** Nodes whose last connection attempt was refused (rule `fast-failure-detection`). */
   readonly #unreachableIds = new Set<number>();
   #listener: RaftTransportListener | null = null;
@@ -81,9 +80,9 @@ export class PeerTransport implements RaftTransport {
   }
 
   send(to: number, message: RaftMessage): void {
-    const stream = this.#streamTo(to);
-    if (stream === null || stream.queuedBytes > MAX_QUEUED_BYTES) return;
-    stream.send(encodeRaftMessage(message));
+    for (const stream of this.#streamsTo(to)) {
+      if (stream.queuedBytes <= MAX_QUEUED_BYTES) stream.send(encodeRaftMessage(message));
+    }
   }
 
   get discoveredIds(): readonly number[] {
@@ -111,22 +110,28 @@ export class PeerTransport implements RaftTransport {
     this.#isClosed = true;
     this.#listener = null;
     for (const link of [...this.#links.values(), ...this.#bootstrapLinks.keys()]) link.close();
-    for (const { stream } of this.#incomingStreams.values()) stream.end();
+    for (const streams of this.#incomingStreams.values()) {
+      for (const stream of streams.values()) stream.end();
+    }
     this.#links.clear();
     this.#bootstrapLinks.clear();
     this.#incomingStreams.clear();
     return Promise.resolve();
   }
 
-  #streamTo(nodeId: number): Pick<RpcStream, "send" | "queuedBytes"> | null {
+  /**
+   * Returns the streams that lead to a node. If several processes claim its id, all of them get the
+   * message, and each ignores the responses that do not match its own request.
+   */
+  #streamsTo(nodeId: number): Pick<RpcStream, "send" | "queuedBytes">[] {
     const link = this.#links.get(nodeId);
     const links = [link, ...this.#bootstrapLinks.keys()];
     const open = links.find((candidate) => candidate?.peer?.nodeId === nodeId);
-    if (open !== undefined) return open;
+    if (open !== undefined) return [open];
     const incoming = this.#incomingStreams.get(nodeId);
-    if (incoming !== undefined) return incoming.stream;
+    if (incoming !== undefined) return [...incoming.values()];
     // Queue on a link that is still connecting, since it has not failed yet.
-    return link?.isConnecting === true ? link : null;
+    return link?.isConnecting === true ? [link] : [];
   }
 
   #openBootstrap(address: RpcAddress): void {
@@ -187,7 +192,7 @@ export class PeerTransport implements RaftTransport {
     return {
       kind: "admitted",
       response: encodeHello(self),
-      onStream: (stream) => this.#acceptStream({ hello, stream }),
+      onStream: (stream) => this.#acceptStream(hello, stream, remote),
     };
   }
 
@@ -201,24 +206,38 @@ export class PeerTransport implements RaftTransport {
     this.#dependencies.logger.warn({ remote }, `Rejected a Raft stream: ${message}`);
   }
 
-  #acceptStream(incoming: IncomingStream) {
-    const { hello, stream } = incoming;
+  #acceptStream(hello: Hello, stream: RpcStream, remote: string) {
+    const { nodeId, directoryId } = hello;
+    const streams = this.#incomingStreams.get(nodeId) ?? new Map<Uuid, RpcStream>();
+    this.#incomingStreams.set(nodeId, streams);
     // Replace any previous stream: the peer has restarted, or lost that stream before this node
     // noticed.
-    this.#incomingStreams.get(hello.nodeId)?.stream.destroy();
-    this.#incomingStreams.set(hello.nodeId, incoming);
+    streams.get(directoryId)?.destroy();
+    streams.set(directoryId, stream);
     const forget = (): void => {
-      if (this.#incomingStreams.get(hello.nodeId) === incoming)
-        this.#incomingStreams.delete(hello.nodeId);
+      if (streams.get(directoryId) !== stream) return;
+      streams.delete(directoryId);
+      if (streams.size === 0) this.#incomingStreams.delete(nodeId);
     };
-    return {
-      onMessage: (bytes: Buffer) =>
-        this.#onMessage(hello, bytes, () => {
-          stream.destroy();
-          forget();
-        }),
-      onEnd: forget,
+    const abort = (): void => {
+      stream.destroy();
+      forget();
     };
+    const onMessage = (bytes: Buffer): void => {
+      if (!this.#isDuplicate(hello)) {
+        this.#onMessage(hello, bytes, abort);
+        return;
+      }
+      this.#logRejection(remote, `two nodes have node.id=${nodeId}; give each node a unique id`);
+      abort();
+    };
+    return { onMessage, onEnd: forget };
+  }
+
+  /** Whether a different process with the same node id is running at that voter's address. */
+  #isDuplicate({ nodeId, directoryId }: Hello): boolean {
+    const voter = this.#links.get(nodeId)?.peer ?? null;
+    return voter !== null && voter.directoryId !== directoryId;
   }
 
   #onMessage(peer: Hello, bytes: Buffer, reject: (message: string) => void): void {

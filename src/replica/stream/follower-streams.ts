@@ -14,6 +14,7 @@ export interface FollowerStreamsOptions extends Omit<FollowerStreamDependencies,
 }
 
 interface Connection {
+  readonly key: string;
   readonly follower: Follower;
   readonly stream: RpcStream;
   readonly sender: FollowerStream;
@@ -28,8 +29,11 @@ export class FollowerStreams {
   readonly service: RpcService = (opening) => this.#admit(opening);
   readonly #dependencies: FollowerStreamsDependencies;
   readonly #options: FollowerStreamsOptions;
-  /** The most recent stream from each follower, by broker id. */
-  readonly #connections = new Map<number, Connection>();
+  /**
+   * The most recent stream from each follower, by broker id and directory id. A process that claims
+   * a follower's broker id therefore cannot replace its stream or make its broker epoch look stale.
+   */
+  readonly #connections = new Map<string, Connection>();
   #lastRejection = "";
   #isClosed = false;
 
@@ -53,11 +57,12 @@ export class FollowerStreams {
     const self = this.#options.hello();
     const result = checkHello(bytes, self);
     if (result.kind === "rejected") return this.#reject(remote, result.message);
-    const { nodeId, brokerEpoch } = result.hello;
+    const { nodeId, directoryId, brokerEpoch } = result.hello;
     if (brokerEpoch === null) {
       return this.#reject(remote, `Node ${nodeId} is not registered as a broker`);
     }
-    const newest = this.#connections.get(nodeId)?.follower.brokerEpoch ?? -1;
+    const key = `${nodeId}:${directoryId}`;
+    const newest = this.#connections.get(key)?.follower.brokerEpoch ?? -1;
     if (brokerEpoch < newest) {
       const message = `Broker epoch ${brokerEpoch} of broker ${nodeId} is stale; the broker has registered again`;
       return this.#reject(remote, message);
@@ -65,7 +70,7 @@ export class FollowerStreams {
     return {
       kind: "admitted",
       response: encodeHello(self),
-      onStream: (stream) => this.#accept({ brokerId: nodeId, brokerEpoch }, stream),
+      onStream: (stream) => this.#accept(key, { brokerId: nodeId, brokerEpoch }, stream),
     };
   }
 
@@ -78,15 +83,15 @@ export class FollowerStreams {
     return { kind: "rejected", message };
   }
 
-  #accept(follower: Follower, stream: RpcStream) {
+  #accept(key: string, follower: Follower, stream: RpcStream) {
     const { clock, logger } = this.#dependencies;
     const sender = new FollowerStream({ clock, ...this.#options }, follower, stream);
-    const connection = { follower, stream, sender };
+    const connection = { key, follower, stream, sender };
     // Replace any existing stream: the follower has restarted, or lost a connection that still
     // looks open here.
-    this.#connections.get(follower.brokerId)?.stream.destroy();
-    this.#remove(this.#connections.get(follower.brokerId));
-    this.#connections.set(follower.brokerId, connection);
+    this.#connections.get(key)?.stream.destroy();
+    this.#remove(this.#connections.get(key));
+    this.#connections.set(key, connection);
     return {
       onMessage: (bytes: Buffer) => {
         const violation = sender.onMessage(bytes);
@@ -108,7 +113,7 @@ export class FollowerStreams {
   #remove(connection: Connection | undefined): void {
     if (connection === undefined) return;
     connection.sender.end();
-    const { brokerId } = connection.follower;
-    if (this.#connections.get(brokerId) === connection) this.#connections.delete(brokerId);
+    const { key } = connection;
+    if (this.#connections.get(key) === connection) this.#connections.delete(key);
   }
 }

@@ -101,6 +101,22 @@ describe("MessageFilter", () => {
     expect(admit(OUTSIDER, fetch(EPOCH + 1))).toBeNull();
   });
 
+  test("leaves the known voters time for an election between the attempts of unknown candidates", () => {
+    const { admit, time } = setUp({ role: "unattached", leaderId: null });
+    const admittedSeconds = Array.from({ length: 20 }, (_, second) => second).filter((second) => {
+      time.nowMs = second * 1_000;
+      return admit(keyOf(100 + second), vote(EPOCH + 1)) !== null;
+    });
+    expect(admittedSeconds).toEqual([5, 6, 17, 18]);
+  });
+
+  test("lets an unknown leader raise the epoch only after it has responded to a fetch", () => {
+    const { admit } = setUp({ leaderId: OUTSIDER.nodeId });
+    expect(admit(OUTSIDER, vote(EPOCH + 1))).toBeNull();
+    admit(OUTSIDER, response(EPOCH));
+    expect(admit(OUTSIDER, vote(EPOCH + 1))).not.toBeNull();
+  });
+
   test("ignores an unknown candidate on the leader, also just after it has resigned", () => {
     const { admit, time, node, filter } = setUp({ role: "leader", leaderId: 1 });
     time.nowMs = 60_000;

@@ -148,15 +148,28 @@ describe("PeerTransport", () => {
     expect([one.received.length, two.received.length]).toEqual([1, 1]);
   });
 
-  test("limits reconnects to twice a second when two processes share a node id", async () => {
-    await start(1);
-    await start(8, { nodeId: 9, directoryByte: 8, addresses: new Map([[1, addressOf(1)]]) });
-    await start(9, { addresses: new Map([[1, addressOf(1)]]) });
-    await nodes.runFor(10_000);
+  test("keeps an observer's stream when another process claims its node id", async () => {
+    const addresses = new Map([[1, addressOf(1)]]);
+    const one = await start(1, { addresses: new Map() });
+    const observer = await start(9, { addresses });
+    await start(8, { nodeId: 9, directoryByte: 8, addresses });
+    await nodes.runFor(100);
     const before = nodes.net.openedCount;
+    one.transport.send(9, fetch(1));
     await nodes.runFor(60_000);
-    // Node 1 also keeps trying to reach nodes 2 and 3.
-    expect(nodes.net.openedCount - before).toBeLessThan(4 * 2 * 60);
+    expect([observer.received.length, nodes.net.openedCount]).toEqual([1, before]);
+  });
+
+  test("delivers nothing from a process that claims the node id of a running voter", async () => {
+    const [one, two] = [await start(1), await start(2)];
+    await nodes.runFor(1_000);
+    const duplicate = await start(8, { nodeId: 2, directoryByte: 8 });
+    await nodes.runFor(100);
+    duplicate.transport.send(1, fetch(1));
+    two.transport.send(1, fetch(2));
+    await nodes.runFor(100);
+    expect(one.received).toEqual([[{ nodeId: 2, directoryId: directory(2) }, fetch(2)]]);
+    expect(one.warnings.join()).toContain("two nodes have node.id=2");
   });
 
   test("silently ignores its own address in the bootstrap list", async () => {

@@ -1,14 +1,16 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { REPLICATION_SERVICE } from "../../../../src/replica/stream/replication-codec.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
+import { encodeHello } from "../../../../src/rpc/hello.ts";
 import {
   TestFollowerLog,
   type TestFollowerLogOptions,
   TestLeaderPartition,
   topicOf,
 } from "./support.ts";
-import { StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
+import { helloOf, StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
 
 const MIB = 1024 * 1024;
 
@@ -802,6 +804,20 @@ describe("replication streams", () => {
     await world.nodes.runFor(500);
     expect(led.sessions.get(2)!.follower.brokerEpoch).toBe(200);
     expect(leader.warnings.join()).toContain("Broker epoch 102 of broker 2 is stale");
+  });
+
+  test("keeps serving a follower when another process claims its id and a higher broker epoch", async () => {
+    const led = lead(0);
+    const followed = follow(0);
+    await world.nodes.runFor(50);
+    const hello = { ...helloOf(8, 2 ** 50), nodeId: 2 };
+    const listener = { onMessage: () => undefined, onEnd: () => undefined };
+    const { rpc } = world.nodes.process("node-8");
+    rpc.open(world.addresses.get(1)!, REPLICATION_SERVICE, encodeHello(hello), listener);
+    await world.nodes.runFor(50);
+    led.append();
+    await world.nodes.runFor(50);
+    expectEqual(led, followed);
   });
 
   test("discards a follower's progress when its stream is lost", async () => {
