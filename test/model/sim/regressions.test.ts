@@ -87,11 +87,15 @@ describe("the broker", { timeout: 60_000 }, () => {
       }),
     };
     await runScript(world, random, async () => {
+      // Hide the crash from the brokers. After a refused connection they would stop sending to it.
+      world.isolate(controller);
       controller.kill();
       world.start(controller);
       // The controller already listens while it reads its quorum state. The brokers keep sending heartbeats.
       const fault = { kind: "delay", ms: 5_000 } as const;
       controller.process!.faults.setRules([{ path: "quorum-state", fault }]);
+      await world.sleep(200);
+      world.rpc.links.healAll();
       await until(
         world,
         () => controller.process?.isStarted === true,
