@@ -48,6 +48,8 @@ export interface WorldObserver {
    * observer adds them.
    */
   onWarning?(text: string): void;
+  /** Called with the fields of each error that a node logs. */
+  onError?(node: ClusterNode, fields: object): void;
 }
 
 /**
@@ -258,6 +260,7 @@ export class ClusterWorld implements NodeWatcher {
       return;
     }
     this.result.logEvent(text);
+    this.observer.onError?.(node, fields);
     if (this.plan.mayLogErrors) return;
     this.result.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
   }

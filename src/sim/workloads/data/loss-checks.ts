@@ -1,6 +1,7 @@
 import type { Replica } from "../../../replica/hosted-topic.ts";
 import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
 import { type PartitionImage, topicOverrides } from "../../../server/metadata/image.ts";
+import { partitionDirectoryName } from "../../../storage/format/file-names.ts";
 import { isMissingRange } from "../../../storage/segment/corruption.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
@@ -21,6 +22,8 @@ type TrackerOf = (partition: PartitionRef) => PartitionTracker | undefined;
 
 interface PendingLoss extends Loss {
   isOpened: boolean;
+  /** Whether the broker has logged an error that names the partition. */
+  isLogged: boolean;
   /** Whether the replica was elected for having the best log. It is then repaired in the ISR. */
   hasWonElection: boolean;
 }
@@ -74,13 +77,22 @@ export class LossChecks {
     const tracker = this.#trackerOf(loss.partition);
     if (tracker === undefined) return;
     if (loss.offset < loss.endOffset) tracker.onFilesLost(loss.node.id);
-    this.#losses.set(tracker, { isOpened: false, hasWonElection: false, ...loss });
+    this.#losses.set(tracker, { isOpened: false, isLogged: false, hasWonElection: false, ...loss });
   }
 
   /** Call it after a metadata batch is committed, with the state of a partition before and after. */
   onChange(tracker: PartitionTracker, old: PartitionImage, { leader }: PartitionImage): void {
     const loss = this.#losses.get(tracker);
     if (loss?.node.id === leader && old.lastKnownElr.includes(leader)) loss.hasWonElection = true;
+  }
+
+  onError(node: ClusterNode, fields: object): void {
+    const names: unknown = Reflect.get(fields, "partitions");
+    if (!Array.isArray(names)) return;
+    for (const loss of this.#losses.values()) {
+      const name = partitionDirectoryName(loss.partition.topic, loss.partition.partitionIndex);
+      if (loss.node === node && names.includes(name)) loss.isLogged = true;
+    }
   }
 
   afterEvent(): void {
@@ -96,12 +108,32 @@ export class LossChecks {
       if (node.process?.isStarted === true && !state.replicas.includes(node.id))
         this.#losses.delete(tracker);
       if (replica === undefined) continue;
-      if (!loss.isOpened) this.#checkDetected(tracker, loss, replica);
-      loss.isOpened = true;
+      if (!loss.isOpened) this.#onOpened(tracker, loss, replica, state);
       // A broker reports its losses during startup.
       if (node.process?.isStarted === true && isInIsrOrElr(state, node.id))
         this.#checkRepaired(tracker, loss, replica);
     }
+  }
+
+  #onOpened(
+    tracker: PartitionTracker,
+    loss: PendingLoss,
+    replica: Replica,
+    state: PartitionImage,
+  ): void {
+    loss.isOpened = true;
+    this.#checkDetected(tracker, loss, replica);
+    const { node, offset, endOffset, recoveryPoint } = loss;
+    // An empty log looks like that of a new replica, so only the checkpoints reveal this loss.
+    const hasVanished = offset === 0 && endOffset === Infinity && replica.log.logEndOffset === 0;
+    const wasCheckpointed = recoveryPoint > tracker.cleanup.deletedEndOffset;
+    if (!hasVanished || !wasCheckpointed || state.addingReplicas.includes(node.id)) return;
+    this.#world.result.check(
+      "local-loss-stays-local",
+      loss.isLogged,
+      () =>
+        `${tracker.name}: node ${node.id} lost its whole log, and starts with an empty one without reporting that`,
+    );
   }
 
   /** Checks that the log either ends before the lost records or knows that they are missing. */

@@ -133,6 +133,7 @@ class DataScenario {
         this.#groups.afterEvent();
         triggers.afterEvent();
       },
+      onError: (node, fields) => checks.losses.onError(node, fields),
       watchRpc: (node, rpc) => checks.watchRpc(node, rpc),
       onApplied: (before, after) => {
         checks.onApplied(before, after);
