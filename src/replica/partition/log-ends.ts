@@ -34,11 +34,15 @@ export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: Par
   const missingTail = log.corruptRanges.find(
     (range) => isMissingRange(range) && range.endOffset === log.logEndOffset,
   );
+  // Nor must batches that still wait for the disk. The winner counts as a copy of every committed
+  // record from then on, but a crash would take them with it.
+  const endOffset = Math.min(missingTail?.offset ?? Infinity, log.maxSafeEndOffset);
+  const isWhole = endOffset === log.logEndOffset;
   return {
     topicId,
     partitionIndex,
-    lastEpoch: missingTail ? log.leaderEpochAt(missingTail.offset - 1) : log.latestLeaderEpoch,
-    endOffset: missingTail?.offset ?? log.logEndOffset,
+    lastEpoch: isWhole ? log.latestLeaderEpoch : log.leaderEpochAt(endOffset - 1),
+    endOffset,
     isCorrupt: log.failure !== null || log.corruptRanges.length > 0,
     isOffline: log.failure !== null,
   };

@@ -23,6 +23,7 @@ export type PartitionLog = Pick<
   | "logEndOffset"
   | "logStartOffset"
   | "mayHaveForgottenProducer"
+  | "maxSafeEndOffset"
   | "producerEntries"
   | "read"
   | "safeEndOffset"

@@ -141,6 +141,11 @@ export class FlushPolicy {
       const unflushedMs = nowMs - oldestUnflushedMs;
       if (unflushedMs > STALE_INTERVALS * this.#flushMs) return this.#flushedEndOffset;
     }
+    return this.maxSafeEndOffset;
+  }
+
+  /** The safe end offset while no fsync is overdue. */
+  get maxSafeEndOffset(): number {
     if (!this.hasMessageLimit) return this.#writtenEndOffset;
     const limit = this.#flushedEndOffset + this.#flushMessages - 1;
     return this.#unflushedEnds.findLast((end) => end <= limit) ?? this.#flushedEndOffset;

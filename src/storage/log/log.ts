@@ -186,6 +186,11 @@ export class Log {
     return this.#state.writer.safeEndOffset;
   }
 
+  /** `safeEndOffset` without its decreases under flush.ms. Nothing above it was acknowledged. */
+  get maxSafeEndOffset(): number {
+    return this.#state.writer.maxSafeEndOffset;
+  }
+
   /** The latest leader epoch in the log, or -1 if there is none. */
   get latestLeaderEpoch(): number {
     return this.#state.epochs.latestEpoch;

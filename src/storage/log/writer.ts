@@ -125,6 +125,10 @@ export class LogWriter {
     return this.#policy.safeEndOffset(isTimed ? this.#dependencies.clock.nowMs() : 0);
   }
 
+  get maxSafeEndOffset(): number {
+    return this.#policy.maxSafeEndOffset;
+  }
+
   /** Size of the batches that have been queued but not fsynced yet. */
   get unsyncedBytes(): number {
     return this.#queuedBytes - this.#flushedBytes;

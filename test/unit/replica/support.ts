@@ -76,6 +76,10 @@ export class FakeLog implements PartitionLog {
   truncationGate: Promise<void> = Promise.resolve();
   #listener: LogListener | null = null;
 
+  get maxSafeEndOffset(): number {
+    return this.safeEndOffset;
+  }
+
   get logEndOffset(): number {
     const last = this.batches.at(-1);
     return last === undefined ? this.logStartOffset : batchNextOffset(last);
