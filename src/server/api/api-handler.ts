@@ -3,6 +3,7 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { encodeResponseFrame } from "../../protocol/header.ts";
 import type { ConnectionInfo } from "../network/connection.ts";
+import type { Principal } from "../security/principal.ts";
 import { errorCodesOf } from "./request-stats.ts";
 
 /** A request's header fields, its connection, and hooks into its life cycle. */
@@ -15,6 +16,8 @@ export interface RequestContext {
   /** Identifies the connection uniquely within this process. */
   readonly connectionId: string;
   readonly listenerName: string;
+  /** The identity that the client has authenticated as. */
+  readonly principal: Principal;
   /**
    * Runs `callback` once when the connection closes or the broker stops, or immediately if that has
    * already happened. A handler that delays a request (a long-polling Fetch) uses this to cancel

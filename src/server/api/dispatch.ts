@@ -163,6 +163,7 @@ function contextOf(
     clientHost: connection.clientHost,
     connectionId: connection.connectionId,
     listenerName: connection.listenerName,
+    principal: connection.principal,
     onClose: (callback) => hooks.onClose(callback),
     onSending: (callback) => hooks.onSending(callback),
     onSent: (callback) => hooks.onSent(callback),

@@ -5,6 +5,7 @@ import type { Connection } from "../../base/net.ts";
 import type { TickBudget } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
+import { ANONYMOUS, type Principal } from "../security/principal.ts";
 import type { FrameReader, PartialFrameQueue } from "./partial-frame-queue.ts";
 import { SLOWLORIS_REASON, SlowlorisDetector } from "./slowloris-detector.ts";
 import { UnsentResponses } from "./unsent-responses.ts";
@@ -38,6 +39,7 @@ export interface ConnectionInfo {
   readonly connectionId: string;
   readonly clientHost: string;
   readonly listenerName: string;
+  readonly principal: Principal;
 }
 
 /** Callbacks through which a request handler follows the life cycle of its request. */
@@ -130,6 +132,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly connectionId: string;
   readonly clientHost: string;
   readonly listenerName: string;
+  readonly principal = ANONYMOUS;
   readonly #dependencies: ClientConnectionDependencies;
   readonly #connection: Connection;
   readonly #decoder: FrameDecoder;

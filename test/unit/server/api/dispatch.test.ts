@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { ANONYMOUS } from "../../../../src/server/security/principal.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import { codecFor, joined } from "../../../../src/protocol/codec/codec.ts";
 import { errorCode } from "../../../../src/protocol/errors/kafka-error.ts";
@@ -16,7 +17,12 @@ import { apiVersionsHandler } from "../../../../src/server/api/handlers/18-api-v
 import type { RequestOutcome } from "../../../../src/server/network/connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
-const CONNECTION = { connectionId: "c-1", clientHost: "10.0.0.7", listenerName: "PLAINTEXT" };
+const CONNECTION = {
+  connectionId: "c-1",
+  clientHost: "10.0.0.7",
+  listenerName: "PLAINTEXT",
+  principal: ANONYMOUS,
+};
 const { apiVersions, heartbeat, produce, initProducerId } = APIS;
 
 const software = { clientSoftwareName: "test-client", clientSoftwareVersion: "1.0" };

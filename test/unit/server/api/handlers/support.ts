@@ -1,4 +1,5 @@
 import type { Offload } from "../../../../../src/base/offload.ts";
+import { ANONYMOUS } from "../../../../../src/server/security/principal.ts";
 import { codecFor, joined } from "../../../../../src/protocol/codec/codec.ts";
 import { FRAME_SIZE_BYTES } from "../../../../../src/protocol/frame.ts";
 import { decodeResponseHeader } from "../../../../../src/protocol/header.ts";
@@ -7,6 +8,7 @@ import type { RequestContext, TypedApiHandler } from "../../../../../src/server/
 
 /** A request context whose connection the test can close. */
 export class FakeContext implements RequestContext {
+  principal = ANONYMOUS;
   readonly apiVersion: number;
   readonly correlationId = 1;
   readonly clientId: string | null;
