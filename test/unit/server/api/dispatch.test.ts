@@ -21,7 +21,6 @@ const CONNECTION = {
   connectionId: "c-1",
   clientHost: "10.0.0.7",
   listenerName: "PLAINTEXT",
-  principal: ANONYMOUS,
 };
 const { apiVersions, heartbeat, produce, initProducerId } = APIS;
 
@@ -56,11 +55,15 @@ function setUp(heartbeatFunction: HeartbeatFunction = () => ({ errorCode: 0 })) 
   });
   const dispatcher = new Dispatcher([...others, versions], { clock: { nowMs: () => 0 }, logger });
   const start = (frame: Buffer, onClose: (callback: () => void) => void = () => undefined) =>
-    dispatcher.start(frame, CONNECTION, {
-      onClose,
-      onSending: () => undefined,
-      onSent: () => undefined,
-    });
+    dispatcher.start(
+      frame,
+      { principal: ANONYMOUS, ...CONNECTION },
+      {
+        onClose,
+        onSending: () => undefined,
+        onSent: () => undefined,
+      },
+    );
   return { logger, start };
 }
 
