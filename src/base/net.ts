@@ -9,6 +9,11 @@ export interface Connection {
   readonly localAddress: string;
   readonly localPort: number;
   /**
+   * The subject of the peer's verified TLS certificate in RFC 2253 form, or null if the peer has
+   * presented none. It is final once `onData` has been called.
+   */
+  readonly peerSubject: string | null;
+  /**
    * Bytes that were written but are still queued in this process, because the peer is not reading
    * fast enough.
    */

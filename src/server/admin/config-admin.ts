@@ -17,7 +17,6 @@ import { describeConfigs, describedState, resourceLimiter } from "./config-descr
 import { specOf } from "../config/keys.ts";
 import { ignoredKeysMessage } from "../config/kafka-keys.ts";
 import { noEffectDocOf } from "../config/notices.ts";
-import { tlsListenerOf } from "../config/quorum.ts";
 import type { LayeredConfig } from "../config/layers.ts";
 import { alterLoggers, checkNodeId } from "./config-loggers.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
@@ -263,7 +262,7 @@ export class ConfigAdmin {
       logger.info({ resourceType, resourceName, keys }, "Config altered by a client");
       if (resourceType !== BROKER_RESOURCE) continue;
       for (const key of keys) {
-        const doc = noEffectDocOf(key, tlsListenerOf(this.#dependencies.layers().config));
+        const doc = noEffectDocOf(key, this.#dependencies.layers().config);
         if (doc !== null) logger.warn({}, ignoredKeysMessage([key], doc));
       }
     }

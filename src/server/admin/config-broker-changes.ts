@@ -1,10 +1,9 @@
 import { parseIpOverrides } from "../config/connection-limits.ts";
 import { ConfigError } from "../config/error.ts";
 import { specOf } from "../config/keys.ts";
-import { isDisabled, supportOf } from "../config/unsupported-keys.ts";
+import { isDisabled, supportOf } from "../config/key-support.ts";
 import type { LayeredConfig, ConfigLayer } from "../config/layers.ts";
 import { isUnknownKey, nearestKey } from "../config/notices.ts";
-import { tlsListenerOf } from "../config/quorum.ts";
 import { ConfigValueError } from "../config/types.ts";
 
 /** Matches a listener-scoped key and captures the name after the prefix. */
@@ -94,14 +93,13 @@ function checkKeysAreClusterWide(next: ConfigLayer): string | null {
  * them.
  */
 function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string | null {
-  const tlsListener = tlsListenerOf(layers.config);
   for (const [key, text] of next) {
-    const support = supportOf(key, tlsListener);
+    const support = supportOf(key, layers.config);
     if (support === "unsupported" && !isDisabled(key, text)) {
       return `${key} is not supported by this broker`;
     }
     if (support === "tls" && text !== layers.text(key)) return restartRequired(key);
-    if (isUnknownKey(key, tlsListener)) {
+    if (isUnknownKey(key, layers.config)) {
       const nearest = nearestKey(key);
       return `Unknown broker config name: ${key}${nearest === null ? "" : `; did you mean ${nearest}?`}`;
     }

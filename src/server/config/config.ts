@@ -2,12 +2,12 @@ import { readFileSync } from "node:fs";
 import { validateValues, checkDirectoriesNotEmpty } from "./checks.ts";
 import { ConfigError } from "./error.ts";
 import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, isConfigKey, specOf } from "./keys.ts";
-import { type ListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
-import { tlsListenerOf } from "./quorum.ts";
+import { type ClientListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
 import { checkListenerReferences, checkQuorum } from "./quorum-checks.ts";
 import { type Notice, noticesOf } from "./notices.ts";
 import { parseProperties, PropertiesError, type Setting } from "./properties.ts";
-import { isDisabled, supportOf, UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
+import { isDisabled, supportOf } from "./key-support.ts";
+import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 import { ConfigValueError } from "./types.ts";
 
@@ -73,7 +73,7 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
     Object.entries(CONFIG_KEYS).map(([key, spec]) => [key, valueOf<unknown>(spec, given.get(key))]),
   ) as unknown as BrokerValues; // Safe: BrokerValues is derived from CONFIG_KEYS.
   const checked = validateValues(values);
-  rejectUnsupported(given, tlsListenerOf(checked));
+  rejectUnsupported(given, checked);
   checkQuorum(checked, hostName);
   const listeners = resolveListeners(rawListenerConfig(checked), hostName);
   checkListenerReferences(checked, given);
@@ -90,7 +90,7 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
 }
 
 /** Returns the client listeners of a config that `resolveConfig` produced. */
-export function listenersOf(config: BrokerConfig): readonly ListenerConfig[] {
+export function listenersOf(config: BrokerConfig): readonly ClientListenerConfig[] {
   return resolveListeners(rawListenerConfig(config), "localhost");
 }
 
@@ -98,7 +98,10 @@ export function listenersOf(config: BrokerConfig): readonly ListenerConfig[] {
  * Computes the effective `advertised.listeners`: the resolved client listeners, plus the controller
  * listeners as configured.
  */
-function effectiveAdvertisedListeners(listeners: readonly ListenerConfig[], values: BrokerValues) {
+function effectiveAdvertisedListeners(
+  listeners: readonly ClientListenerConfig[],
+  values: BrokerValues,
+) {
   const { controllerNames } = rawListenerConfig(values);
   return {
     "advertised.listeners": [
@@ -159,9 +162,9 @@ function valueOf<T>(spec: ConfigSpec<T>, setting: Setting | undefined): T | null
   }
 }
 
-function rejectUnsupported(given: ReadonlyMap<string, Setting>, tlsListener: string | null): void {
+function rejectUnsupported(given: ReadonlyMap<string, Setting>, values: BrokerValues): void {
   for (const { key, value, where } of given.values()) {
-    if (supportOf(key, tlsListener) !== "unsupported" || isDisabled(key, value)) continue;
+    if (supportOf(key, values) !== "unsupported" || isDisabled(key, value)) continue;
     throw new ConfigError(
       `${key} (${where}) is not supported. Remove it. The broker does not ignore this key, because ` +
         "it affects security or where data is stored.",

@@ -19,6 +19,24 @@ export interface ListenerConfig extends EndPoint {
   readonly advertisedPort: number;
 }
 
+/** Kafka's security protocols. The index of each is its id in a broker registration. */
+export const SECURITY_PROTOCOLS = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
+
+export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
+
+/** A listener that serves the Kafka protocol, as opposed to a controller listener. */
+export interface ClientListenerConfig extends ListenerConfig {
+  readonly securityProtocol: SecurityProtocol;
+}
+
+export function usesTls(protocol: SecurityProtocol | null): boolean {
+  return protocol === "SSL" || protocol === "SASL_SSL";
+}
+
+export function usesSasl(protocol: SecurityProtocol | null): boolean {
+  return protocol === "SASL_PLAINTEXT" || protocol === "SASL_SSL";
+}
+
 /** The listener-related configs, not yet parsed. */
 export interface RawListenerConfig {
   readonly listeners: readonly string[];
@@ -53,7 +71,7 @@ export const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0:
 export function resolveListeners(
   raw: RawListenerConfig,
   hostName: string,
-): readonly ListenerConfig[] {
+): readonly ClientListenerConfig[] {
   checkEndPoints(raw);
   if (!raw.hasClients) return [];
   const advertised = advertisedEndPoints(raw);
@@ -67,7 +85,8 @@ export function resolveListeners(
       );
     }
     const advertisedHost = host === "" || host === "0.0.0.0" ? hostName : host;
-    return { ...endPoint, advertisedHost, advertisedPort: port };
+    const securityProtocol = requireProtocol(raw.protocolMap, endPoint.name);
+    return { ...endPoint, advertisedHost, advertisedPort: port, securityProtocol };
   });
 }
 
@@ -97,16 +116,28 @@ export function controllerEndPoints(raw: RawListenerConfig): readonly EndPoint[]
   return raw.controllerNames.flatMap((wanted) => all.filter(({ name }) => name === wanted));
 }
 
+/** Returns the names of the client listeners whose security protocol satisfies `predicate`. */
+export function clientListenerNames(
+  values: BrokerValues,
+  predicate: (protocol: SecurityProtocol | null) => boolean,
+): readonly string[] {
+  const raw = rawListenerConfig(values);
+  return allEndPoints(raw)
+    .map(({ name }) => name)
+    .filter((name) => !raw.controllerNames.includes(name))
+    .filter((name) => predicate(protocolOf(raw.protocolMap, name)));
+}
+
 /**
  * Returns a listener's security protocol, or null if the map has no entry for it. Throws
  * ConfigError if the map is malformed.
  */
-export function protocolOf(protocolMap: string, listenerName: string): string | null {
+export function protocolOf(protocolMap: string, listenerName: string): SecurityProtocol | null {
   return parseProtocolMap(protocolMap).get(listenerName) ?? null;
 }
 
 /** Like `protocolOf`, but throws ConfigError if the map has no entry for the listener. */
-export function requireProtocol(protocolMap: string, listenerName: string): string {
+export function requireProtocol(protocolMap: string, listenerName: string): SecurityProtocol {
   const protocol = protocolOf(protocolMap, listenerName);
   if (protocol !== null) return protocol;
   throw new ConfigError(
@@ -170,17 +201,16 @@ function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
   return endPoints;
 }
 
-function parseProtocolMap(text: string): ReadonlyMap<string, string> {
-  const known = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+function parseProtocolMap(text: string): ReadonlyMap<string, SecurityProtocol> {
   return new Map(
     splitList(text).map((item) => {
       const match = /^([^:\s]+)\s*:\s*([A-Za-z_]+)$/.exec(item);
       const name = match?.[1]?.toUpperCase();
-      const protocol = match?.[2]?.toUpperCase();
-      if (name === undefined || protocol === undefined || !known.includes(protocol)) {
+      const protocol = SECURITY_PROTOCOLS.find((known) => known === match?.[2]?.toUpperCase());
+      if (name === undefined || protocol === undefined) {
         throw new ConfigError(
           `Invalid entry "${item}" in listener.security.protocol.map: ` +
-            `must be NAME:PROTOCOL, where PROTOCOL is one of ${known.join(", ")}`,
+            `must be NAME:PROTOCOL, where PROTOCOL is one of ${SECURITY_PROTOCOLS.join(", ")}`,
         );
       }
       return [name, protocol];

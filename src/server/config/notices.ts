@@ -2,8 +2,9 @@ import { allKeys, type BrokerConfig, type BrokerValues, specOf } from "./keys.ts
 import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
 import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
-import { isSingleNodeCluster, otherControllerListenersOf, tlsListenerOf } from "./quorum.ts";
-import { supportOf, UNSUPPORTED_KEYS, withoutListenerPrefix } from "./unsupported-keys.ts";
+import { isSingleNodeCluster, otherControllerListenersOf } from "./quorum.ts";
+import { supportOf, withoutListenerPrefix } from "./key-support.ts";
+import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
 /** A message about the configuration that is logged once at startup. */
@@ -24,7 +25,7 @@ export function noticesOf(
 ): readonly Notice[] {
   const singleNodeNotices = [...unusedControllerListeners(config), ...replicationFactors(config)];
   return [
-    ...ignoredKeys(given, tlsListenerOf(config)),
+    ...ignoredKeys(given, config),
     ...(isSingleNodeCluster(config, config.hostName)
       ? singleNodeNotices
       : closedControllerListeners(config)),
@@ -72,29 +73,26 @@ export function nearestKey(key: string): string | null {
  * Returns the documentation of a key that has no effect, which gives the reason. Returns null for
  * any other key.
  */
-export function noEffectDocOf(key: string, tlsListener: string | null): string | null {
-  if (supportOf(key, tlsListener) === "unused") return UNUSED_SECURITY_DOC;
+export function noEffectDocOf(key: string, values: BrokerValues): string | null {
+  if (supportOf(key, values) === "unused") return UNUSED_SECURITY_DOC;
   const doc = specOf(withoutListenerPrefix(key))?.doc;
   return doc?.startsWith(NO_EFFECT) === true ? doc : null;
 }
 
 /** Whether a key is neither a config nor a form of one that applies to a listener. */
-export function isUnknownKey(key: string, tlsListener: string | null): boolean {
-  const isKnown = specOf(key) !== undefined || noEffectDocOf(key, tlsListener) !== null;
-  return !isKnown && supportOf(key, tlsListener) === "other";
+export function isUnknownKey(key: string, values: BrokerValues): boolean {
+  const isKnown = specOf(key) !== undefined || noEffectDocOf(key, values) !== null;
+  return !isKnown && supportOf(key, values) === "other";
 }
 
 /** Lists the configured keys that are unknown, then those without effect, one message per reason. */
-function ignoredKeys(
-  given: ReadonlyMap<string, Setting>,
-  tlsListener: string | null,
-): readonly Notice[] {
+function ignoredKeys(given: ReadonlyMap<string, Setting>, values: BrokerValues): readonly Notice[] {
   const notices: Notice[] = [];
   const keysByReason = new Map<string, string[]>();
   for (const [key, setting] of given) {
-    const doc = noEffectDocOf(key, tlsListener);
+    const doc = noEffectDocOf(key, values);
     if (doc !== null) keysByReason.set(doc, [...(keysByReason.get(doc) ?? []), key]);
-    if (isUnknownKey(key, tlsListener)) {
+    if (isUnknownKey(key, values)) {
       notices.push({ level: "warn", message: unknownKeyMessage(setting) });
     }
   }

@@ -2,7 +2,7 @@ import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Connection, Listener, Net } from "../../base/net.ts";
-import type { EndPoint, ListenerConfig } from "../config/listeners.ts";
+import type { ClientListenerConfig, EndPoint } from "../config/listeners.ts";
 import { MemoryBudget } from "../../base/memory-budget.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { APIS, apiByKey } from "../../protocol/apis.ts";
@@ -32,7 +32,7 @@ export interface ListenersDependencies {
 }
 
 export interface ListenersOptions {
-  readonly listeners: readonly ListenerConfig[];
+  readonly listeners: readonly ClientListenerConfig[];
   /** The connection limits. They are dynamic, so they are read for each new connection. */
   readonly limits: ConnectionLimits;
   readonly maxRequestBytes: number;
@@ -155,7 +155,7 @@ export class Listeners {
     for (const start of this.#whenServing.splice(0)) start();
   }
 
-  async #bind(configs: readonly ListenerConfig[]): Promise<void> {
+  async #bind(configs: readonly ClientListenerConfig[]): Promise<void> {
     for (const config of configs) {
       try {
         const listener = await this.#dependencies.net.listen(config, (connection) =>

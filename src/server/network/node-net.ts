@@ -70,6 +70,7 @@ class NodeConnection implements Connection {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
+  readonly peerSubject = null;
   readonly #socket: Socket;
   #writer: SocketWriter | null = null;
   #failure: Error | null = null;

@@ -186,6 +186,9 @@ function connectionGate(connection: Connection, pass: Gate["pass"]): Connection 
     remotePort,
     localAddress,
     localPort,
+    get peerSubject() {
+      return connection.peerSubject;
+    },
     get queuedBytes() {
       return connection.queuedBytes;
     },

@@ -164,6 +164,7 @@ class Endpoint implements Connection {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
+  readonly peerSubject = null;
   readonly #clock: SimClock;
   readonly #random: Random;
   readonly #splitOneIn: number;

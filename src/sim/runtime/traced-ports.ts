@@ -133,6 +133,9 @@ function tracedConnection(connection: Connection, trace: Trace): Connection {
     remotePort,
     localAddress,
     localPort,
+    get peerSubject() {
+      return connection.peerSubject;
+    },
     get queuedBytes() {
       return traceValue(trace, "queued", connection.queuedBytes);
     },

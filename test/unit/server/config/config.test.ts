@@ -158,6 +158,7 @@ describe("resolveConfig", () => {
         port: 9092,
         advertisedHost: "127.0.0.1",
         advertisedPort: 9092,
+        securityProtocol: "PLAINTEXT",
       },
     ]);
     expect(notices).toEqual([]);
@@ -465,6 +466,7 @@ describe("listeners", () => {
         port: 9092,
         advertisedHost: "host.example",
         advertisedPort: 9092,
+        securityProtocol: "PLAINTEXT",
       },
     ]);
   });
@@ -482,8 +484,16 @@ describe("listeners", () => {
         port: 9092,
         advertisedHost: "broker.example",
         advertisedPort: 19092,
+        securityProtocol: "PLAINTEXT",
       },
-      { name: "INSIDE", host: "::", port: 29092, advertisedHost: "fd00::1", advertisedPort: 29092 },
+      {
+        name: "INSIDE",
+        host: "::",
+        port: 29092,
+        advertisedHost: "fd00::1",
+        advertisedPort: 29092,
+        securityProtocol: "PLAINTEXT",
+      },
     ]);
   });
 

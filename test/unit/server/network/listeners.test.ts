@@ -19,7 +19,8 @@ const LOOPBACK = {
   port: 0,
   advertisedHost: "broker.example",
   advertisedPort: 0,
-};
+  securityProtocol: "PLAINTEXT",
+} as const;
 
 const toClose: (() => Promise<void> | void)[] = [];
 
