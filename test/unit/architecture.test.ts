@@ -19,7 +19,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/server":
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin < api < faults, metrics < http < ledger < . < process",
   "src/server/api": ". < handlers",
-  "src/cluster": "api < client, control < . < audit < lab, supervisor",
+  "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",
   "src/sim": "runtime < clients < cluster < workloads",
   "src/sim/workloads": "data, matrix, node, quorum < transactions",
