@@ -115,6 +115,18 @@ export function encodeMetadataRecord<K extends MetadataRecordKind>(
  */
 export function decodeMetadataRecord(bytes: Buffer): MetadataRecord {
   const reader = new Reader(bytes, "metadata record");
+  const { kind, version } = readFrame(reader);
+  const message: Message = METADATA_RECORDS[kind];
+  const record = codecFor(message, version).decode(bytes, reader.position);
+  return { kind, record } as MetadataRecord;
+}
+
+/** Returns the type of an encoded metadata record without decoding its fields. */
+export function metadataRecordKind(bytes: Buffer): MetadataRecordKind {
+  return readFrame(new Reader(bytes, "metadata record")).kind;
+}
+
+function readFrame(reader: Reader): { kind: MetadataRecordKind; version: number } {
   const frameVersion = reader.uvarint();
   const apiKey = reader.uvarint();
   const version = reader.uvarint();
@@ -125,7 +137,5 @@ export function decodeMetadataRecord(bytes: Buffer): MetadataRecord {
       `Unsupported metadata record: frame version ${frameVersion}, record type ${apiKey}`,
     );
   }
-  const message: Message = METADATA_RECORDS[kind];
-  const record = codecFor(message, version).decode(bytes, reader.position);
-  return { kind, record } as MetadataRecord;
+  return { kind, version };
 }

@@ -181,6 +181,7 @@ function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOption
     bootstrap,
     timing,
     fetchMaxBytes,
+    isBroker: peers.isBroker,
     otherListeners: peers.otherListeners,
     autoJoin: isController && peers.autoJoin,
     listen: { host: listener.host, port: listener.port },

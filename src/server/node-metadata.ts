@@ -1,6 +1,7 @@
 import { must } from "../base/assert.ts";
 import { type DiskError, isResourceExhausted } from "../base/disk.ts";
 import type { Ports } from "../base/ports.ts";
+import { randomUuid } from "../base/random.ts";
 import type { RpcAddress } from "../base/rpc.ts";
 import type { TimerQueue } from "../base/timer-queue.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
@@ -15,6 +16,7 @@ import type { LogManager } from "../storage/manager/log-manager.ts";
 import type { EndPoint } from "./config/listeners.ts";
 import { autoJoinQuorum } from "./lifecycle/auto-join.ts";
 import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
+import { registerAsController } from "./lifecycle/controller-registration.ts";
 import { activeBrokers } from "./metadata/image-queries.ts";
 import { MetadataManager, type MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
 import { listenError } from "./network/listeners.ts";
@@ -27,6 +29,7 @@ export interface QuorumOptions extends NodePeersOptions {
   /** The controller listeners to open in addition to the peer listener. */
   readonly otherListeners: readonly EndPoint[];
   readonly isController: boolean;
+  readonly isBroker: boolean;
   /** Whether this controller asks to join the voter set when it is not a voter. */
   readonly autoJoin: boolean;
   readonly timing: RaftTiming;
@@ -102,18 +105,8 @@ export async function openNodeMetadata(
   );
   node.metadata = metadata;
   onClose(() => metadata.close());
-  if (peers !== null && options.quorum?.autoJoin === true) {
-    const { controllerListenerName: name, nodeId } = options.quorum;
-    const endpoint = {
-      name,
-      ...must(peers.hello().address, "the peer listener must have an address"),
-    };
-    const self = {
-      nodeId,
-      directoryId: logs.metadataDirectory.directoryId,
-      endpoints: [endpoint],
-    };
-    void autoJoinQuorum({ raft, metadata, timers, logger, signal: dependencies.signal }, self);
+  if (peers !== null && options.quorum?.isController === true) {
+    announceController(dependencies, options.quorum, { raft, metadata, peers });
   }
   const lifecycle = new BrokerLifecycle(
     { metadata, clock, timers, logger, random: random.fork("broker") },
@@ -127,6 +120,27 @@ export async function openNodeMetadata(
     return 2 * gone.length < voters.length;
   };
   return { metadata, lifecycle, peers, hasQuorum, raftStats: () => raft.stats() };
+}
+
+/** Starts this controller's background requests: its registration, and joining the voter set. */
+function announceController(
+  { ports: { logger, random }, logs, timers, signal }: NodeMetadataDependencies,
+  { nodeId, controllerListenerName: name, ...options }: QuorumOptions,
+  { raft, metadata, peers }: { raft: RaftDriver; metadata: MetadataManager; peers: NodePeers },
+): void {
+  const dependencies = { raft, metadata, timers, logger, signal };
+  const address = must(peers.hello().address, "the peer listener must have an address");
+  if (options.autoJoin) {
+    const { directoryId } = logs.metadataDirectory;
+    void autoJoinQuorum(dependencies, { nodeId, directoryId, endpoints: [{ name, ...address }] });
+  }
+  // The broker registration of a node with both roles already lists its features.
+  if (options.isBroker) return;
+  void registerAsController(dependencies, {
+    controllerId: nodeId,
+    incarnationId: randomUuid(random.fork("controller")),
+    endPoints: [{ name, securityProtocol: options.tls === null ? 0 : 1, ...address }],
+  });
 }
 
 /**

@@ -5,6 +5,7 @@ import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { ImageBuilder } from "../metadata/image-builder.ts";
 import { recordBatches } from "./record-batches.ts";
+import { checkClusterSupport, isGated } from "./upgrade-gate.ts";
 
 /**
  * The result of a controller operation whose records have been appended to the metadata log, but
@@ -67,7 +68,8 @@ export class ActiveController {
 
   /**
    * Runs one operation on the latest image and appends its records. Throws KafkaError:
-   * NOT_CONTROLLER, an append error, or whatever the operation throws.
+   * NOT_CONTROLLER, UNSUPPORTED_VERSION if a node could not replay the records, an append error,
+   * or whatever the operation throws.
    */
   run<A>(
     decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>,
@@ -79,6 +81,7 @@ export class ActiveController {
     if (respondsImmediately && records.length === 0) {
       return { response, ...NOTHING_PENDING, lastOffset: decided.offsetToApply ?? null };
     }
+    if (records.some(isGated)) checkClusterSupport(leadership.image, this.#raft.quorum);
     const write = (values: readonly Buffer[], appendToLog: () => RaftAppend): void => {
       // Replay first. A record that cannot be replayed must not reach the log, where it would crash
       // every node at every start.

@@ -18,7 +18,8 @@ const METADATA_VERSION_FEATURE = "metadata.version";
 /**
  * Generates the records of a metadata snapshot. Replaying them on the empty image reproduces
  * `image` (invariant `snapshot-matches-log`). The order is Kafka's: features, nodes, topics,
- * configs, producer ids. Records are generated lazily so that the writer can yield between them.
+ * configs, client quotas, producer ids, ACLs, SCRAM credentials. Records are generated lazily so
+ * that the writer can yield between them.
  */
 export function* imageRecords(image: MetadataImage): Generator<Buffer, void, undefined> {
   yield* featureRecords(image);
@@ -26,11 +27,14 @@ export function* imageRecords(image: MetadataImage): Generator<Buffer, void, und
   for (const controller of image.controllers.values()) yield controllerRecord(controller);
   for (const topic of image.topicsById.values()) yield* topicRecords(topic);
   yield* configRecords(image);
+  yield* clientQuotaRecords(image);
   const { nextProducerId } = image;
   if (nextProducerId > 0) {
     // Replay does not need to know which broker received the last block.
     yield metadataRecord("producerIds", { brokerId: -1, brokerEpoch: -1, nextProducerId });
   }
+  for (const acl of image.acls.values()) yield metadataRecord("accessControlEntry", acl);
+  yield* scramCredentialRecords(image);
 }
 
 function* featureRecords({ features }: MetadataImage): Generator<Buffer> {
@@ -93,6 +97,22 @@ function* configRecords({ configs }: MetadataImage): Generator<Buffer> {
     const resourceName = key.slice(separator + 1);
     for (const [name, value] of config) {
       yield metadataRecord("config", { resourceType, resourceName, name, value });
+    }
+  }
+}
+
+function* clientQuotaRecords({ clientQuotas }: MetadataImage): Generator<Buffer> {
+  for (const { entity, values } of clientQuotas.values()) {
+    for (const [key, value] of values) {
+      yield metadataRecord("clientQuota", { entity, key, value, remove: false });
+    }
+  }
+}
+
+function* scramCredentialRecords({ scramCredentials }: MetadataImage): Generator<Buffer> {
+  for (const [name, credentials] of scramCredentials) {
+    for (const [mechanism, credential] of credentials) {
+      yield metadataRecord("userScramCredential", { name, mechanism, ...credential });
     }
   }
 }

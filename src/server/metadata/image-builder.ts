@@ -3,13 +3,17 @@ import type { Uuid } from "../../base/ids.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import { decodeMetadataRecord, type MetadataRecord } from "../../protocol/metadata-records.ts";
 import {
+  type AclImage,
   type BrokerImage,
+  type ClientQuotaImage,
   type ConfigImage,
   configKey,
   type ControllerImage,
   EMPTY_IMAGE,
   type MetadataImage,
   type PartitionImage,
+  quotaEntityKey,
+  type ScramCredentialImage,
   TOPIC_RESOURCE,
   type TopicImage,
 } from "./image.ts";
@@ -19,10 +23,13 @@ import {
   changedRegistration,
   controllerOf,
   isBrokerRecord,
+  isSecurityRecord,
   isTopicRecord,
   mergeChange,
   partitionOf,
   type RecordOf,
+  scramCredentialOf,
+  type SecurityRecord,
   type TopicRecord,
 } from "./record-replay.ts";
 import { hasCollisionCharacters, unifyCollisionCharacters } from "./topic-names.ts";
@@ -96,6 +103,9 @@ export class ImageBuilder {
   readonly #topicsById: CopyOnWrite<Uuid, TopicImage>;
   readonly #collidingNames: CopyOnWrite<string, string>;
   readonly #configs: CopyOnWrite<string, ConfigImage>;
+  readonly #acls: CopyOnWrite<Uuid, AclImage>;
+  readonly #scramCredentials: CopyOnWrite<string, ReadonlyMap<number, ScramCredentialImage>>;
+  readonly #clientQuotas: CopyOnWrite<string, ClientQuotaImage>;
   readonly #touchedTopicIds = new Set<Uuid>();
   readonly #reconfiguredTopics = new Set<string>();
   /**
@@ -116,6 +126,9 @@ export class ImageBuilder {
     this.#topicsById = new CopyOnWrite(image.topicsById);
     this.#collidingNames = new CopyOnWrite(image.collidingNames);
     this.#configs = new CopyOnWrite(image.configs);
+    this.#acls = new CopyOnWrite(image.acls);
+    this.#scramCredentials = new CopyOnWrite(image.scramCredentials);
+    this.#clientQuotas = new CopyOnWrite(image.clientQuotas);
   }
 
   /** Replays one committed batch and advances the image's offset to the end of it. */
@@ -147,6 +160,7 @@ export class ImageBuilder {
   replay(entry: MetadataRecord): void {
     if (isTopicRecord(entry)) this.#replayTopic(entry);
     else if (isBrokerRecord(entry)) this.#replayBroker(entry);
+    else if (isSecurityRecord(entry)) this.#replaySecurity(entry);
     else this.#replayOther(entry);
   }
 
@@ -165,6 +179,9 @@ export class ImageBuilder {
       collidingNames: this.#collidingNames.freeze(),
       configs: this.#configs.freeze(),
       nextProducerId: this.#nextProducerId,
+      acls: this.#acls.freeze(),
+      scramCredentials: this.#scramCredentials.freeze(),
+      clientQuotas: this.#clientQuotas.freeze(),
     };
     const previous = this.#previous;
     const touched = [...this.#touchedTopicIds];
@@ -209,7 +226,10 @@ export class ImageBuilder {
     }
   }
 
-  #replayOther({ kind, record }: Exclude<MetadataRecord, TopicRecord | BrokerRecord>): void {
+  #replayOther({
+    kind,
+    record,
+  }: Exclude<MetadataRecord, TopicRecord | BrokerRecord | SecurityRecord>): void {
     switch (kind) {
       case "config":
         this.#replayConfig(record);
@@ -327,6 +347,38 @@ export class ImageBuilder {
     if (config.size === 0) this.#configs.delete(key);
     else this.#configs.set(key, config);
     if (record.resourceType === TOPIC_RESOURCE) this.#reconfiguredTopics.add(record.resourceName);
+  }
+
+  #replaySecurity({ kind, record }: SecurityRecord): void {
+    switch (kind) {
+      case "accessControlEntry":
+        this.#acls.set(record.id, record);
+        return;
+      case "removeAccessControlEntry":
+        this.#acls.delete(record.id);
+        return;
+      case "userScramCredential":
+      case "removeUserScramCredential": {
+        const credentials = new Map(this.#scramCredentials.current.get(record.name));
+        if (kind === "removeUserScramCredential") credentials.delete(record.mechanism);
+        else credentials.set(record.mechanism, scramCredentialOf(record));
+        if (credentials.size === 0) this.#scramCredentials.delete(record.name);
+        else this.#scramCredentials.set(record.name, credentials);
+        return;
+      }
+      case "clientQuota":
+        this.#replayClientQuota(record);
+        return;
+    }
+  }
+
+  #replayClientQuota({ entity, key, value, remove }: RecordOf<"clientQuota">): void {
+    const entityKey = quotaEntityKey(entity);
+    const values = new Map(this.#clientQuotas.current.get(entityKey)?.values);
+    if (remove) values.delete(key);
+    else values.set(key, value);
+    if (values.size === 0) this.#clientQuotas.delete(entityKey);
+    else this.#clientQuotas.set(entityKey, { entity, values });
   }
 
   #partitionsOf(topicId: Uuid): PartitionImage[] {

@@ -105,6 +105,40 @@ export interface ControllerImage {
 /** The dynamic config of one resource, such as a topic or broker, as unparsed key-value pairs. */
 export type ConfigImage = ReadonlyMap<string, string>;
 
+/** One ACL binding. The numbers are the wire codes of Kafka's enums of the same names. */
+export interface AclImage {
+  readonly id: Uuid;
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly patternType: number;
+  /** The principal with its type, such as "User:alice". */
+  readonly principal: string;
+  readonly host: string;
+  readonly operation: number;
+  readonly permissionType: number;
+}
+
+/** What a server stores to verify one user's password with one SCRAM mechanism (RFC 5802). */
+export interface ScramCredentialImage {
+  readonly salt: Buffer;
+  readonly storedKey: Buffer;
+  readonly serverKey: Buffer;
+  readonly iterations: number;
+}
+
+/** The clients that a quota applies to, such as a user and a client id. A null name is the default. */
+export type QuotaEntity = readonly {
+  readonly entityType: string;
+  readonly entityName: string | null;
+}[];
+
+/** The quotas of one entity (KIP-546). */
+export interface ClientQuotaImage {
+  readonly entity: QuotaEntity;
+  /** The quotas by key, such as `producer_byte_rate`. Never empty. */
+  readonly values: ReadonlyMap<string, number>;
+}
+
 /**
  * The cluster metadata as of one offset of the metadata log. An image is immutable, so a caller can
  * hold it across awaits and keep a consistent view.
@@ -131,6 +165,19 @@ export interface MetadataImage {
    * First producer id that has not been allocated to any broker (invariant `unique-producer-ids`).
    */
   readonly nextProducerId: number;
+  readonly acls: ReadonlyMap<Uuid, AclImage>;
+  /** SCRAM credentials by user name, then by mechanism: 1 is SCRAM-SHA-256, 2 is SCRAM-SHA-512. */
+  readonly scramCredentials: ReadonlyMap<string, ReadonlyMap<number, ScramCredentialImage>>;
+  /** Client quotas, keyed by `quotaEntityKey`. */
+  readonly clientQuotas: ReadonlyMap<string, ClientQuotaImage>;
+}
+
+/** Returns the key of an entity in `MetadataImage.clientQuotas`, whatever the order of its parts. */
+export function quotaEntityKey(entity: QuotaEntity): string {
+  return entity
+    .map(({ entityType, entityName }) => JSON.stringify([entityType, entityName]))
+    .sort()
+    .join();
 }
 
 /** Kafka's ConfigResource types. */
@@ -189,4 +236,7 @@ export const EMPTY_IMAGE: MetadataImage = {
   collidingNames: new Map(),
   configs: new Map(),
   nextProducerId: 0,
+  acls: new Map(),
+  scramCredentials: new Map(),
+  clientQuotas: new Map(),
 };

@@ -1,5 +1,11 @@
 import type { MetadataRecord } from "../../protocol/metadata-records.ts";
-import type { BrokerImage, ControllerImage, FeatureRange, PartitionImage } from "./image.ts";
+import type {
+  BrokerImage,
+  ControllerImage,
+  FeatureRange,
+  PartitionImage,
+  ScramCredentialImage,
+} from "./image.ts";
 
 export type RecordOf<K extends MetadataRecord["kind"]> = Extract<
   MetadataRecord,
@@ -31,6 +37,19 @@ export type BrokerRecord = Extract<
   }
 >;
 
+/** A record of an ACL, a SCRAM credential or a client quota. */
+export type SecurityRecord = Extract<
+  MetadataRecord,
+  {
+    kind:
+      | "accessControlEntry"
+      | "removeAccessControlEntry"
+      | "userScramCredential"
+      | "removeUserScramCredential"
+      | "clientQuota";
+  }
+>;
+
 const TOPIC_KINDS: ReadonlySet<string> = new Set<TopicRecord["kind"]>([
   "topic",
   "partition",
@@ -48,12 +67,34 @@ const BROKER_KINDS: ReadonlySet<string> = new Set<BrokerRecord["kind"]>([
   "registerController",
 ]);
 
+export const SECURITY_KINDS: ReadonlySet<string> = new Set<SecurityRecord["kind"]>([
+  "accessControlEntry",
+  "removeAccessControlEntry",
+  "userScramCredential",
+  "removeUserScramCredential",
+  "clientQuota",
+]);
+
 export function isTopicRecord(entry: MetadataRecord): entry is TopicRecord {
   return TOPIC_KINDS.has(entry.kind);
 }
 
 export function isBrokerRecord(entry: MetadataRecord): entry is BrokerRecord {
   return BROKER_KINDS.has(entry.kind);
+}
+
+export function isSecurityRecord(entry: MetadataRecord): entry is SecurityRecord {
+  return SECURITY_KINDS.has(entry.kind);
+}
+
+/** Copies a credential out of its record, whose byte fields point into the buffer of a whole batch. */
+export function scramCredentialOf(record: RecordOf<"userScramCredential">): ScramCredentialImage {
+  return {
+    salt: Buffer.from(record.salt),
+    storedKey: Buffer.from(record.storedKey),
+    serverKey: Buffer.from(record.serverKey),
+    iterations: record.iterations,
+  };
 }
 
 export function brokerOf(record: RecordOf<"registerBroker">): BrokerImage {

@@ -346,6 +346,9 @@ function serialize(image: MetadataImage): string {
     topics: sorted(topicsById),
     configs: sorted(configs).map(([key, config]) => [key, sorted(config)]),
     nextProducerId,
+    acls: sorted(image.acls),
+    scramCredentials: sorted(image.scramCredentials).map(([user, each]) => [user, sorted(each)]),
+    clientQuotas: sorted(image.clientQuotas).map(([key, { values }]) => [key, sorted(values)]),
   });
 }
 

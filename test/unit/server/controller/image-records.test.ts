@@ -6,6 +6,7 @@ import {
   configKey,
   EMPTY_IMAGE,
   type MetadataImage,
+  quotaEntityKey,
   type TopicImage,
 } from "../../../../src/server/metadata/image.ts";
 import { deltaBetween, ImageBuilder } from "../../../../src/server/metadata/image-builder.ts";
@@ -73,6 +74,27 @@ const partition = fc.record({
 const topicName = fc.stringMatching(/^[a-c._]{1,6}$/);
 const config = fc.dictionary(fc.string({ minLength: 1 }), fc.string(), { minKeys: 1, maxKeys: 3 });
 
+const mapOf = <K, V>(key: fc.Arbitrary<K>, value: fc.Arbitrary<V>, minLength = 0) =>
+  fc.array(fc.tuple(key, value), { minLength, maxLength: 2 }).map((entries) => new Map(entries));
+const acl = fc.record({
+  id: uuid,
+  resourceType: level,
+  resourceName: fc.string(),
+  patternType: level,
+  principal: fc.string(),
+  host: fc.string(),
+  operation: level,
+  permissionType: level,
+});
+const bytes = fc.uint8Array().map((array) => Buffer.from(array));
+const credential = fc.record({ salt: bytes, storedKey: bytes, serverKey: bytes, iterations: int });
+const quota = fc.record({
+  entity: fc.array(fc.record({ entityType: fc.string(), entityName: fc.option(fc.string()) }), {
+    maxLength: 2,
+  }),
+  values: mapOf(fc.string(), fc.double(), 1),
+});
+
 const image: fc.Arbitrary<MetadataImage> = fc
   .record({
     offset: epoch,
@@ -96,6 +118,9 @@ const image: fc.Arbitrary<MetadataImage> = fc
       { selector: ([type, name]) => `${type}:${name}`, maxLength: 4 },
     ),
     nextProducerId: epoch,
+    acls: fc.array(acl, { maxLength: 2 }),
+    scramCredentials: mapOf(fc.string(), mapOf(level, credential, 1)),
+    clientQuotas: fc.array(quota, { maxLength: 2 }),
   })
   .map(({ topics, ...rest }) => {
     const images = topics.map(({ partitions, ...named }): TopicImage => ({
@@ -107,6 +132,8 @@ const image: fc.Arbitrary<MetadataImage> = fc
       features: new Map(Object.entries(rest.features)),
       brokers: new Map(rest.brokers.map((each) => [each.brokerId, each])),
       controllers: new Map(rest.controllers.map((each) => [each.controllerId, each])),
+      acls: new Map(rest.acls.map((each) => [each.id, each])),
+      clientQuotas: new Map(rest.clientQuotas.map((each) => [quotaEntityKey(each.entity), each])),
       topicsByName: new Map(images.map((each) => [each.name, each])),
       topicsById: new Map(images.map((each) => [each.topicId, each])),
       collidingNames: new Map(

@@ -1,0 +1,49 @@
+import type { Logger } from "../../base/logger.ts";
+import type { TimerQueue } from "../../base/timer-queue.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { CONTROLLER_REGISTRATION } from "../controller/broker-commands.ts";
+import { featureFields } from "../controller/image-records.ts";
+import { REGISTERED_FEATURES } from "../controller/upgrade-gate.ts";
+import type { ControllerImage } from "../metadata/image.ts";
+import type { MetadataManager } from "./metadata-manager.ts";
+
+export interface ControllerRegistrationDependencies {
+  readonly metadata: Pick<MetadataManager, "submit">;
+  readonly timers: TimerQueue;
+  readonly logger: Logger;
+  /** Stops the retries when aborted. */
+  readonly signal: AbortSignal;
+}
+
+const TIMEOUT_MS = 10_000;
+const RETRY_BACKOFF_MS = 500;
+
+/**
+ * Registers a controller-only node, so that the active controller knows which features it supports
+ * (KIP-919). Retries until the registration is committed.
+ */
+export async function registerAsController(
+  { metadata, timers, logger, signal }: ControllerRegistrationDependencies,
+  { controllerId, incarnationId, endPoints }: Omit<ControllerImage, "features">,
+): Promise<void> {
+  const request = {
+    controllerId,
+    incarnationId,
+    zkMigrationReady: false,
+    listeners: [...endPoints],
+    features: featureFields(REGISTERED_FEATURES),
+  };
+  while (!signal.aborted) {
+    try {
+      await metadata.submit(CONTROLLER_REGISTRATION, request, TIMEOUT_MS);
+      return;
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      logger.debug(
+        { error: error.errorName },
+        `Cannot register as a controller yet: ${error.message}`,
+      );
+    }
+    await new Promise<void>((resolve) => timers.after(RETRY_BACKOFF_MS, resolve));
+  }
+}
