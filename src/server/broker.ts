@@ -47,11 +47,17 @@ import { replicaRoleOf } from "./lifecycle/local-loss.ts";
 import { BrokerMetadataPublisher, type CoordinatorHost } from "./lifecycle/publisher.ts";
 import type { TopicConfigs } from "./metadata/topic-configs.ts";
 import { TimeHistogram } from "./api/request-stats.ts";
-import { BrokerMetrics, nodeMetrics, type NodeMetricsParts } from "./metrics/broker.ts";
+import {
+  BrokerMetrics,
+  type BrokerMetricsParts,
+  nodeMetrics,
+  type NodeMetricsParts,
+} from "./metrics/broker.ts";
 import { countElections, countIsrChanges } from "./metrics/partition-changes.ts";
 import type { MetricsText } from "./metrics/text.ts";
 import { type BoundListener, Listeners } from "./network/listeners.ts";
 import { logDirMoveThrottle, replicationThrottles } from "./peers/replication-throttles.ts";
+import { ClientQuotas } from "./quota/client-quotas.ts";
 
 /** One Holdfast node: a broker, a controller, or both. */
 export interface Broker {
@@ -346,18 +352,21 @@ class NodeBroker implements Broker {
       },
       this.#config,
     );
+    const quotas = new ClientQuotas(clock, this.#config, this.#host.requestFaults?.exemptClientId);
+    quotas.update(metadata.image);
+    metadata.subscribe((image) => quotas.update(image));
     const dispatcher = new Dispatcher(
       handlers,
-      { clock, logger },
+      { clock, logger, quotas },
       (recorder ?? injector)?.intercept,
     );
     await this.#listeners.serve((...request) => dispatcher.start(...request));
-    this.#metrics = this.#openMetrics(parts, { dispatcher, fetchSessions });
+    this.#metrics = this.#openMetrics(parts, { dispatcher, fetchSessions, quotas });
   }
 
   #openMetrics(
     parts: Parts,
-    serving: { readonly dispatcher: Dispatcher; readonly fetchSessions: FetchSessions },
+    serving: Pick<BrokerMetricsParts, "dispatcher" | "fetchSessions" | "quotas">,
   ): BrokerMetrics {
     const { logs, replicas, metadata, peers, transactions } = parts;
     // Counting starts only now, because a starting broker replays changes of the past.

@@ -17,7 +17,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/raft": "core < transport, log < bootstrap, .",
   "src/replica": "stream < partition < fetch < .",
   "src/server":
-    "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin < api < faults, metrics < http < ledger < . < process",
+    "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < faults, metrics < http < ledger < . < process",
   "src/server/api": ". < handlers",
   "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",

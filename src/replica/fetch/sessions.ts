@@ -36,6 +36,8 @@ const MAX_SESSION_ID = 2 ** 31 - 2;
  * Modelled on Kafka's FetchContext.
  */
 export interface FetchContext {
+  /** The session that the request continues, or 0 for a full fetch. */
+  readonly sessionId: number;
   readonly targets: readonly FetchTarget[];
   /** Updates the session and builds the response. `responses` must be in the order of `targets`. */
   finish(responses: PartitionResponses): FetchContextResponse;
@@ -133,6 +135,7 @@ export class FetchSessions {
     const partitions = newPartitions(request);
     const targets = Array.from(partitions.values(), ({ target }) => target);
     return {
+      sessionId: NO_SESSION_ID,
       targets,
       finish: (responses) => {
         recordResponses(partitions, targets, responses);
@@ -243,6 +246,7 @@ export class FetchSessions {
 function sessionlessContext(request: FetchRequest): FetchContext {
   const targets = targetsOf(request);
   return {
+    sessionId: NO_SESSION_ID,
     targets,
     finish: (responses) => ({
       errorCode: "NONE",
@@ -256,6 +260,7 @@ function incrementalContext(session: FetchSession): FetchContext {
   const { id, epoch } = session;
   const targets = session.targets();
   return {
+    sessionId: id,
     targets,
     finish: (responses) =>
       // The epoch differs only if the client sent another request in this session while this one

@@ -3,6 +3,7 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { encodeResponseFrame } from "../../protocol/header.ts";
 import type { ConnectionInfo } from "../network/connection.ts";
+import type { RequestMeter } from "../quota/request-meter.ts";
 import type { Principal } from "../security/principal.ts";
 import { errorCodesOf } from "./request-stats.ts";
 
@@ -18,6 +19,8 @@ export interface RequestContext {
   readonly listenerName: string;
   /** The identity that the client has authenticated as. */
   readonly principal: Principal;
+  /** Counts the request against its client's quotas, if it has any. */
+  readonly meter?: RequestMeter | undefined;
   /**
    * Runs `callback` once when the connection closes or the broker stops, or immediately if that has
    * already happened. A handler that delays a request (a long-polling Fetch) uses this to cancel
@@ -137,6 +140,7 @@ export function handlerFor<Req extends Message, Res extends Message>(
     maxVersion: versions.maxVersion ?? api.maxVersion,
     handle,
     respond(frame, bodyOffset, context, intercept) {
+      const { meter } = context;
       const request = codecFor(api.request, context.apiVersion).decodePrefix(frame, bodyOffset);
       // An interceptor works on untyped structs, and follows the schemas of `api` at run time.
       const result =
@@ -146,14 +150,26 @@ export function handlerFor<Req extends Message, Res extends Message>(
               api,
               request,
               context,
-              handle: (changed) => handle(changed as Infer<Req>, context),
+              handle: timed(meter, (changed) => handle(changed as Infer<Req>, context)),
             }) as Promise<HandlerResult<Res>>);
       const reply = (value: HandlerResult<Res>): Reply => {
+        const throttleMs = meter?.throttle() ?? 0;
         if (typeof value === "symbol") return value;
         errorCodes(value, count);
-        return encodeResponseFrame(api, context.apiVersion, context.correlationId, value);
+        const body = throttleMs === 0 ? value : withThrottleTime(value, throttleMs);
+        return encodeResponseFrame(api, context.apiVersion, context.correlationId, body);
       };
-      return result instanceof Promise ? result.then(reply) : reply(result);
+      return result instanceof Promise ? result.then(timed(meter, reply)) : reply(result);
     },
   };
+}
+
+/** Makes a function that runs after the dispatcher has returned count against the request quota. */
+function timed<A, R>(meter: RequestMeter | undefined, work: (input: A) => R): (input: A) => R {
+  return meter === undefined ? work : (input) => meter.timed(() => work(input));
+}
+
+/** Raises a response's throttle time. The codec of a version without that field ignores it. */
+function withThrottleTime<Body extends Struct>(body: Body, throttleMs: number): Body {
+  return { ...body, throttleTimeMs: Math.max(throttleMs, Number(body["throttleTimeMs"] ?? 0)) };
 }

@@ -17,6 +17,7 @@ import {
   type RequestContext,
 } from "./api-handler.ts";
 import type { ConnectionInfo, RequestOutcome, RequestHooks } from "../network/connection.ts";
+import type { ClientQuotas } from "../quota/client-quotas.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { RequestStats } from "./request-stats.ts";
 
@@ -40,11 +41,16 @@ export class Dispatcher {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #logger: Logger;
   readonly #quietLogger: RateLimitedLogger;
+  readonly #quotas: ClientQuotas | undefined;
   readonly #interceptor: Interceptor | undefined;
 
   constructor(
     handlers: readonly ApiHandler[],
-    dependencies: { readonly clock: Pick<Clock, "nowMs">; readonly logger: Logger },
+    dependencies: {
+      readonly clock: Pick<Clock, "nowMs">;
+      readonly logger: Logger;
+      readonly quotas?: ClientQuotas;
+    },
     interceptor?: Interceptor,
   ) {
     this.#handlers = new Map(
@@ -56,6 +62,7 @@ export class Dispatcher {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
     this.#quietLogger = new RateLimitedLogger(dependencies);
+    this.#quotas = dependencies.quotas;
     this.#interceptor = interceptor;
   }
 
@@ -110,12 +117,15 @@ export class Dispatcher {
     }
     stats.countRequest(apiVersion);
     const interceptor = this.#interceptor;
-    return handler.respond(
-      frame,
-      header.bodyOffset,
-      contextOf(header, connection, hooks),
-      interceptor && ((call: Call) => interceptor(call, connection)),
-    );
+    const meter = this.#quotas?.meter(header, frame.length, connection);
+    const respond = () =>
+      handler.respond(
+        frame,
+        header.bodyOffset,
+        contextOf(header, connection, hooks, meter),
+        interceptor && ((call: Call) => interceptor(call, connection)),
+      );
+    return meter === undefined ? respond() : meter.timed(respond);
   }
 
   #recordLatency({ apiKey }: DecodedRequestHeader, startMs: number): void {
@@ -155,6 +165,7 @@ function contextOf(
   header: DecodedRequestHeader,
   connection: ConnectionInfo,
   hooks: RequestHooks,
+  meter: RequestContext["meter"],
 ): RequestContext {
   return {
     apiVersion: header.apiVersion,
@@ -164,6 +175,7 @@ function contextOf(
     connectionId: connection.connectionId,
     listenerName: connection.listenerName,
     principal: connection.principal,
+    meter,
     onClose: (callback) => hooks.onClose(callback),
     onSending: (callback) => hooks.onSending(callback),
     onSent: (callback) => hooks.onSent(callback),

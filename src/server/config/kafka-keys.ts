@@ -112,15 +112,9 @@ const METRICS = keys("metrics are served in Prometheus format at holdfast.admin.
   "telemetry.max.bytes": int(1048576, { min: 1 }),
 });
 
-const QUOTAS = keys("quotas are not supported yet", {
+const QUOTAS = keys("the controller_mutation_rate quota is not supported", {
   "controller.quota.window.num": int(11, { min: 1 }),
   "controller.quota.window.size.seconds": int(1, { min: 1 }),
-  "quota.window.num": int(11, { min: 1 }),
-  "quota.window.size.seconds": int(1, { min: 1 }),
-  "remote.log.manager.copy.quota.window.num": int(11, { min: 1 }),
-  "remote.log.manager.copy.quota.window.size.seconds": int(1, { min: 1 }),
-  "remote.log.manager.fetch.quota.window.num": int(11, { min: 1 }),
-  "remote.log.manager.fetch.quota.window.size.seconds": int(1, { min: 1 }),
 });
 
 const TRANSACTIONS = {
@@ -289,6 +283,10 @@ const TOKENS = keys("delegation tokens are not supported yet", {
 
 const REMOTE = keys("tiered storage is not supported yet", {
   "follower.fetch.last.tiered.offset.enable": clusterWide(boolean(false)),
+  "remote.log.manager.copy.quota.window.num": int(11, { min: 1 }),
+  "remote.log.manager.copy.quota.window.size.seconds": int(1, { min: 1 }),
+  "remote.log.manager.fetch.quota.window.num": int(11, { min: 1 }),
+  "remote.log.manager.fetch.quota.window.size.seconds": int(1, { min: 1 }),
   "log.local.retention.bytes": clusterWide(long(-2, { min: -2 })),
   "log.local.retention.ms": clusterWide(long(-2, { min: -2 })),
   "remote.fetch.max.wait.ms": clusterWide(int(500, { min: 1 })),

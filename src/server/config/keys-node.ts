@@ -147,6 +147,16 @@ export const CONNECTION_KEYS = {
       "Overrides of max.connections.per.ip for individual IP addresses, as a comma-separated list of address:count.",
     ),
   ),
+  "quota.window.num": int(
+    11,
+    { min: 1 },
+    "The number of quota windows. An idle client may use its quota for all windows but one in a single burst.",
+  ),
+  "quota.window.size.seconds": int(
+    1,
+    { min: 1 },
+    "The length of a quota window. It is also the longest throttle time due to request_percentage.",
+  ),
   "max.connection.creation.rate": clusterWide(
     int(
       2147483647,

@@ -14,6 +14,7 @@ import {
   UPDATE_FEATURES,
 } from "./commands.ts";
 import { BROKER_COMMANDS } from "./broker-commands.ts";
+import { ALTER_CLIENT_QUOTAS } from "./client-quotas.ts";
 import { PARTITION_COMMANDS } from "./partition-commands.ts";
 import { QUORUM_COMMANDS } from "./quorum-commands.ts";
 
@@ -101,6 +102,7 @@ export const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
   UPDATE_FEATURES,
   ALTER_CONFIGS,
   INCREMENTAL_ALTER_CONFIGS,
+  ALTER_CLIENT_QUOTAS,
   ...PARTITION_COMMANDS,
   ...BROKER_COMMANDS,
   ...QUORUM_COMMANDS,

@@ -41,6 +41,8 @@ export const SERVED_APIS: readonly Api[] = [
   APIS.alterPartitionReassignments,
   APIS.listPartitionReassignments,
   APIS.offsetDelete,
+  APIS.describeClientQuotas,
+  APIS.alterClientQuotas,
   APIS.describeQuorum,
   APIS.updateFeatures,
   APIS.describeCluster,

@@ -72,7 +72,8 @@ export function withErrors(struct: Struct, layout: Layout, failure: Failure): St
 
 /** Adds the failed targets to a list. A topic that also has successful partitions keeps its one entry. */
 function withFailedEntries(served: readonly Struct[], entry: Layout, failure: Failure): Struct[] {
-  const identify = (keys: Struct): string => entry.keys.map(({ field }) => keys[field]).join("\0");
+  const identify = (keys: Struct): string =>
+    entry.keys.map(({ field }) => keyText(keys[field])).join("\0");
   const entries = [...served];
   const indexes = new Map(entries.map((each, index) => [identify(each), index]));
   const targetsByIndex = new Map<number, Target[]>();
@@ -89,6 +90,11 @@ function withFailedEntries(served: readonly Struct[], entry: Layout, failure: Fa
     const targets = targetsByIndex.get(index);
     return targets === undefined ? each : withErrors(each, entry, { ...failure, targets });
   });
+}
+
+/** Makes a key comparable. All keys are scalars, except for the entity of a client quota. */
+function keyText(key: unknown): unknown {
+  return Array.isArray(key) ? JSON.stringify(key) : key;
 }
 
 function emptyStruct(fields: Layout["fields"], version: number): Struct {

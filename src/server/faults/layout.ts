@@ -29,6 +29,7 @@ const KEY_FIELDS = {
   resourceType: "resourceType",
   resourceName: "resourceName",
   feature: "feature",
+  entity: "entity",
   transactionalId: "transactionalId",
   v3AndBelowTransactionalId: "transactionalId",
   producerId: "producerId",
@@ -59,6 +60,7 @@ const ENTRY_LISTS: ReadonlySet<string> = new Set([
   "resources",
   "dirs",
   "featureUpdates",
+  "entries",
   "transactions",
   "markers",
 ]);

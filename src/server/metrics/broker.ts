@@ -15,6 +15,8 @@ import { quorumMetrics, type QuorumMetricsParts } from "./quorum.ts";
 import { replicaMetrics, type ReplicaMetricsParts } from "./replicas.ts";
 import type { Labels, MetricsText } from "./text.ts";
 import { topicMetrics } from "./topics.ts";
+import type { ClientQuotas } from "../quota/client-quotas.ts";
+import { quotaMetrics } from "./quotas.ts";
 import { transactionMetrics } from "./transactions.ts";
 
 // Broker metrics. They have the names that jmx_exporter gives Kafka's metrics under the usual rules
@@ -31,6 +33,7 @@ export interface BrokerMetricsParts extends ReplicaMetricsParts {
   readonly peers: ConsumerGroupMetricsParts["peers"];
   readonly dispatcher: Dispatcher;
   readonly fetchSessions: FetchSessions;
+  readonly quotas: ClientQuotas;
   readonly listeners: Listeners;
   readonly transactions: Pick<TransactionCoordinator, "stats">;
   readonly verifications: Readonly<VerificationStats>;
@@ -89,6 +92,7 @@ export class BrokerMetrics {
     await replicaMetrics(text, this.#parts, slice);
     await topicMetrics(text, { nodeId, replicas, image: metadata.image }, slice);
     await consumerGroupMetrics(text, { nodeId, metadata, replicas, groups, peers, clock }, slice);
+    await quotaMetrics(text, this.#parts.quotas, clock.nowMs(), slice);
     nodeMetrics(text, node);
     this.#requests(text);
     this.#flushes(text);

@@ -40,6 +40,8 @@ export interface ConnectionInfo {
   readonly clientHost: string;
   readonly listenerName: string;
   readonly principal: Principal;
+  /** Reads and starts no further request for `durationMs`. Those in flight still get responses. */
+  mute(durationMs: number): void;
 }
 
 /** Callbacks through which a request handler follows the life cycle of its request. */
@@ -149,15 +151,15 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #isPaused = false;
   #isListeningForEnd = false;
   #isWriteBlocked = false;
-  /** Whether the connection is still being delayed by the connection creation rate limit. */
-  #isThrottled = false;
+  /** Set while a client quota or the connection creation rate limit delays the connection. */
+  #muted: { readonly untilMs: number; readonly timer: Timer } | null = null;
   /**
    * True until the first response: the client has not yet shown that it speaks the Kafka protocol.
    */
   #isUnverified = true;
   readonly #slowlorisDetector = new SlowlorisDetector();
   #lastActivityMs: number;
-  /** The throttle delay, the idle timeout or the linger timeout, depending on the state. */
+  /** The idle timeout or the linger timeout, depending on the state. */
   #timer: Timer | null = null;
   /** Bytes allocated for the partially received frame, which began at `#partialFrameSinceMs`. */
   #partialFrameBytes = 0;
@@ -201,17 +203,22 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       onEnd: () => this.destroy(),
       onClose: () => this.#onClose(),
     });
-    if (throttleMs === 0) {
-      this.#watchIdle(this.#maxIdleMs);
-      return;
-    }
-    this.#isThrottled = true;
-    this.#pause();
-    this.#timer = this.#dependencies.clock.after(throttleMs, () => {
-      this.#isThrottled = false;
-      this.#watchIdle(this.#maxIdleMs);
+    this.#watchIdle(throttleMs + this.#maxIdleMs);
+    this.mute(throttleMs);
+  }
+
+  mute(durationMs: number): void {
+    if (durationMs === 0 || this.#state !== "open") return;
+    const { clock } = this.#dependencies;
+    const untilMs = clock.nowMs() + durationMs;
+    if (this.#muted !== null && this.#muted.untilMs >= untilMs) return;
+    this.#muted?.timer.cancel();
+    const timer = clock.after(durationMs, () => {
+      this.#muted = null;
       this.#startWaiting();
     });
+    this.#muted = { untilMs, timer };
+    this.#pause();
   }
 
   /**
@@ -327,7 +334,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   /** Whether the next queued request may start now. */
   #mayStart(): boolean {
     const next = this.#waiting.next;
-    if (next === undefined || this.#isWriteBlocked || this.#isThrottled || this.#isYielding)
+    if (next === undefined || this.#isWriteBlocked || this.#muted !== null || this.#isYielding)
       return false;
     const { budget, mayOverlap, bypassesMemoryBudget } = this.#dependencies;
     // Backpressure: while memory is tight, start no request for a client that has unsent responses.
@@ -352,7 +359,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
    * its responses.
    */
   #mayRead(): boolean {
-    if (!this.#waiting.isEmpty || this.#isWriteBlocked || this.#isThrottled) return false;
+    if (!this.#waiting.isEmpty || this.#isWriteBlocked || this.#muted !== null) return false;
     if (this.#inFlight.length > 0 && !this.#hasCapacity()) return false;
     const { budget, partialFrames } = this.#dependencies;
     return this.#partialFrameBytes === 0 || budget.hasCapacity || partialFrames.isFirst(this);
@@ -521,6 +528,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
 
   #onClose(): void {
     this.#state = "closed";
+    this.#muted?.timer.cancel();
     this.#dependencies.budget.removeWaiter(this.#onMemoryAvailable);
     this.#stopTimer();
     this.#waiting.drop();

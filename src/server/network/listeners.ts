@@ -73,6 +73,7 @@ const LARGE_RESPONSE_APIS: ReadonlySet<number> = new Set(
     APIS.offsetFetch,
     APIS.electLeaders,
     APIS.listConfigResources,
+    APIS.describeClientQuotas,
     APIS.describeProducers,
     APIS.describeTransactions,
     APIS.listTransactions,

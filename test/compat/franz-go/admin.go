@@ -182,11 +182,10 @@ func unservedScenario(w world) facts {
 	acls := kadm.NewACLs().AnyResource().Allow().Deny().AllowHosts().DenyHosts().
 		Operations(kadm.OpAny).ResourcePatternType(kadm.ACLPatternAny)
 	_, describeAcls := w.admin.DescribeACLs(w.context, acls)
-	_, quotas := w.admin.DescribeClientQuotas(w.context, false, nil)
 	_, scram := w.admin.DescribeUserSCRAMs(w.context)
 	return facts{
 		"errors": map[string]string{
-			"acls": name(describeAcls), "quotas": name(quotas), "scram": name(scram),
+			"acls": name(describeAcls), "scram": name(scram),
 		},
 		"brokersAfter": len(must(w.admin.ListBrokers(w.context))),
 	}

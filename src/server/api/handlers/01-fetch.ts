@@ -4,7 +4,12 @@ import type { FetchRequest } from "../../../protocol/messages/01-fetch.ts";
 import type { PartitionResponses, FetchTarget } from "../../../replica/fetch/delayed-fetch.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReadScope } from "../../../replica/partition/readable-partition.ts";
-import { handlerFor, NO_RESPONSE, type TypedApiHandler } from "../api-handler.ts";
+import {
+  handlerFor,
+  NO_RESPONSE,
+  type RequestContext,
+  type TypedApiHandler,
+} from "../api-handler.ts";
 import type { FetchSessions } from "../../../replica/fetch/sessions.ts";
 import {
   type ConsumerLocation,
@@ -22,6 +27,7 @@ import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 //
 // - v5: log start offset
 // - v7: fetch sessions (KIP-227)
+// - v8: the client waits for the throttle time (KIP-219)
 // - v9: leader epochs (KIP-320)
 // - v11: rack id (KIP-392)
 // - v12: flexible encoding, last fetched epoch (KIP-595)
@@ -61,7 +67,7 @@ export function fetchHandler(
   },
 ): TypedApiHandler<typeof APIS.fetch.request, typeof APIS.fetch.response> {
   return handlerFor(APIS.fetch, async (request, context) => {
-    const { apiVersion, listenerName } = context;
+    const { apiVersion, listenerName, meter } = context;
     const isById = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const scope = scopeOf(request, apiVersion);
     const { rackId } = request;
@@ -70,7 +76,12 @@ export function fetchHandler(
     const fetchContext = dependencies.sessions.begin(request, isById);
     if (typeof fetchContext === "string")
       return { errorCode: errorCode(fetchContext), responses: [] };
-    const maxBytes = Math.max(0, Math.min(request.maxBytes, options.fetchMaxBytes));
+    const throttleTimeMs = meter?.fetchThrottleMs() ?? 0;
+    if (throttleTimeMs > 0) {
+      // The session has advanced, as the client expects, but has recorded no offsets as reported.
+      return { throttleTimeMs, errorCode: 0, sessionId: fetchContext.sessionId, responses: [] };
+    }
+    const maxBytes = maxBytesOf(request, options.fetchMaxBytes, context);
     const fetch = dependencies.replicas.fetch(fetchContext.targets, isById, {
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
@@ -85,6 +96,7 @@ export function fetchHandler(
     const results = await running;
     context.onSent(() => fetch.release());
     if (results === null) return NO_RESPONSE;
+    meter?.recordFetched(recordBytesIn(results));
     const nodeEndpoints =
       apiVersion >= FIRST_VERSION_WITH_LEADERS
         ? addLeaderHints(fetchContext.targets, results, dependencies, listenerName)
@@ -92,6 +104,18 @@ export function fetchHandler(
     const { errorCode: error, sessionId, responses } = fetchContext.finish(results);
     return { errorCode: errorCode(error), sessionId, responses, nodeEndpoints };
   });
+}
+
+function maxBytesOf(
+  request: FetchRequest,
+  fetchMaxBytes: number,
+  { meter }: RequestContext,
+): number {
+  return Math.max(0, Math.min(request.maxBytes, fetchMaxBytes, meter?.maxFetchBytes ?? Infinity));
+}
+
+function recordBytesIn(results: PartitionResponses): number {
+  return results.reduce((sum, { records }) => sum + records.length, 0);
 }
 
 function scopeOf({ replicaId, replicaState }: FetchRequest, apiVersion: number): ReadScope {

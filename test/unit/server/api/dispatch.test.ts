@@ -57,7 +57,7 @@ function setUp(heartbeatFunction: HeartbeatFunction = () => ({ errorCode: 0 })) 
   const start = (frame: Buffer, onClose: (callback: () => void) => void = () => undefined) =>
     dispatcher.start(
       frame,
-      { principal: ANONYMOUS, ...CONNECTION },
+      { principal: ANONYMOUS, mute: () => undefined, ...CONNECTION },
       {
         onClose,
         onSending: () => undefined,

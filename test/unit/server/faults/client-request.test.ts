@@ -58,6 +58,8 @@ const EXPECTED: Readonly<Record<string, readonly [names: string, errorPath: stri
   DescribeProducers: ["topic partition", "topics.partitions"],
   UnregisterBroker: ["", ""],
   ListConfigResources: ["", ""],
+  DescribeClientQuotas: ["", ""],
+  AlterClientQuotas: ["", "entries"],
   DescribeTopicPartitions: ["topic", "topics"],
   AddRaftVoter: ["", ""],
   RemoveRaftVoter: ["", ""],

@@ -349,6 +349,16 @@ describe("the admin HTTP server", () => {
 
   test.runIf(process.platform === "linux")("matches the metrics reference", async () => {
     await createTopic("documented", {});
+    const keys = ["producer_byte_rate", "consumer_byte_rate", "request_percentage"];
+    const ops = keys.map((key) => ({ key, value: 1e9, remove: false }));
+    const entries = [{ entity: [{ entityType: "user", entityName: null }], ops }];
+    await client.request(APIS.alterClientQuotas, 1, { entries, validateOnly: false });
+    await client.request(APIS.fetch, 4, {
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [],
+      forgottenTopicsData: [],
+    });
     await produce("documented");
     await commit("readers", "documented", 1);
     const path = "docs/reference/metrics.md";
