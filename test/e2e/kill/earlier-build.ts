@@ -9,8 +9,8 @@ const WANTED = process.env["HOLDFAST_UPGRADE_FROM"] ?? "HEAD~1";
  * Returns the commit from which the rolling upgrade starts, or null if the checkout lacks it (a
  * shallow clone, for example).
  */
-export function earlierCommit(): string | null {
-  const args = ["rev-parse", "--verify", "--quiet", `${WANTED}^{commit}`];
+export function earlierCommit(revision = WANTED): string | null {
+  const args = ["rev-parse", "--verify", "--quiet", `${revision}^{commit}`];
   const { status, stdout } = spawnSync("git", args, { encoding: "utf8" });
   return status === 0 ? stdout.trim() : null;
 }
