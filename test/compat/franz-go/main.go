@@ -37,6 +37,7 @@ var scenarios = map[string]func(world) facts{
 	"offsets":      offsetsScenario,
 	"directories":  directoriesScenario,
 	"members":      membersScenario,
+	"member":       memberScenario,
 	"static":       staticScenario,
 	"groups":       groupsScenario,
 	"transactions": transactionsScenario,
@@ -53,8 +54,9 @@ func main() {
 	w.client = w.newClient()
 	defer w.client.Close()
 	w.admin = kadm.NewClient(w.client)
-	found := scenarios[os.Args[2]](w)
-	must(0, json.NewEncoder(os.Stdout).Encode(found))
+	if found := scenarios[os.Args[2]](w); found != nil {
+		must(0, json.NewEncoder(os.Stdout).Encode(found))
+	}
 }
 
 func (w world) newClient(options ...kgo.Opt) *kgo.Client {
