@@ -191,14 +191,17 @@ const UPGRADE_TYPES: ReadonlyMap<number, UpgradeType> = new Map([
  */
 export const UPDATE_FEATURES = command(APIS.updateFeatures, {
   decide:
-    ({ featureUpdates, validateOnly }, { nodeId }) =>
+    ({ featureUpdates, validateOnly }, { nodeId, quorum }) =>
     (image) => {
       const updates = featureUpdates.map(({ feature, maxVersionLevel, upgradeType }) => ({
         feature,
         maxVersionLevel,
         upgradeType: UPGRADE_TYPES.get(upgradeType) ?? ("unknown" as const),
       }));
-      const decided = updateFeatures(image, { nodeId, updates, validateOnly });
+      // Nothing unregisters a controller, and one that has left the quorum must not block upgrades.
+      const voterIds = quorum().voters.map((voter) => voter.nodeId);
+      const controllers = new Map([...image.controllers].filter(([id]) => voterIds.includes(id)));
+      const decided = updateFeatures({ ...image, controllers }, { nodeId, updates, validateOnly });
       return withResponse(decided, featuresResponse(decided.response));
     },
   errorResponse: (_request, _response, error) => featuresResponse(error),

@@ -3,6 +3,7 @@ import {
   bootstrapCluster,
   registerBroker,
 } from "../../../../src/server/controller/broker-registration.ts";
+import { UPDATE_FEATURES } from "../../../../src/server/controller/commands.ts";
 import { SUPPORTED_FEATURES } from "../../../../src/server/controller/controller.ts";
 import {
   type FeatureUpdate,
@@ -11,7 +12,8 @@ import {
   type UpgradeType,
 } from "../../../../src/server/controller/update-features.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
-import { apply, clusterOf, registration, runOperations } from "./cluster-image.ts";
+import { apply, clusterOf, registration, runOperations, uuid } from "./cluster-image.ts";
+import { CONTEXT } from "./fake-controller.ts";
 
 const ELR = "eligible.leader.replicas.version";
 const IMAGE = clusterOf(1);
@@ -73,6 +75,22 @@ describe("UpdateFeatures", () => {
     expect(upgrade(mixed).response?.message).toContain("Broker 2 does not support this feature");
     const upgraded = runOperations(mixed, register([...SUPPORTED_FEATURES]), upgrade);
     expect(upgraded.features.get(feature)).toBe(2);
+  });
+
+  test("ignores the registration of a controller that has left the quorum", () => {
+    const older = { controllerId: 9, incarnationId: uuid(), endPoints: [], features: [] };
+    const image = { ...IMAGE, controllers: new Map([[9, older]]) };
+    const featureUpdates = [
+      { feature: ELR, maxVersionLevel: 1, allowDowngrade: false, upgradeType: 1 },
+    ];
+    const request = { timeoutMs: 0, validateOnly: false, featureUpdates };
+    const errorWithVoter = (nodeId: number) => {
+      const voters = [{ nodeId, directoryId: uuid(), endpoints: [] }];
+      const context = { ...CONTEXT, quorum: () => ({ ...CONTEXT.quorum(), voters }) };
+      return UPDATE_FEATURES.decide(request, context)(image, 0).response.errorMessage;
+    };
+    expect(errorWithVoter(9)).toContain("Controller 9 does not support this feature");
+    expect(errorWithVoter(1)).toBeNull();
   });
 
   test("writes nothing for an unchanged level or with validateOnly", () => {
