@@ -45,6 +45,12 @@ export class BufferPool {
     return this.#freeBytes;
   }
 
+  /** Returns how much memory a buffer of `byteCount` bytes from `take` occupies. */
+  static footprintOf(byteCount: number): number {
+    const index = classFor(byteCount);
+    return byteCount < MIN_POOLED_BYTES || index >= CLASS_COUNT ? byteCount : classBytes(index);
+  }
+
   /**
    * Returns an uninitialized buffer of `byteCount` bytes. Very small and very large ones are not
    * pooled.

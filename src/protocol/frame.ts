@@ -24,6 +24,11 @@ const MIN_BUFFER_BYTES = 1024;
  * of an incomplete frame grows as data arrives, so announcing a huge size allocates almost nothing.
  */
 export class FrameDecoder {
+  /**
+   * The memory that all further frames may occupy together. Each is charged when its size prefix
+   * arrives, and at least MIN_BUFFER_BYTES, which also bounds the number of frames.
+   */
+  allowanceBytes = Infinity;
   readonly #maxFrameBytes: number;
   readonly #pool: BufferPool;
   readonly #admitsLarge: (head: Buffer) => boolean;
@@ -165,7 +170,17 @@ export class FrameDecoder {
         `Frame of ${size} bytes exceeds the limit of ${this.#maxFrameBytes} bytes`,
       );
     }
+    if (this.allowanceBytes !== Infinity) this.#charge(size);
     return size;
+  }
+
+  #charge(frameBytes: number): void {
+    this.allowanceBytes -= Math.max(MIN_BUFFER_BYTES, BufferPool.footprintOf(frameBytes));
+    if (this.allowanceBytes >= 0) return;
+    throw new ProtocolError(
+      "too-large",
+      `Frame of ${frameBytes} bytes exceeds the memory allowed before authentication`,
+    );
   }
 }
 

@@ -21,6 +21,7 @@ import { TopicConfigs } from "./metadata/topic-configs.ts";
 import type { ConnectionLimits } from "./network/connection-limits.ts";
 import type { ListenersOptions } from "./network/listeners.ts";
 import type { TransactionCoordinatorOptions } from "./transaction/coordinator.ts";
+import { parseBootstrapCredentials } from "./config/scram.ts";
 
 // Translates Kafka config keys into the options of each component. Options that can change at run
 // time are getters or functions, because `config` is a live view (see config/layers.ts).
@@ -168,6 +169,7 @@ export function nodeMetadataOptionsOf(
       maxIntervalMs: config["metadata.log.max.snapshot.interval.ms"].value,
     },
     metadata: metadataOptionsOf(config, configRules),
+    bootstrapCredentials: parseBootstrapCredentials(config["holdfast.bootstrap.scram.credentials"]),
     lifecycle: lifecycleOptionsOf(config, clusterId),
   };
 }

@@ -58,6 +58,9 @@ import type { MetricsText } from "./metrics/text.ts";
 import { type BoundListener, Listeners } from "./network/listeners.ts";
 import { logDirMoveThrottle, replicationThrottles } from "./peers/replication-throttles.ts";
 import { ClientQuotas } from "./quota/client-quotas.ts";
+import { saslListenersOf } from "./config/sasl.ts";
+import type { Principal } from "./security/principal.ts";
+import { openSaslListeners } from "./security/sasl/listeners.ts";
 
 /** One Holdfast node: a broker, a controller, or both. */
 export interface Broker {
@@ -80,6 +83,11 @@ export interface Broker {
   health(): readonly HealthCheck[];
   /** Writes the node's metrics. There are none until it is serving. */
   writeMetrics(text: MetricsText): Promise<void>;
+  /**
+   * Expires the SASL sessions of the matching principals, by default all, and returns their number.
+   * The next request closes such a connection, unless it begins a re-authentication (KIP-368).
+   */
+  expireSessions(matches?: (principal: Principal) => boolean): number;
   /** Finishes in-flight requests, flushes the logs and records a clean shutdown. Idempotent. */
   close(): Promise<void>;
 }
@@ -229,6 +237,10 @@ class NodeBroker implements Broker {
     return this.#config;
   }
 
+  expireSessions(matches: (principal: Principal) => boolean = () => true): number {
+    return this.#listeners.expireSessions(matches);
+  }
+
   async start(): Promise<void> {
     this.#starting = this.#open();
     try {
@@ -258,6 +270,7 @@ class NodeBroker implements Broker {
     const { clock, logger, offload, random } = this.#ports;
     const timers = new TimerQueue(clock);
     this.#onClose(() => timers.close());
+    await this.#openSasl();
     const logs = await this.#openLogs(timers);
     const node = await this.#openMetadata(logs, timers);
     const { metadata, lifecycle } = node;
@@ -310,6 +323,17 @@ class NodeBroker implements Broker {
       ),
     );
     this.#isServing = true;
+  }
+
+  async #openSasl(): Promise<void> {
+    this.#listeners.sasl = await openSaslListeners(
+      {
+        ...this.#ports,
+        scramCredentials: () => this.#metadata?.image.scramCredentials ?? new Map(),
+        onClose: (close) => this.#onClose(close),
+      },
+      saslListenersOf(this.#config),
+    );
   }
 
   #openTransactions(parts: Omit<Parts, keyof NodeTransactions>, timers: TimerQueue): Parts {

@@ -21,6 +21,8 @@ import { activeBrokers } from "./metadata/image-queries.ts";
 import { MetadataManager, type MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
 import { listenError } from "./network/listeners.ts";
 import { NodePeers, type NodePeersOptions } from "./peers/node-peers.ts";
+import type { BootstrapCredential } from "./config/scram.ts";
+import { bootstrapCredentialRecords } from "./controller/scram-credentials.ts";
 
 /** The quorum options of a node in a multi-node cluster. */
 export interface QuorumOptions extends NodePeersOptions {
@@ -42,6 +44,7 @@ export interface NodeMetadataOptions {
   readonly quorum: QuorumOptions | null;
   readonly snapshots: SnapshotConfig;
   readonly metadata: MetadataManagerOptions;
+  readonly bootstrapCredentials: readonly BootstrapCredential[];
   readonly lifecycle: BrokerLifecycleOptions;
 }
 
@@ -82,6 +85,7 @@ export async function openNodeMetadata(
 ): Promise<NodeMetadata> {
   const { ports, logs, timers, onClose } = dependencies;
   const { clock, random, logger } = ports;
+  const bootstrapRecords = await bootstrapCredentialRecords(options.bootstrapCredentials, random);
   const node: LateComponents = { raft: null, metadata: null, lifecycle: null };
   const peers =
     options.quorum === null ? null : await openPeers(dependencies, options.quorum, node);
@@ -101,7 +105,7 @@ export async function openNodeMetadata(
       onActive: (image) => peers?.expect(activeBrokers(image)),
       fetchLogEnds: peers === null ? null : (broker, asked) => peers.fetchLogEnds(broker, asked),
     },
-    options.metadata,
+    { bootstrapRecords, ...options.metadata },
   );
   node.metadata = metadata;
   onClose(() => metadata.close());

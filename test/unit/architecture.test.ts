@@ -18,6 +18,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/replica": "stream < partition < fetch < .",
   "src/server":
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < faults, metrics < http < ledger < . < process",
+  "src/server/security": ". < sasl",
   "src/server/api": ". < handlers",
   "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",
@@ -74,7 +75,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|process\/)|lab\/ledger\/|(cli\/)?cluster\/|cli\/run\/run\.ts|lab\/report\/(files|page)\.ts|cli\/common\/audit\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|lab\/ledger\/|(cli\/)?cluster\/|cli\/run\/run\.ts|lab\/report\/(files|page)\.ts|cli\/common\/audit\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

@@ -99,6 +99,7 @@ function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string
       return `${key} is not supported by this broker`;
     }
     if (support === "tls" && text !== layers.text(key)) return restartRequired(key);
+    if (support === "sasl" && text !== layers.text(key)) return restartRequired(key);
     if (isUnknownKey(key, layers.config)) {
       const nearest = nearestKey(key);
       return `Unknown broker config name: ${key}${nearest === null ? "" : `; did you mean ${nearest}?`}`;

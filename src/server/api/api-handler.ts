@@ -19,6 +19,7 @@ export interface RequestContext {
   readonly listenerName: string;
   /** The identity that the client has authenticated as. */
   readonly principal: Principal;
+  readonly sasl: ConnectionInfo["sasl"];
   /** Counts the request against its client's quotas, if it has any. */
   readonly meter?: RequestMeter | undefined;
   /**

@@ -20,6 +20,8 @@ import type { ConnectionInfo, RequestOutcome, RequestHooks } from "../network/co
 import type { ClientQuotas } from "../quota/client-quotas.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { RequestStats } from "./request-stats.ts";
+import { FRAME_SIZE_BYTES } from "../../protocol/frame.ts";
+import type { TokenResult } from "../security/sasl/session.ts";
 
 const NOTHING: RequestOutcome = { kind: "none" };
 const CLOSE: RequestOutcome = { kind: "close" };
@@ -77,9 +79,16 @@ export class Dispatcher {
     connection: ConnectionInfo,
     hooks: RequestHooks,
   ): RequestOutcome | Promise<RequestOutcome> {
+    const { sasl } = connection;
+    if (sasl?.expectsRawToken === true) {
+      return sasl
+        .authenticate(frame)
+        .then(rawTokenOutcome, (error: unknown) => this.#closeOnError(error, connection, null));
+    }
     let header: DecodedRequestHeader | null = null;
     try {
       header = decodeRequestHeader(frame);
+      if (sasl !== null && !sasl.admit(header.apiKey)) return CLOSE;
       const startMs = this.#clock.nowMs();
       const result = this.#route(frame, header, connection, hooks);
       const decoded = header;
@@ -155,6 +164,14 @@ export class Dispatcher {
   }
 }
 
+/** Frames a SASL token that follows SaslHandshake v0. Only a close can report a failure there. */
+function rawTokenOutcome(result: TokenResult): RequestOutcome {
+  if (result.kind === "rejected") return CLOSE;
+  const size = Buffer.alloc(FRAME_SIZE_BYTES);
+  size.writeInt32BE(result.token.length);
+  return { kind: "response", chunks: [Buffer.concat([size, result.token])] };
+}
+
 function outcomeOf(reply: Reply): RequestOutcome {
   if (reply === NO_RESPONSE) return NOTHING;
   if (reply === CLOSE_CONNECTION) return CLOSE;
@@ -175,6 +192,7 @@ function contextOf(
     connectionId: connection.connectionId,
     listenerName: connection.listenerName,
     principal: connection.principal,
+    sasl: connection.sasl,
     meter,
     onClose: (callback) => hooks.onClose(callback),
     onSending: (callback) => hooks.onSending(callback),

@@ -16,6 +16,8 @@ import { ConfigValueError } from "./types.ts";
 
 export type { Notice } from "./notices.ts";
 export type { Setting } from "./properties.ts";
+import { saslListenersOf } from "./sasl.ts";
+import { parseBootstrapCredentials } from "./scram.ts";
 
 /** A validated config, and the messages about it to log at startup. */
 export interface LoadedConfig {
@@ -86,6 +88,9 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
     given: texts,
     hostName,
   };
+  // Parsed here only to report errors before the node touches its log directories.
+  saslListenersOf(config);
+  parseBootstrapCredentials(config["holdfast.bootstrap.scram.credentials"]);
   return { config: Object.freeze(config), notices: noticesOf(config, given) };
 }
 

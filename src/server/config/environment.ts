@@ -34,6 +34,13 @@ export function configFromEnvironment(
   });
 }
 
+/** Returns the name of the environment variable that sets a config key. */
+export function environmentVariableOf(key: string): string {
+  return (
+    PREFIX + key.toUpperCase().replaceAll("_", "__").replaceAll("-", "___").replaceAll(".", "_")
+  );
+}
+
 /** Converts an environment variable name to a config key, or returns null if it is not a config. */
 function keyOf(name: string): string | null {
   if (!name.startsWith(PREFIX) || NON_CONFIG_VARIABLES.has(name)) return null;

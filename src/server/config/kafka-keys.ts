@@ -213,17 +213,25 @@ const SHARE_GROUPS = keys("share groups are not supported yet", {
   "share.coordinator.write.timeout.ms": int(5000, { min: 1 }),
 });
 
-const SASL = keys("no listener uses SASL, which is not supported yet", {
-  "connections.max.reauth.ms": long(0, {}),
-  "sasl.client.callback.handler.class": optionalClass(),
-  "sasl.enabled.mechanisms": perBroker(list("GSSAPI")),
-  "sasl.jaas.config": perBroker(password()),
+const KERBEROS = keys("Kerberos is not supported", {
   "sasl.kerberos.kinit.cmd": perBroker(string("/usr/bin/kinit")),
   "sasl.kerberos.min.time.before.relogin": perBroker(long(60000, {})),
   "sasl.kerberos.principal.to.local.rules": perBroker(list("DEFAULT")),
   "sasl.kerberos.service.name": perBroker(optionalString()),
   "sasl.kerberos.ticket.renew.jitter": perBroker(double(0.05, {})),
   "sasl.kerberos.ticket.renew.window.factor": perBroker(double(0.8, {})),
+});
+
+const SASL_LIMITS = keys("a connection may always hold 64 KiB before it has authenticated", {
+  "sasl.server.max.receive.size": int(524288, {}),
+});
+
+const OAUTH_SCOPES = keys("ACLs do not refer to the scopes of a token", {
+  "sasl.oauthbearer.scope.claim.name": string("scope"),
+});
+
+const SASL_CLIENT = keys("nodes reach each other on the controller listener, without SASL", {
+  "sasl.client.callback.handler.class": optionalClass(),
   "sasl.login.callback.handler.class": optionalClass(),
   "sasl.login.class": optionalClass(),
   "sasl.login.connect.timeout.ms": optionalInt({}),
@@ -249,32 +257,18 @@ const SASL = keys("no listener uses SASL, which is not supported yet", {
   "sasl.oauthbearer.assertion.template.file": optionalString(),
   "sasl.oauthbearer.client.credentials.client.id": optionalString(),
   "sasl.oauthbearer.client.credentials.client.secret": password(),
-  "sasl.oauthbearer.clock.skew.seconds": int(30, {}),
-  "sasl.oauthbearer.expected.audience": list(""),
-  "sasl.oauthbearer.expected.issuer": optionalString(),
-  "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3600000, {}),
-  "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": long(10000, {}),
-  "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": long(100, {}),
-  "sasl.oauthbearer.jwks.endpoint.url": optionalString(),
   "sasl.oauthbearer.jwt.retriever.class": className(
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
   ),
-  "sasl.oauthbearer.jwt.validator.class": className(
-    "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
-  ),
   "sasl.oauthbearer.scope": optionalString(),
-  "sasl.oauthbearer.scope.claim.name": string("scope"),
-  "sasl.oauthbearer.sub.claim.name": string("sub"),
   "sasl.oauthbearer.token.endpoint.url": optionalString(),
-  "sasl.server.callback.handler.class": optionalClass(),
-  "sasl.server.max.receive.size": int(524288, {}),
 });
 
 const AUTHORIZER = keys("there is no authorizer for listeners to wait for", {
   "early.start.listeners": withoutDefault(list("")),
 });
 
-const TOKENS = keys("delegation tokens are not supported yet", {
+const TOKENS = keys("delegation tokens are not supported", {
   "delegation.token.expiry.check.interval.ms": long(3600000, { min: 1 }),
   "delegation.token.expiry.time.ms": long(86400000, { min: 1 }),
   "delegation.token.max.lifetime.ms": long(604800000, { min: 1 }),
@@ -321,7 +315,6 @@ const REMOTE = keys("tiered storage is not supported yet", {
 });
 
 const SOCKETS = keys("sockets use the defaults of Node.js and the operating system", {
-  "connection.failed.authentication.delay.ms": int(100, { min: 0 }),
   "socket.listen.backlog.size": int(50, { min: 1 }),
   "socket.receive.buffer.bytes": int(102400, {}),
   "socket.send.buffer.bytes": int(102400, {}),
@@ -364,7 +357,10 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...CONSUMER_GROUPS,
   ...STREAMS_GROUPS,
   ...SHARE_GROUPS,
-  ...SASL,
+  ...KERBEROS,
+  ...SASL_LIMITS,
+  ...OAUTH_SCOPES,
+  ...SASL_CLIENT,
   ...AUTHORIZER,
   ...TOKENS,
   ...REMOTE,

@@ -2,25 +2,29 @@ import type { BrokerValues } from "./keys.ts";
 import { TLS_KEYS } from "./keys-quorum.ts";
 import { tlsListenerOf } from "./quorum.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
+import { SASL_KEYS } from "./keys-sasl.ts";
+import { clientListenerNames, usesSasl } from "./listeners.ts";
 
-/** Splits a key into its optional listener name and the rest. */
-const SCOPED_KEY = /^(?:listener\.name\.([^.]+)\.)?(.*)$/s;
+/** Splits a key into its optional listener name and the rest. A SASL mechanism may come between. */
+const SCOPED_KEY =
+  /^(?:listener\.name\.([^.]+)\.(?:(?:plain|scram-sha-\d+|oauthbearer|gssapi)\.(?=sasl\.|connections\.))?)?(.*)$/s;
 
 /**
  * Classifies a key, with or without a listener prefix, by what setting it would do in Kafka.
  *
  * - `unused`: a TLS or SASL config that applies to no listener, so Kafka ignores it too.
  * - `tls`: a supported config of a listener that uses TLS.
+ * - `sasl`: a supported config of a listener that uses SASL.
  * - `unsupported`: it would change Kafka's behavior in a way that Holdfast cannot follow.
  * - `other`: any other key.
  */
 export function supportOf(
   key: string,
   values: BrokerValues,
-): "unused" | "tls" | "unsupported" | "other" {
+): "unused" | "tls" | "sasl" | "unsupported" | "other" {
   const [, listener, name = ""] = SCOPED_KEY.exec(key) ?? [];
-  // A SASL key may have the mechanism as a further prefix, as in plain.sasl.jaas.config.
-  if (/^([^.]+\.)?(sasl\.|connections\.max\.reauth\.ms$)/.test(name)) return "unused";
+  if (/^(sasl\.|connections\.max\.reauth\.ms$)/.test(name))
+    return saslSupportOf(name, listener, values);
   if (!name.startsWith("ssl."))
     return Object.hasOwn(UNSUPPORTED_KEYS, name) ? "unsupported" : "other";
   const tlsListener = tlsListenerOf(values);
@@ -38,4 +42,12 @@ export function withoutListenerPrefix(key: string): string {
 export function isDisabled(key: string, text: string): boolean {
   const defaultText = UNSUPPORTED_KEYS[withoutListenerPrefix(key)]?.defaultText;
   return ["", "false", "0", defaultText].includes(text.trim());
+}
+
+function saslSupportOf(name: string, listener: string | undefined, values: BrokerValues) {
+  const isUsed = clientListenerNames(values, usesSasl).some(
+    (each) => listener === undefined || each.toLowerCase() === listener,
+  );
+  if (!isUsed) return "unused";
+  return Object.hasOwn(SASL_KEYS, name) ? "sasl" : "other";
 }

@@ -4,6 +4,7 @@ import { GROUP_KEYS } from "./keys-groups.ts";
 import { LOG_KEYS, RETENTION_KEYS, TOPIC_KEYS } from "./keys-log.ts";
 import { CONNECTION_KEYS, HOLDFAST_KEYS, LISTENER_KEYS, NODE_KEYS } from "./keys-node.ts";
 import { QUORUM_KEYS, TLS_KEYS } from "./keys-quorum.ts";
+import { AUTHENTICATION_KEYS, SASL_KEYS } from "./keys-sasl.ts";
 import { TRANSACTION_KEYS } from "./keys-transactions.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
@@ -20,6 +21,8 @@ export const CONFIG_KEYS = {
   ...QUORUM_KEYS,
   ...LISTENER_KEYS,
   ...TLS_KEYS,
+  ...SASL_KEYS,
+  ...AUTHENTICATION_KEYS,
   ...CONNECTION_KEYS,
   ...TOPIC_KEYS,
   ...LOG_KEYS,

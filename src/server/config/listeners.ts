@@ -191,7 +191,7 @@ function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
   }
   for (const { name } of endPoints) {
     const protocol = requireProtocol(raw.protocolMap, name);
-    if (protocol !== "PLAINTEXT") {
+    if (usesTls(protocol)) {
       throw new ConfigError(
         `Listener ${name} uses ${protocol}, which is not supported for clients yet. ` +
           `Replace ${name}:${protocol} with ${name}:PLAINTEXT in listener.security.protocol.map.`,

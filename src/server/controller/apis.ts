@@ -17,6 +17,7 @@ import { BROKER_COMMANDS } from "./broker-commands.ts";
 import { ALTER_CLIENT_QUOTAS } from "./client-quotas.ts";
 import { PARTITION_COMMANDS } from "./partition-commands.ts";
 import { QUORUM_COMMANDS } from "./quorum-commands.ts";
+import { ALTER_USER_SCRAM_CREDENTIALS } from "./scram-credentials.ts";
 
 /**
  * A request forwarded to the active controller: a Kafka request body with its API key and version.
@@ -103,6 +104,7 @@ export const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
   ALTER_CONFIGS,
   INCREMENTAL_ALTER_CONFIGS,
   ALTER_CLIENT_QUOTAS,
+  ALTER_USER_SCRAM_CREDENTIALS,
   ...PARTITION_COMMANDS,
   ...BROKER_COMMANDS,
   ...QUORUM_COMMANDS,

@@ -47,12 +47,13 @@ export interface RegisterBrokerCommand {
 }
 
 /**
- * Writes the initial feature levels of a new cluster, as `kafka-storage format` does. Does nothing
- * for an existing cluster.
+ * Writes the initial feature levels and SCRAM credentials of a new cluster, as `kafka-storage
+ * format` does. Does nothing for an existing cluster.
  */
 export function bootstrapCluster(
   image: MetadataImage,
   transactionVersion = 2,
+  credentialRecords: readonly Buffer[] = [],
 ): ControllerResult<null> {
   // If any feature is set, the cluster is already bootstrapped. A missing one was disabled on
   // purpose, or may be unknown to nodes that have not been upgraded.
@@ -64,7 +65,7 @@ export function bootstrapCluster(
   ]
     .filter(({ featureLevel }) => featureLevel > 0)
     .map((feature) => metadataRecord("featureLevel", feature));
-  return { records, response: null };
+  return { records: [...records, ...credentialRecords], response: null };
 }
 
 /**

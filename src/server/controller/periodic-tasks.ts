@@ -47,6 +47,8 @@ export interface PeriodicTasksOptions {
   readonly nodeId: number;
   /** The value of holdfast.bootstrap.transaction.version. */
   readonly bootstrapTransactionVersion: number;
+  /** The SCRAM credential records that this node writes if it creates the cluster. */
+  readonly bootstrapRecords?: readonly Buffer[];
 }
 
 /** Interval between two runs of the periodic tasks. */
@@ -60,6 +62,7 @@ export class PeriodicTasks {
   readonly #dependencies: PeriodicTasksDependencies;
   readonly #nodeId: number;
   readonly #bootstrapTransactionVersion: number;
+  readonly #bootstrapRecords: readonly Buffer[];
   #timer: Timer | null = null;
   #lastBalanceMs = 0;
   #lastElectionMs = 0;
@@ -74,6 +77,7 @@ export class PeriodicTasks {
     this.#dependencies = dependencies;
     this.#nodeId = options.nodeId;
     this.#bootstrapTransactionVersion = options.bootstrapTransactionVersion;
+    this.#bootstrapRecords = options.bootstrapRecords ?? [];
     const { fetchLogEnds, config } = dependencies;
     const waitMs = (): number => config().recoveryWaitMs;
     this.#bestLogs =
@@ -88,7 +92,9 @@ export class PeriodicTasks {
    */
   start(): void {
     const { controller, sessions, clock, topicConfigs, fetchLogEnds } = this.#dependencies;
-    this.#run((image) => bootstrapCluster(image, this.#bootstrapTransactionVersion));
+    this.#run((image) =>
+      bootstrapCluster(image, this.#bootstrapTransactionVersion, this.#bootstrapRecords),
+    );
     // Skip this in a single-node cluster. No other leader can disagree there, and the static value
     // should stay changeable until more nodes join.
     if (fetchLogEnds !== null) this.#run((image) => publishMinInsyncReplicas(image, topicConfigs));

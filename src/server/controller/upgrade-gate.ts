@@ -33,6 +33,8 @@ export function checkClusterSupport(
   image: MetadataImage,
   { voters, leaderId }: Pick<QuorumDescription, "voters" | "leaderId">,
 ): void {
+  // A cluster that is being created with SCRAM users has no registrations yet, and no older nodes.
+  if (image.features.size === 0) return;
   // An older node cannot run in such a cluster anyway, and must not block the revocation of an ACL.
   if (hasGatedState(image)) return;
   const nodeIds = new Set([...image.brokers.keys(), ...voters.map(({ nodeId }) => nodeId)]);

@@ -30,6 +30,7 @@ const KEY_FIELDS = {
   resourceName: "resourceName",
   feature: "feature",
   entity: "entity",
+  user: "user",
   transactionalId: "transactionalId",
   v3AndBelowTransactionalId: "transactionalId",
   producerId: "producerId",

@@ -24,6 +24,7 @@ const TRANSACTION_COORDINATOR = 1;
 
 /** Lists the targets of a message in order. A message or entry with an empty list is one target. */
 export function targetsOf(struct: Struct, layout: Layout, outer: Target = {}): Target[] {
+  if ("upsertions" in layout.fields) return scramUsersOf(struct);
   const target = withKeys(outer, struct, layout);
   const { list } = layout;
   const elements = elementsOf(struct, list);
@@ -89,6 +90,11 @@ export function elementsOf(struct: Struct, list: List | null): readonly unknown[
 export function asEntry(element: unknown): Struct {
   // The layout comes from the schema with which the message was decoded or will be encoded.
   return element as Struct;
+}
+
+/** The targets of AlterUserScramCredentials, the only request that spreads them over two lists. */
+function scramUsersOf({ deletions, upsertions }: Struct): Target[] {
+  return [deletions, upsertions].flat().map((change) => ({ user: asEntry(change)["name"] }));
 }
 
 function groupOf(target: Target): unknown {

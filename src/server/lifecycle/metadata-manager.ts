@@ -63,6 +63,8 @@ export interface MetadataManagerOptions {
   readonly internalTopics: InternalTopicOptions;
   /** The `transaction.version` that this node finalizes if it creates the cluster. */
   readonly bootstrapTransactionVersion: number;
+  /** The SCRAM credential records that this node writes if it creates the cluster. */
+  readonly bootstrapRecords?: readonly Buffer[];
 }
 
 /** The components of this broker to which metadata changes are published. */

@@ -18,6 +18,7 @@ import { topicMetrics } from "./topics.ts";
 import type { ClientQuotas } from "../quota/client-quotas.ts";
 import { quotaMetrics } from "./quotas.ts";
 import { transactionMetrics } from "./transactions.ts";
+import { authenticationMetrics } from "./authentication.ts";
 
 // Broker metrics. They have the names that jmx_exporter gives Kafka's metrics under the usual rules
 // (such as Strimzi's), so existing dashboards and alerts work. Metrics with no Kafka equivalent
@@ -97,6 +98,7 @@ export class BrokerMetrics {
     this.#requests(text);
     this.#flushes(text);
     this.#node(text);
+    authenticationMetrics(text, this.#parts.listeners.sasl);
     transactionMetrics(text, this.#parts.transactions.stats());
     writeVerifications(text, this.#parts.verifications);
   }

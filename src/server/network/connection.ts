@@ -6,6 +6,11 @@ import type { TickBudget } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
 import { ANONYMOUS, type Principal } from "../security/principal.ts";
+import {
+  AUTHENTICATION_TIMEOUT_MS,
+  MAX_UNAUTHENTICATED_BYTES,
+  type SaslSession,
+} from "../security/sasl/session.ts";
 import type { FrameReader, PartialFrameQueue } from "./partial-frame-queue.ts";
 import { SLOWLORIS_REASON, SlowlorisDetector } from "./slowloris-detector.ts";
 import { UnsentResponses } from "./unsent-responses.ts";
@@ -40,6 +45,8 @@ export interface ConnectionInfo {
   readonly clientHost: string;
   readonly listenerName: string;
   readonly principal: Principal;
+  /** The authentication state. Null if the listener does not use SASL. */
+  readonly sasl: SaslSession | null;
   /** Reads and starts no further request for `durationMs`. Those in flight still get responses. */
   mute(durationMs: number): void;
 }
@@ -75,6 +82,7 @@ export type StartRequest = (
 
 export interface ClientConnectionDependencies {
   readonly connection: Connection;
+  readonly sasl: SaslSession | null;
   readonly clock: Clock;
   readonly logger: ConnectionLogger;
   readonly budget: MemoryBudget;
@@ -98,7 +106,10 @@ export interface ClientConnectionDependencies {
   readonly bypassesMemoryBudget: (frame: Buffer) => boolean;
   /** Checks the first bytes of a large frame before memory is allocated for the rest of it. */
   readonly admitsLarge: (head: Buffer) => boolean;
-  /** Called once, on the first response, which proves that the client speaks the Kafka protocol. */
+  /**
+   * Called once, when the client has authenticated. Without SASL, the first response suffices: it
+   * proves that the client speaks the Kafka protocol.
+   */
   readonly onVerified: () => void;
   /**
    * Called at most once, when an unverified client sends invalid data or trickles its first
@@ -134,7 +145,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly connectionId: string;
   readonly clientHost: string;
   readonly listenerName: string;
-  readonly principal = ANONYMOUS;
+  readonly sasl: SaslSession | null;
   readonly #dependencies: ClientConnectionDependencies;
   readonly #connection: Connection;
   readonly #decoder: FrameDecoder;
@@ -153,10 +164,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   #isWriteBlocked = false;
   /** Set while a client quota or the connection creation rate limit delays the connection. */
   #muted: { readonly untilMs: number; readonly timer: Timer } | null = null;
-  /**
-   * True until the first response: the client has not yet shown that it speaks the Kafka protocol.
-   */
+  /** True until `onVerified` is called. */
   #isUnverified = true;
+  #authenticationTimer: Timer | null = null;
   readonly #slowlorisDetector = new SlowlorisDetector();
   #lastActivityMs: number;
   /** The idle timeout or the linger timeout, depending on the state. */
@@ -183,6 +193,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.connectionId = options.connectionId;
     this.clientHost = dependencies.connection.remoteAddress;
     this.listenerName = options.listenerName;
+    this.sasl = dependencies.sasl;
     this.#decoder = new FrameDecoder(
       options.maxRequestBytes,
       dependencies.pool,
@@ -194,8 +205,13 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     this.#lastActivityMs = dependencies.clock.nowMs();
   }
 
+  get principal(): Principal {
+    return this.sasl?.principal ?? ANONYMOUS;
+  }
+
   /** Starts reading, after a delay of `throttleMs`. */
   start(throttleMs = 0): void {
+    if (this.sasl !== null) this.#limitUntilAuthenticated(this.sasl);
     this.#connection.listen({
       onData: (chunk) => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
@@ -387,7 +403,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       return;
     }
     // Start no later requests. Earlier ones still get their responses.
-    if (outcome.kind === "close") this.#stopReading();
+    if (outcome.kind === "close" || this.sasl?.isClosed === true) this.#stopReading();
     if (this.#inFlight[0] !== request) return;
     this.#sendCompleted();
     this.#startWaiting();
@@ -445,8 +461,18 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
     if (!canWriteMore) this.#isWriteBlocked = true;
   }
 
+  #limitUntilAuthenticated(sasl: SaslSession): void {
+    this.#decoder.allowanceBytes = MAX_UNAUTHENTICATED_BYTES;
+    this.#authenticationTimer = this.#dependencies.clock.after(AUTHENTICATION_TIMEOUT_MS, () => {
+      sasl.timeOut();
+      this.destroy();
+    });
+  }
+
   #markVerified(): void {
-    if (!this.#isUnverified) return;
+    if (!this.#isUnverified || this.sasl?.isAuthenticated === false) return;
+    this.#decoder.allowanceBytes = Infinity;
+    this.#authenticationTimer?.cancel();
     this.#isUnverified = false;
     this.#dependencies.onVerified();
   }
@@ -528,6 +554,8 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
 
   #onClose(): void {
     this.#state = "closed";
+    this.sasl?.close();
+    this.#authenticationTimer?.cancel();
     this.#muted?.timer.cancel();
     this.#dependencies.budget.removeWaiter(this.#onMemoryAvailable);
     this.#stopTimer();

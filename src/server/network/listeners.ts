@@ -1,13 +1,16 @@
+import { must } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Connection, Listener, Net } from "../../base/net.ts";
-import type { ClientListenerConfig, EndPoint } from "../config/listeners.ts";
+import { type ClientListenerConfig, type EndPoint, usesSasl } from "../config/listeners.ts";
 import { MemoryBudget } from "../../base/memory-budget.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { APIS, apiByKey } from "../../protocol/apis.ts";
 import { includesVersion } from "../../protocol/codec/schema.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
+import type { Principal } from "../security/principal.ts";
+import { type SaslListener, SaslSession } from "../security/sasl/session.ts";
 import { ClientConnection, type StartRequest } from "./connection.ts";
 import {
   ConnectionQuotas,
@@ -77,6 +80,7 @@ const LARGE_RESPONSE_APIS: ReadonlySet<number> = new Set(
     APIS.describeProducers,
     APIS.describeTransactions,
     APIS.listTransactions,
+    APIS.describeUserScramCredentials,
   ].map(({ key }) => key),
 );
 
@@ -88,11 +92,13 @@ export class Listeners {
   readonly #quotas: ConnectionQuotas;
   /** The node-wide memory budget for requests and responses. Fetches also reserve from it. */
   readonly budget: MemoryBudget;
+  /** The SASL listeners by name. It must be set before any of them is bound. */
+  sasl: ReadonlyMap<string, SaslListener> = new Map();
   readonly #partialFrames = new PartialFrameQueue();
   readonly #tickBudget: TickBudget;
   readonly #pool = new BufferPool({ maxFreeBytes: MAX_FREE_FRAME_BYTES });
   readonly #connections = new Set<ClientConnection>();
-  /** The connections that have not yet shown that they speak the Kafka protocol, oldest first. */
+  /** The connections that have yet to authenticate, or to send a valid request, oldest first. */
   readonly #unverified = new Set<ClientConnection>();
   readonly #tarpit: Tarpit<ClientConnection>;
   #rejectedCount = 0;
@@ -160,13 +166,22 @@ export class Listeners {
     for (const config of configs) {
       try {
         const listener = await this.#dependencies.net.listen(config, (connection) =>
-          this.#accept(connection, config.name),
+          this.#accept(connection, config),
         );
         this.#bound.set(config.name, listener);
       } catch (error) {
         throw listenError(config, error);
       }
     }
+  }
+
+  /** Expires the SASL sessions of the matching principals, and returns their number. */
+  expireSessions(matches: (principal: Principal) => boolean): number {
+    let count = 0;
+    for (const { sasl } of this.#connections) {
+      if (sasl !== null && matches(sasl.principal) && sasl.maybeExpire()) count += 1;
+    }
+    return count;
   }
 
   /** Stops accepting connections and requests. In-flight requests still get their responses. */
@@ -200,7 +215,8 @@ export class Listeners {
     this.#pressureTimer?.cancel();
   }
 
-  #accept(connection: Connection, listenerName: string): void {
+  #accept(connection: Connection, config: ClientListenerConfig): void {
+    const listenerName = config.name;
     const host = connection.remoteAddress;
     const rejection = this.#rejection(host, listenerName);
     if (rejection !== null) {
@@ -210,9 +226,11 @@ export class Listeners {
       connection.destroy();
       return;
     }
+    const connectionId = connectionIdOf(connection, this.#nextConnection++);
     const client = new ClientConnection(
       {
         connection,
+        sasl: this.#newSession(config, { connectionId, clientHost: host, listenerName }),
         clock: this.#dependencies.clock,
         logger: this.#logger,
         budget: this.budget,
@@ -228,7 +246,7 @@ export class Listeners {
         onClosed: () => this.#forget(client),
       },
       {
-        connectionId: connectionIdOf(connection, this.#nextConnection++),
+        connectionId,
         listenerName,
         maxRequestBytes: this.#options.maxRequestBytes,
         maxIdleMs: this.#options.maxIdleMs,
@@ -237,6 +255,13 @@ export class Listeners {
     this.#connections.add(client);
     this.#unverified.add(client);
     client.start(this.#quotas.add(host, listenerName));
+  }
+
+  #newSession(config: ClientListenerConfig, logFields: object): SaslSession | null {
+    if (!usesSasl(config.securityProtocol)) return null;
+    const listener = must(this.sasl.get(config.name), "a SASL listener must have its mechanisms");
+    const { clock } = this.#dependencies;
+    return new SaslSession({ listener, clock, logger: this.#logger }, logFields);
   }
 
   #rejection(host: string, listenerName: string): string | null {
@@ -310,7 +335,7 @@ function apiKeyOf(frame: Buffer): number {
 }
 
 /**
- * Whether a frame starts with a known API key and version. Clients are not authenticated, so this
+ * Whether a frame starts with a known API key and version. Clients may be anonymous, so this
  * keeps a stream of garbage from making the broker allocate a large buffer.
  */
 function hasValidRequestHeader(head: Buffer): boolean {

@@ -26,6 +26,7 @@ import { leaveGroupHandler } from "./13-leave-group.ts";
 import { syncGroupHandler } from "./14-sync-group.ts";
 import { describeGroupsHandler } from "./15-describe-groups.ts";
 import { listGroupsHandler } from "./16-list-groups.ts";
+import { saslHandshakeHandler } from "./17-sasl-handshake.ts";
 import { apiVersionsHandler } from "./18-api-versions.ts";
 import { createTopicsHandler } from "./19-create-topics.ts";
 import { deleteTopicsHandler } from "./20-delete-topics.ts";
@@ -41,6 +42,7 @@ import { describeConfigsHandler } from "./32-describe-configs.ts";
 import { alterConfigsHandler } from "./33-alter-configs.ts";
 import { alterReplicaLogDirsHandler } from "./34-alter-replica-log-dirs.ts";
 import { describeLogDirsHandler } from "./35-describe-log-dirs.ts";
+import { saslAuthenticateHandler } from "./36-sasl-authenticate.ts";
 import { createPartitionsHandler } from "./37-create-partitions.ts";
 import { deleteGroupsHandler } from "./42-delete-groups.ts";
 import { electLeadersHandler } from "./43-elect-leaders.ts";
@@ -50,6 +52,8 @@ import { listPartitionReassignmentsHandler } from "./46-list-partition-reassignm
 import { offsetDeleteHandler } from "./47-offset-delete.ts";
 import { describeClientQuotasHandler } from "./48-describe-client-quotas.ts";
 import { alterClientQuotasHandler } from "./49-alter-client-quotas.ts";
+import { describeUserScramCredentialsHandler } from "./50-describe-user-scram-credentials.ts";
+import { alterUserScramCredentialsHandler } from "./51-alter-user-scram-credentials.ts";
 import { describeQuorumHandler } from "./55-describe-quorum.ts";
 import { updateFeaturesHandler } from "./57-update-features.ts";
 import { describeClusterHandler } from "./60-describe-cluster.ts";
@@ -106,6 +110,7 @@ export function createHandlers(
   config: BrokerConfig,
 ): readonly ApiHandler[] {
   const handlers = [
+    ...saslHandlers(dependencies),
     ...dataHandlers(dependencies, config),
     ...groupHandlers(dependencies),
     ...transactionHandlers(dependencies),
@@ -135,6 +140,15 @@ function configHandlers({ configAdmin, metadata }: HandlerDependencies): readonl
     describeClientQuotasHandler({ metadata }),
     alterClientQuotasHandler({ metadata }),
     listConfigResourcesHandler({ image: () => metadata.image }),
+  ];
+}
+
+function saslHandlers({ metadata }: HandlerDependencies): readonly ApiHandler[] {
+  return [
+    saslHandshakeHandler(),
+    saslAuthenticateHandler(),
+    describeUserScramCredentialsHandler({ metadata }),
+    alterUserScramCredentialsHandler({ metadata }),
   ];
 }
 

@@ -57,7 +57,7 @@ function setUp(heartbeatFunction: HeartbeatFunction = () => ({ errorCode: 0 })) 
   const start = (frame: Buffer, onClose: (callback: () => void) => void = () => undefined) =>
     dispatcher.start(
       frame,
-      { principal: ANONYMOUS, mute: () => undefined, ...CONNECTION },
+      { principal: ANONYMOUS, sasl: null, mute: () => undefined, ...CONNECTION },
       {
         onClose,
         onSending: () => undefined,

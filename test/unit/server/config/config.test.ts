@@ -508,7 +508,7 @@ describe("listeners", () => {
       "contains OTHER, which is not defined in listeners",
     ],
     [{ listeners: "SSL://:9092" }, "Listener SSL uses SSL, which is not supported for clients yet"],
-    [{ listeners: "SASL_PLAINTEXT://:9092" }, "uses SASL_PLAINTEXT"],
+    [{ listeners: "SASL_PLAINTEXT://:9092" }, "Kerberos is not supported"],
     [{ listeners: "MINE://:9092" }, "Add MINE:PLAINTEXT to listener.security.protocol.map"],
     [
       { listeners: "PLAINTEXT://:9092,PLAINTEXT://:9093" },

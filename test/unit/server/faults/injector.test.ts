@@ -72,6 +72,7 @@ function setUp(action: Action) {
     const socket = new MemoryConnection();
     const connection = new ClientConnection(
       {
+        sasl: null,
         ...{ connection: socket, clock, logger, budget, pool },
         ...{ partialFrames: new PartialFrameQueue(), tickBudget: new TickBudget(clock) },
         startRequest: (...request) => dispatcher.start(...request),

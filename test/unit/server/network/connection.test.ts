@@ -43,6 +43,7 @@ function setUp(
   let verifiedCount = 0;
   const client = new ClientConnection(
     {
+      sasl: null,
       connection,
       clock,
       logger,

@@ -9,6 +9,7 @@ import type { RequestContext, TypedApiHandler } from "../../../../../src/server/
 /** A request context whose connection the test can close. */
 export class FakeContext implements RequestContext {
   principal = ANONYMOUS;
+  sasl = null;
   readonly apiVersion: number;
   readonly correlationId = 1;
   readonly clientId: string | null;

@@ -1,0 +1,89 @@
+import { ConfigError } from "./error.ts";
+
+/** The SCRAM mechanisms, with the ids that identify them in requests and metadata records. */
+export const SCRAM_MECHANISMS = [
+  { id: 1, name: "SCRAM-SHA-256", digest: "sha256", keyBytes: 32 },
+  { id: 2, name: "SCRAM-SHA-512", digest: "sha512", keyBytes: 64 },
+] as const;
+
+export type ScramMechanism = (typeof SCRAM_MECHANISMS)[number];
+
+/** The range of PBKDF2 iteration counts that Kafka accepts for a credential. */
+export const SCRAM_ITERATIONS = { min: 4096, max: 16_384 } as const;
+
+/** A SCRAM credential with which a new cluster starts. */
+export interface BootstrapCredential {
+  readonly mechanism: ScramMechanism;
+  readonly name: string;
+  readonly iterations: number;
+  /** Null if the salt is to be generated. */
+  readonly salt: Buffer | null;
+  readonly secret:
+    | { readonly kind: "password"; readonly password: string }
+    | { readonly kind: "salted"; readonly saltedPassword: Buffer };
+}
+
+const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;
+const CREDENTIAL = new RegExp(String.raw`([\w-]+)=\[((?:${QUOTED}|[^"\]])*)\][\s,]*`, "gy");
+const FIELD = new RegExp(
+  String.raw`\s*(name|password|iterations|salt|saltedpassword)=(${QUOTED}|[^",]*)(?:,|$)`,
+  "gy",
+);
+
+/**
+ * Parses `holdfast.bootstrap.scram.credentials`: a list of the arguments that `kafka-storage format
+ * --add-scram` takes (KIP-900). Throws a ConfigError that quotes nothing from the value.
+ */
+export function parseBootstrapCredentials(text: string | null): readonly BootstrapCredential[] {
+  return pairsOf(text ?? "", CREDENTIAL).map(([mechanismName, body]) => {
+    const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanismName);
+    if (mechanism === undefined) throw invalid("a mechanism is not SCRAM-SHA-256 or SCRAM-SHA-512");
+    const fields = new Map(pairsOf(body, FIELD).map(([key, value]) => [key, unquote(value)]));
+    const name = fields.get("name") ?? "";
+    if (name === "") throw invalid("a credential has no name");
+    const { min, max } = SCRAM_ITERATIONS;
+    const iterations = Number(fields.get("iterations") ?? min);
+    if (!Number.isInteger(iterations) || iterations < min || iterations > max) {
+      throw invalid(`iterations must be between ${min} and ${max}`);
+    }
+    const saltText = fields.get("salt");
+    const salt = saltText === undefined ? null : Buffer.from(saltText, "base64");
+    return { mechanism, name, iterations, salt, secret: secretOf(fields, mechanism) };
+  });
+}
+
+function secretOf(
+  fields: ReadonlyMap<string, string>,
+  { keyBytes }: ScramMechanism,
+): BootstrapCredential["secret"] {
+  const password = fields.get("password") ?? "";
+  if (password !== "") return { kind: "password", password };
+  const saltedPassword = Buffer.from(fields.get("saltedpassword") ?? "", "base64");
+  if (fields.has("salt") && saltedPassword.length === keyBytes) {
+    return { kind: "salted", saltedPassword };
+  }
+  throw invalid(
+    `a credential needs a password, or a salt and a saltedpassword of ${keyBytes} bytes in base64`,
+  );
+}
+
+/** Returns the two groups of each match of `pattern`. The matches must cover the whole text. */
+function pairsOf(text: string, pattern: RegExp): readonly (readonly [string, string])[] {
+  if (text.replace(pattern, "") !== "") throw invalid("it has a syntax error or an unknown field");
+  return [...text.matchAll(pattern)].map(([, key = "", value = ""]) => [key, value]);
+}
+
+function unquote(value: string): string {
+  try {
+    return value.startsWith('"') ? String(JSON.parse(value)) : value;
+  } catch {
+    throw invalid("a quoted value is not a JSON string");
+  }
+}
+
+function invalid(problem: string): ConfigError {
+  return new ConfigError(
+    `holdfast.bootstrap.scram.credentials is invalid: ${problem}. ` +
+      'The format is: SCRAM-SHA-512=[name=<user>,password="<password>"],...',
+  );
+}
