@@ -6,6 +6,7 @@ import type { ConnectionInfo } from "../network/connection.ts";
 import type { RequestMeter } from "../quota/request-meter.ts";
 import type { Principal } from "../security/principal.ts";
 import { errorCodesOf } from "./request-stats.ts";
+import type { Struct } from "./layout.ts";
 
 /** A request's header fields, its connection, and hooks into its life cycle. */
 export interface RequestContext {
@@ -56,9 +57,6 @@ export type HandlerResult<Res extends Message> =
  * results.
  */
 export type Reply = readonly Buffer[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;
-
-/** A decoded request or an unencoded response of any API, or a struct inside one. */
-export type Struct = Readonly<Record<string, unknown>>;
 
 /** The result of a handler function of any API. */
 export type CallResult = Struct | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;

@@ -3,9 +3,9 @@ import { APIS } from "../../protocol/apis.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.ts";
 import type { FetchSessions } from "../../replica/fetch/sessions.ts";
-import { type Call, type CallResult, CLOSE_CONNECTION, type Struct } from "../api/api-handler.ts";
-import { errorResponse, type Failure, withErrors } from "./error-response.ts";
-import { type Layout, requestLayout, responseLayout } from "./layout.ts";
+import { type Call, type CallResult, CLOSE_CONNECTION } from "../api/api-handler.ts";
+import { errorResponse, type Failure, withErrors } from "../api/error-response.ts";
+import { type Layout, requestLayout, responseLayout, type Struct } from "../api/layout.ts";
 import {
   type ErrorRule,
   matchesTarget,
@@ -20,7 +20,7 @@ import {
   targetsOf,
   withKeys,
   withoutTargets,
-} from "./targets.ts";
+} from "../api/targets.ts";
 
 export interface ClientRequestDependencies {
   readonly fetchSessions: Pick<FetchSessions, "targetsOf" | "resetReportedOffsets">;

@@ -9,12 +9,12 @@ import {
   type Interceptor,
   NO_RESPONSE,
   type RequestContext,
-  type Struct,
 } from "../api/api-handler.ts";
 import { errorCodesOf } from "../api/request-stats.ts";
 import type { ConnectionInfo } from "../network/connection.ts";
 import { ClientRequest, type ClientRequestDependencies } from "./client-request.ts";
 import type { ErrorRule, RequestFaultHost, RequestRule } from "./rules.ts";
+import type { Struct } from "../api/layout.ts";
 
 export interface FaultInjectorDependencies extends ClientRequestDependencies {
   readonly host: RequestFaultHost;

@@ -45,7 +45,6 @@ import {
   LATEST_TIMESTAMP,
 } from "../../replica/fetch/list-offsets.ts";
 import type { FetchSessions } from "../../replica/fetch/sessions.ts";
-import type { Struct } from "../api/api-handler.ts";
 import type {
   DeliveredBatch,
   EventOrigin,
@@ -57,6 +56,7 @@ import type {
   TransactionalProducer,
 } from "./events.ts";
 import { partitionRefOf, PartitionTable, type TopicKey, type Topics } from "./partitions.ts";
+import type { Struct } from "../api/layout.ts";
 
 // How each API other than Produce becomes an event. A response is not decoded but comes from a handler
 // or a fault, so it may lack the fields that have their default value.

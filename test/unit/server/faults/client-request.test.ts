@@ -7,11 +7,12 @@ import { type Field, type Fields, includesVersion } from "../../../../src/protoc
 import { errorCode, type ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { FetchRequest } from "../../../../src/protocol/messages/01-fetch.ts";
 import type { PartitionResponse } from "../../../../src/replica/fetch/delayed-fetch.ts";
-import type { Call, RequestContext, Struct } from "../../../../src/server/api/api-handler.ts";
+import type { Call, RequestContext } from "../../../../src/server/api/api-handler.ts";
 import { canName, SERVED_APIS } from "../../../../src/server/faults/apis.ts";
 import { ClientRequest } from "../../../../src/server/faults/client-request.ts";
 import type { RequestConditions } from "../../../../src/server/faults/rules.ts";
 import { newFetchSessions } from "../support/fetch-sessions.ts";
+import type { Struct } from "../../../../src/server/api/layout.ts";
 
 const TOPIC_ID = uuidFromBytes(Buffer.alloc(16, 1));
 const ERROR = "POLICY_VIOLATION";

@@ -8,6 +8,9 @@ import {
 // Finds the topics, partitions and groups in the schema of any API. Kafka's schemas use a small
 // vocabulary for them, so a new API needs at most a new word in one of the tables below.
 
+/** A decoded request or an unencoded response of any API, or a struct inside one. */
+export type Struct = Readonly<Record<string, unknown>>;
+
 /** The entity that a field identifies. A request and its response may name it differently. */
 export type Key = (typeof KEY_FIELDS)[keyof typeof KEY_FIELDS];
 

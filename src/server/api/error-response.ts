@@ -1,8 +1,7 @@
 import { ZERO_UUID } from "../../base/ids.ts";
 import { type Field, type FieldKind, includesVersion } from "../../protocol/codec/schema.ts";
 import { errorCode, errorMessage, type ErrorName } from "../../protocol/errors/kafka-error.ts";
-import type { Struct } from "../api/api-handler.ts";
-import type { Layout } from "./layout.ts";
+import type { Layout, Struct } from "./layout.ts";
 import { asEntry, elementsOf, type Target } from "./targets.ts";
 
 /** An error to report for some of a request's targets. */

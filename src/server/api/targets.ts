@@ -1,6 +1,5 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
-import type { Struct } from "../api/api-handler.ts";
-import type { Key, Layout, List } from "./layout.ts";
+import type { Key, Layout, List, Struct } from "./layout.ts";
 
 /**
  * One thing that a request acts on, such as a partition of a topic for a group: the keys of an
