@@ -285,7 +285,15 @@ export class ReplicaManager implements LedPartitions {
   fetch(
     targets: readonly FetchTarget[],
     isById: boolean,
-    { scope, ...options }: FetchOptions & { readonly scope: ReadScope },
+    {
+      scope,
+      mayRead,
+      ...options
+    }: FetchOptions & {
+      readonly scope: ReadScope;
+      /** Whether the client may read a topic. By default it may read all. */
+      readonly mayRead?: ((topic: string) => boolean) | undefined;
+    },
   ): DelayedFetch {
     const dependencies = {
       clock: this.#clock,
@@ -293,6 +301,8 @@ export class ReplicaManager implements LedPartitions {
       memory: this.#memory,
       find: ({ topic, topicId, partition: partitionIndex }: FetchTarget) => {
         const hosted = isById ? this.topicById(topicId) : this.topicByName(topic);
+        const name = isById ? hosted?.name : topic;
+        if (name !== undefined && mayRead?.(name) === false) return "TOPIC_AUTHORIZATION_FAILED";
         return this.findReadable(hosted, { partitionIndex, isById }, scope);
       },
     };

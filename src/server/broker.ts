@@ -61,6 +61,7 @@ import { ClientQuotas } from "./quota/client-quotas.ts";
 import { saslListenersOf } from "./config/sasl.ts";
 import type { Principal } from "./security/principal.ts";
 import { openSaslListeners } from "./security/sasl/listeners.ts";
+import { createAuthorizer } from "./security/acl/authorizer.ts";
 
 /** One Holdfast node: a broker, a controller, or both. */
 export interface Broker {
@@ -379,9 +380,12 @@ class NodeBroker implements Broker {
     const quotas = new ClientQuotas(clock, this.#config, this.#host.requestFaults?.exemptClientId);
     quotas.update(metadata.image);
     metadata.subscribe((image) => quotas.update(image));
+    // The broker has caught up with the metadata log by now, so no request precedes the ACLs.
+    const acls = () => metadata.pendingImage.acls;
+    const authorizer = createAuthorizer({ acls, clock, logger }, this.#config);
     const dispatcher = new Dispatcher(
       handlers,
-      { clock, logger, quotas },
+      { clock, logger, quotas, authorizer },
       (recorder ?? injector)?.intercept,
     );
     await this.#listeners.serve((...request) => dispatcher.start(...request));

@@ -18,7 +18,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/replica": "stream < partition < fetch < .",
   "src/server":
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < faults, metrics < http < ledger < . < process",
-  "src/server/security": ". < sasl",
+  "src/server/security": ". < acl, sasl",
   "src/server/api": ". < handlers",
   "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",

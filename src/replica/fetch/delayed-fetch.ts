@@ -311,8 +311,8 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       if (typeof found === "string") {
         response.errorCode = errorCode(found);
         if (REDIRECT_ERRORS.has(found)) pass.isUrgent = true;
-        // Kafka responds with an empty list instead of null for a partition that does not exist.
-        else if (found.startsWith("UNKNOWN_TOPIC"))
+        // Kafka responds with an empty list instead of null for an unknown or denied partition.
+        else if (found.startsWith("UNKNOWN_TOPIC") || found === "TOPIC_AUTHORIZATION_FAILED")
           response.abortedTransactions = NO_ABORTED_TRANSACTIONS;
       } else this.#checkPartition(found, target, response, pass);
     }

@@ -67,6 +67,8 @@ export class FetchSession {
   readonly id: number;
   /** Whether the session's requests identify topics by id rather than by name. */
   readonly isById: boolean;
+  /** The name of the principal that opened the session. */
+  readonly owner: string;
   readonly createdMs: number;
   lastUsedMs: number;
   /** The session epoch expected in the next request. */
@@ -75,10 +77,11 @@ export class FetchSession {
 
   constructor(
     id: number,
-    options: { readonly isById: boolean; readonly nowMs: number },
+    options: { readonly isById: boolean; readonly owner: string; readonly nowMs: number },
     partitions: SessionPartitions,
   ) {
     this.id = id;
+    this.owner = options.owner;
     this.isById = options.isById;
     this.createdMs = options.nowMs;
     this.lastUsedMs = options.nowMs;

@@ -97,25 +97,25 @@ export class FetchSessions {
 
   /**
    * Resolves the request's session and returns its fetch context, or the session error to respond
-   * with.
+   * with. `owner` is the name of the client's principal.
    */
-  begin(request: FetchRequest, isById: boolean): FetchContext | ErrorName {
+  begin(request: FetchRequest, isById: boolean, owner: string): FetchContext | ErrorName {
     const { sessionId, sessionEpoch } = request;
     if (sessionEpoch !== FINAL_EPOCH && sessionEpoch !== INITIAL_EPOCH) {
-      return this.#incremental(request, isById);
+      return this.#incremental(request, isById, owner);
     }
     // A full fetch request closes the session that it names.
-    this.#remove(this.#sessions.get(sessionId));
+    this.#remove(this.#find(sessionId, owner));
     return sessionEpoch === FINAL_EPOCH
       ? sessionlessContext(request)
-      : this.#newSessionContext(request, isById);
+      : this.#newSessionContext(request, isById, owner);
   }
 
   /** Returns the partitions that `begin` would read for a request, without changing its session. */
-  targetsOf(request: FetchRequest): readonly FetchTarget[] {
+  targetsOf(request: FetchRequest, owner: string): readonly FetchTarget[] {
     const { sessionId, sessionEpoch } = request;
     const isIncremental = sessionEpoch !== FINAL_EPOCH && sessionEpoch !== INITIAL_EPOCH;
-    const session = isIncremental ? this.#sessions.get(sessionId) : undefined;
+    const session = isIncremental ? this.#find(sessionId, owner) : undefined;
     return session?.targetsAfter(request) ?? targetsOf(request);
   }
 
@@ -127,11 +127,17 @@ export class FetchSessions {
     this.#sessions.get(sessionId)?.resetReportedOffsets();
   }
 
+  /** Finds a session of `owner`. Another principal that guesses its id cannot list, change or close it. */
+  #find(sessionId: number, owner: string): FetchSession | undefined {
+    const session = this.#sessions.get(sessionId);
+    return session?.owner === owner ? session : undefined;
+  }
+
   /**
    * Returns the context for a request that opens a session. The session is created with the
    * response, so an abandoned request leaves none behind.
    */
-  #newSessionContext(request: FetchRequest, isById: boolean): FetchContext {
+  #newSessionContext(request: FetchRequest, isById: boolean, owner: string): FetchContext {
     const partitions = newPartitions(request);
     const targets = Array.from(partitions.values(), ({ target }) => target);
     return {
@@ -139,14 +145,14 @@ export class FetchSessions {
       targets,
       finish: (responses) => {
         recordResponses(partitions, targets, responses);
-        const sessionId = this.#maybeCreate(partitions, isById);
+        const sessionId = this.#maybeCreate(partitions, isById, owner);
         return { errorCode: "NONE", sessionId, responses: byTopic(targets, responses) };
       },
     };
   }
 
-  #incremental(request: FetchRequest, isById: boolean): FetchContext | ErrorName {
-    const session = this.#sessions.get(request.sessionId);
+  #incremental(request: FetchRequest, isById: boolean, owner: string): FetchContext | ErrorName {
+    const session = this.#find(request.sessionId, owner);
     if (session === undefined) return "FETCH_SESSION_ID_NOT_FOUND";
     if (session.epoch !== request.sessionEpoch) return "INVALID_FETCH_SESSION_EPOCH";
     if (session.isById !== isById) return "FETCH_SESSION_TOPIC_ID_ERROR";
@@ -167,14 +173,14 @@ export class FetchSessions {
     return incrementalContext(session);
   }
 
-  #maybeCreate(partitions: SessionPartitions, isById: boolean): number {
+  #maybeCreate(partitions: SessionPartitions, isById: boolean, owner: string): number {
     if (!this.#evictIdleToFit(partitions.size)) return NO_SESSION_ID;
     if (this.#sessions.size >= this.#maxSessions() && !this.#maybeEvict(partitions.size)) {
       return NO_SESSION_ID;
     }
     const session = new FetchSession(
       this.#newId(),
-      { isById, nowMs: this.#clock.nowMs() },
+      { isById, owner, nowMs: this.#clock.nowMs() },
       partitions,
     );
     this.#sessions.set(session.id, session);

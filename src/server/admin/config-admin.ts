@@ -13,7 +13,12 @@ import type {
 } from "../../protocol/messages/33-alter-configs.ts";
 import type { IncrementalAlterConfigsRequest } from "../../protocol/messages/44-incremental-alter-configs.ts";
 import { validateBrokerConfigChange } from "./config-broker-changes.ts";
-import { describeConfigs, describedState, resourceLimiter } from "./config-describe.ts";
+import {
+  describeConfigs,
+  describedState,
+  errorResult,
+  resourceLimiter,
+} from "./config-describe.ts";
 import { specOf } from "../config/keys.ts";
 import { ignoredKeysMessage } from "../config/kafka-keys.ts";
 import { noEffectDocOf } from "../config/notices.ts";
@@ -38,6 +43,7 @@ import {
 } from "../metadata/image.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
+import { type Access, configDenial } from "../security/acl/access.ts";
 
 type Metadata = Pick<MetadataManager, "image" | "execute">;
 
@@ -99,7 +105,10 @@ export class ConfigAdmin {
    * Describes each requested resource from a single metadata image. Errors are per resource; the
    * promise never rejects.
    */
-  async describe(request: DescribeConfigsRequest): Promise<DescribeConfigsResponse["results"]> {
+  async describe(
+    request: DescribeConfigsRequest,
+    access: Access,
+  ): Promise<DescribeConfigsResponse["results"]> {
     const { metadata, topicConfigs, logLevels, clock, layers } = this.#dependencies;
     const { image } = metadata;
     const state = describedState({
@@ -113,19 +122,24 @@ export class ConfigAdmin {
     const results = [];
     const slice = new TimeSlice(clock);
     for (const [index, resource] of request.resources.entries()) {
-      results.push(checkLimits(resource, index) ?? describeConfigs(state, resource, request));
+      const denial = configDenial(access, "DescribeConfigs", resource);
+      if (denial !== null) results.push(errorResult(resource, apiError(denial)));
+      else results.push(checkLimits(resource, index) ?? describeConfigs(state, resource, request));
       if (slice.isOver) await slice.next();
     }
     return results;
   }
 
   /** Handles IncrementalAlterConfigs. Returns one result per resource, in request order. */
-  alterIncrementally(request: IncrementalAlterConfigsRequest): Promise<Alteration[]> {
+  alterIncrementally(
+    request: IncrementalAlterConfigsRequest,
+    access: Access,
+  ): Promise<Alteration[]> {
     const { validateOnly } = request;
-    return this.#alter(request, {
+    return this.#alter(request, access, {
       prepare: (resource) => this.#prepareIncremental(resource, validateOnly),
       commit: (metadata, resources) =>
-        metadata.execute(INCREMENTAL_ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS),
+        metadata.execute(INCREMENTAL_ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS, access),
     });
   }
 
@@ -133,16 +147,17 @@ export class ConfigAdmin {
    * Handles the legacy AlterConfigs, which replaces all of a resource's overrides: keys that are
    * not listed are removed.
    */
-  replace(request: AlterConfigsRequest): Promise<Alteration[]> {
-    return this.#alter(request, {
+  replace(request: AlterConfigsRequest, access: Access): Promise<Alteration[]> {
+    return this.#alter(request, access, {
       prepare: (resource) => this.#prepareLegacy(resource),
       commit: (metadata, resources) =>
-        metadata.execute(ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS),
+        metadata.execute(ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS, access),
     });
   }
 
   async #alter<R extends LegacyResource | IncrementalResource>(
     { resources, validateOnly }: { readonly resources: R[]; readonly validateOnly: boolean },
+    access: Access,
     {
       prepare,
       commit,
@@ -156,7 +171,9 @@ export class ConfigAdmin {
       if (duplicates.has(keyOf(resource))) {
         return rejected("Each resource must appear at most once.");
       }
-      return checkDuplicateKeys(resource) ?? prepare(resource);
+      return (
+        checkDuplicateKeys(resource) ?? checkLocalAccess(resource, access) ?? prepare(resource)
+      );
     });
     const forwarded = resources.filter((_resource, index) => prepared[index]?.kind === "forward");
     const committed = forwarded.length === 0 ? [] : await this.#commit(forwarded, commit);
@@ -293,6 +310,19 @@ function checkDuplicateKeys({ configs }: LegacyResource | IncrementalResource): 
   return new Set(names).size === names.length
     ? null
     : rejected("Error due to duplicate config keys");
+}
+
+/**
+ * Authorizes the resources that this broker acts on before the controller sees them: it changes its
+ * own log levels, and validates broker configs.
+ */
+function checkLocalAccess(
+  resource: LegacyResource | IncrementalResource,
+  access: Access,
+): Prepared | null {
+  const isLocal = [BROKER_RESOURCE, BROKER_LOGGER_RESOURCE].includes(resource.resourceType);
+  const denial = isLocal ? configDenial(access, "AlterConfigs", resource) : null;
+  return denial === null ? null : { kind: "local", error: apiError(denial) };
 }
 
 function nullValues(missing: readonly { readonly name: string }[]): Prepared {

@@ -124,7 +124,11 @@ function found(entries: readonly ConfigEntry[]): Found {
   return { kind: "found", entries };
 }
 
-function errorResult({ resourceType, resourceName }: Resource, rejection: Rejection): Result {
+/** Builds the DescribeConfigs result for a resource that failed. */
+export function errorResult(
+  { resourceType, resourceName }: Resource,
+  rejection: Omit<Rejection, "kind">,
+): Result {
   return {
     resourceType,
     resourceName,

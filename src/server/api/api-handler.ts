@@ -7,12 +7,16 @@ import type { RequestMeter } from "../quota/request-meter.ts";
 import type { Principal } from "../security/principal.ts";
 import { errorCodesOf } from "./request-stats.ts";
 import type { Struct } from "./layout.ts";
+import type { Access } from "../security/acl/access.ts";
+import { type Authorization, denialOf, deniedResponse } from "./authorization.ts";
 
 /** A request's header fields, its connection, and hooks into its life cycle. */
 export interface RequestContext {
   readonly apiVersion: number;
   readonly correlationId: number;
   readonly clientId: string | null;
+  /** What the client may do. */
+  readonly access: Access;
   /** The client's IP address, without the port. */
   readonly clientHost: string;
   /** Identifies the connection uniquely within this process. */
@@ -115,7 +119,7 @@ export interface VersionRange {
 }
 
 /**
- * Wraps a typed function as an ApiHandler.
+ * Wraps a typed function as an ApiHandler, which enforces `authorization` before it calls `serve`.
  *
  * Requests on one connection start in order, but Produce requests may overlap, so order-sensitive
  * work (the append) must happen before the function's first await. Expected errors belong in the
@@ -124,9 +128,19 @@ export interface VersionRange {
  */
 export function handlerFor<Req extends Message, Res extends Message>(
   api: Api<Req, Res>,
-  handle: TypedApiHandler<Req, Res>["handle"],
+  authorization: Authorization<Infer<Req>>,
+  serve: TypedApiHandler<Req, Res>["handle"],
   versions: VersionRange = {},
 ): TypedApiHandler<Req, Res> {
+  // An interceptor wraps this function, so request faults and the ledger see denied requests too.
+  const handle: typeof serve = (request, context) => {
+    const { access, apiVersion } = context;
+    const denial =
+      typeof authorization === "string" ? null : denialOf(authorization, request, access);
+    return denial === null
+      ? serve(request, context)
+      : deniedResponse(api, apiVersion, request, denial);
+  };
   const errorCounts = new Map<number, number>();
   const errorCodes = errorCodesOf(api.response);
   const count = (code: number): void => {

@@ -22,6 +22,8 @@ import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { RequestStats } from "./request-stats.ts";
 import { FRAME_SIZE_BYTES } from "../../protocol/frame.ts";
 import type { TokenResult } from "../security/sasl/session.ts";
+import { UNRESTRICTED } from "../security/acl/access.ts";
+import type { Authorizer } from "../security/acl/authorizer.ts";
 
 const NOTHING: RequestOutcome = { kind: "none" };
 const CLOSE: RequestOutcome = { kind: "close" };
@@ -42,6 +44,7 @@ export class Dispatcher {
   readonly #handlers: ReadonlyMap<number, ServedApi>;
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #logger: Logger;
+  readonly #authorizer: Authorizer;
   readonly #quietLogger: RateLimitedLogger;
   readonly #quotas: ClientQuotas | undefined;
   readonly #interceptor: Interceptor | undefined;
@@ -52,6 +55,7 @@ export class Dispatcher {
       readonly clock: Pick<Clock, "nowMs">;
       readonly logger: Logger;
       readonly quotas?: ClientQuotas;
+      readonly authorizer?: Authorizer;
     },
     interceptor?: Interceptor,
   ) {
@@ -63,6 +67,7 @@ export class Dispatcher {
     );
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
+    this.#authorizer = dependencies.authorizer ?? (() => UNRESTRICTED);
     this.#quietLogger = new RateLimitedLogger(dependencies);
     this.#quotas = dependencies.quotas;
     this.#interceptor = interceptor;
@@ -125,13 +130,14 @@ export class Dispatcher {
       );
     }
     stats.countRequest(apiVersion);
+    const access = this.#authorizer(connection.principal, connection.clientHost);
     const interceptor = this.#interceptor;
     const meter = this.#quotas?.meter(header, frame.length, connection);
     const respond = () =>
       handler.respond(
         frame,
         header.bodyOffset,
-        contextOf(header, connection, hooks, meter),
+        contextOf(header, connection, hooks, { access, meter }),
         interceptor && ((call: Call) => interceptor(call, connection)),
       );
     return meter === undefined ? respond() : meter.timed(respond);
@@ -182,9 +188,10 @@ function contextOf(
   header: DecodedRequestHeader,
   connection: ConnectionInfo,
   hooks: RequestHooks,
-  meter: RequestContext["meter"],
+  { access, meter }: Pick<RequestContext, "access" | "meter">,
 ): RequestContext {
   return {
+    access,
     apiVersion: header.apiVersion,
     correlationId: header.correlationId,
     clientId: header.clientId,

@@ -264,7 +264,7 @@ const SASL_CLIENT = keys("nodes reach each other on the controller listener, wit
   "sasl.oauthbearer.token.endpoint.url": optionalString(),
 });
 
-const AUTHORIZER = keys("there is no authorizer for listeners to wait for", {
+const AUTHORIZER = keys("every client listener waits until the ACLs are loaded", {
   "early.start.listeners": withoutDefault(list("")),
 });
 

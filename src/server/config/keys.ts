@@ -1,5 +1,6 @@
 import { listenerLimitOf } from "./connection-limits.ts";
 import { KEYS_WITHOUT_EFFECT } from "./kafka-keys.ts";
+import { AUTHORIZER_KEYS } from "./keys-authorizer.ts";
 import { GROUP_KEYS } from "./keys-groups.ts";
 import { LOG_KEYS, RETENTION_KEYS, TOPIC_KEYS } from "./keys-log.ts";
 import { CONNECTION_KEYS, HOLDFAST_KEYS, LISTENER_KEYS, NODE_KEYS } from "./keys-node.ts";
@@ -29,6 +30,7 @@ export const CONFIG_KEYS = {
   ...RETENTION_KEYS,
   ...GROUP_KEYS,
   ...TRANSACTION_KEYS,
+  ...AUTHORIZER_KEYS,
   ...HOLDFAST_KEYS,
 } as const;
 

@@ -41,7 +41,6 @@ const OTHERS = keys(
   "this feature is not supported yet, and it affects security or where data is stored",
   {
     "alter.config.policy.class.name": optionalClass(),
-    "authorizer.class.name": string(""),
     "client.quota.callback.class": optionalClass(),
     "config.providers": clusterWide(list("")),
     "cordoned.log.dirs": perBroker(list("")),

@@ -16,6 +16,7 @@ import { fitsOneBatch } from "./record-batches.ts";
 import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { validateTopicName } from "../metadata/topic-names.ts";
+import { configDenial, UNRESTRICTED } from "../security/acl/access.ts";
 
 /**
  * One resource in an AlterConfigs or IncrementalAlterConfigs request, with the requested change.
@@ -54,9 +55,12 @@ export function alterConfigs(
   image: MetadataImage,
   { resources, validateOnly }: AlterConfigsCommand,
   rules: ConfigValidationContext,
+  access = UNRESTRICTED,
 ): ControllerResult<readonly (ApiError | null)[]> {
   const records: Buffer[] = [];
   const response = resources.map((resource) => {
+    const denial = configDenial(access, "AlterConfigs", resource);
+    if (denial !== null) return apiError(denial);
     const current = configOf(image, resource.resourceType, resource.resourceName);
     const next = applyConfigChange(current, resource.change, (key) =>
       listDefault(resource, key, rules),

@@ -18,6 +18,10 @@ import { ALTER_CLIENT_QUOTAS } from "./client-quotas.ts";
 import { PARTITION_COMMANDS } from "./partition-commands.ts";
 import { QUORUM_COMMANDS } from "./quorum-commands.ts";
 import { ALTER_USER_SCRAM_CREDENTIALS } from "./scram-credentials.ts";
+import { AclAccess, type AclAccessDependencies } from "../security/acl/access.ts";
+import type { AclSubject } from "../security/acl/rules.ts";
+import { CREATE_ACLS, DELETE_ACLS } from "./acl-commands.ts";
+import { fromEnvelope } from "./envelope.ts";
 
 /**
  * A request forwarded to the active controller: a Kafka request body with its API key and version.
@@ -45,25 +49,38 @@ export interface ControllerResponse {
 export class ControllerApis {
   readonly #controller: ActiveController;
   readonly #context: ControllerContext;
+  readonly #denialLogger: AclAccessDependencies["denialLogger"];
   readonly #commands: ReadonlyMap<number, ControllerCommand>;
 
-  constructor(controller: ActiveController, context: ControllerContext) {
+  constructor(
+    controller: ActiveController,
+    context: ControllerContext,
+    denialLogger: AclAccessDependencies["denialLogger"],
+  ) {
+    this.#denialLogger = denialLogger;
     this.#controller = controller;
     this.#context = context;
     this.#commands = new Map(CONTROLLER_COMMANDS.map((command) => [command.api.key, command]));
   }
 
   /**
-   * Runs a command and appends its records, synchronously. Throws KafkaError: NOT_CONTROLLER, an
-   * append error, or whatever the command throws.
+   * Runs a command and appends its records, synchronously. `subject` is the client that the request
+   * comes from, or null if no ACLs apply. Throws KafkaError: NOT_CONTROLLER,
+   * CLUSTER_AUTHORIZATION_FAILED, an append error, or whatever the command throws.
    */
   run<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
+    subject: AclSubject | null,
   ): AppendedResult<Infer<Res>> {
-    const decided = this.#controller.run(command.decide(request, this.#context));
+    const context = this.#contextFor(subject);
+    const { requires = "ClusterAction" } = command;
+    if (requires !== "per-resource" && !context.access.authorize(requires, "Cluster")) {
+      throw new KafkaError("CLUSTER_AUTHORIZATION_FAILED");
+    }
+    const decided = this.#controller.run(command.decide(request, context));
     const { image } = this.#controller;
-    if (image !== null) command.onAppended?.(request, decided.response, image, this.#context);
+    if (image !== null) command.onAppended?.(request, decided.response, image, context);
     return decided;
   }
 
@@ -72,7 +89,8 @@ export class ControllerApis {
    * Rejects with the errors of `run`, with UNSUPPORTED_VERSION for an unknown API, or with
    * ProtocolError for a malformed body.
    */
-  async serve({ apiKey, apiVersion, body }: ControllerRequest): Promise<ControllerResponse> {
+  async serve(forwarded: ControllerRequest): Promise<ControllerResponse> {
+    const { apiKey, apiVersion, body, subject } = fromEnvelope(forwarded);
     const command = this.#commands.get(apiKey);
     if (command === undefined) {
       throw new KafkaError(
@@ -88,9 +106,21 @@ export class ControllerApis {
       );
     }
     const request = codecFor(api.request, apiVersion).decode(body);
-    const { response, lastOffset, committed } = this.run(command, request);
+    const { response, lastOffset, committed } = this.run(command, request, subject);
     await committed;
     return { lastOffset, body: codecFor(api.response, apiVersion).encode(response) };
+  }
+
+  /**
+   * Authorizes against the image that the command will see, so no change can follow the revocation of
+   * its right in the metadata log, however stale the forwarding broker is.
+   */
+  #contextFor(subject: AclSubject | null): ControllerContext {
+    if (subject === null) return this.#context;
+    const { image } = this.#controller;
+    if (image === null) throw new KafkaError("NOT_CONTROLLER");
+    const dependencies = { acls: () => image.acls, denialLogger: this.#denialLogger };
+    return { ...this.#context, access: new AclAccess(dependencies, subject) };
   }
 }
 
@@ -100,6 +130,8 @@ export const CONTROLLER_COMMANDS: readonly ControllerCommand[] = [
   CREATE_PARTITIONS,
   DELETE_TOPICS,
   ELECT_LEADERS,
+  CREATE_ACLS,
+  DELETE_ACLS,
   UPDATE_FEATURES,
   ALTER_CONFIGS,
   INCREMENTAL_ALTER_CONFIGS,

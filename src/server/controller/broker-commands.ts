@@ -100,6 +100,7 @@ function heartbeatErrorResponse(error: ApiError) {
 }
 
 export const UNREGISTER_BROKER = command(APIS.unregisterBroker, {
+  requires: "Alter",
   decide: ({ brokerId }, { defaults: { topicConfigs } }) =>
     withErrorResponse(
       (image) => {

@@ -18,6 +18,7 @@ const MAX_NAME_BYTES = 32_767;
 
 /** The AlterClientQuotas command. Each entity gets all of its changes or none. */
 export const ALTER_CLIENT_QUOTAS = command(APIS.alterClientQuotas, {
+  requires: "AlterConfigs",
   decide:
     ({ entries, validateOnly }) =>
     (image) => {

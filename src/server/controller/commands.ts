@@ -22,6 +22,8 @@ import {
 } from "./elect-leaders.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { updateFeatures, type UpgradeType } from "./update-features.ts";
+import type { Access } from "../security/acl/access.ts";
+import type { Operation } from "../security/acl/binding.ts";
 
 /**
  * The controller state and services that a command can use in addition to the image and the
@@ -41,6 +43,8 @@ export interface ControllerContext {
   /** Returns the current state of the Raft quorum that replicates the metadata log. */
   readonly quorum: () => QuorumDescription;
   readonly bestAvailable: BestAvailable;
+  /** What the sender of the request may do, according to the controller's latest ACLs. */
+  readonly access: Access;
 }
 
 /**
@@ -49,6 +53,11 @@ export interface ControllerContext {
  */
 export interface ControllerCommand<Req extends Message = Message, Res extends Message = Message> {
   readonly api: Api<Req, Res>;
+  /**
+   * The operation on the cluster that a client needs, or "per-resource" if `decide` checks each resource
+   * through `context.access`. The default is ClusterAction, the right to act as a broker.
+   */
+  readonly requires?: Operation | "per-resource";
   /**
    * Returns the operation that computes this request's records and response from the image.
    * Deterministic except for generated ids.
@@ -101,10 +110,11 @@ export function withErrorResponse<A>(
 }
 
 export const CREATE_TOPICS = command(APIS.createTopics, {
-  decide: ({ topics, validateOnly }, { random, defaults }) => {
+  requires: "per-resource",
+  decide: ({ topics, validateOnly }, { random, defaults, access }) => {
     const topicIds = topics.map(() => randomUuid(random));
     return (image) => {
-      const decided = createTopics(image, { topics, topicIds, validateOnly }, defaults);
+      const decided = createTopics(image, { topics, topicIds, validateOnly }, defaults, access);
       return withResponse(decided, { throttleTimeMs: 0, topics: [...decided.response] });
     };
   },
@@ -118,10 +128,11 @@ export const CREATE_TOPICS = command(APIS.createTopics, {
 });
 
 export const CREATE_PARTITIONS = command(APIS.createPartitions, {
+  requires: "per-resource",
   decide:
-    ({ topics, validateOnly }) =>
+    ({ topics, validateOnly }, { access }) =>
     (image) => {
-      const decided = createPartitions(image, { topics, validateOnly });
+      const decided = createPartitions(image, { topics, validateOnly }, access);
       return withResponse(decided, { throttleTimeMs: 0, results: [...decided.response] });
     },
   errorResponse: ({ topics }, response, error) => ({
@@ -135,10 +146,11 @@ export const CREATE_PARTITIONS = command(APIS.createPartitions, {
 
 /** The DeleteTopics command. It reads the `topics` field of version 6 and later. */
 export const DELETE_TOPICS = command(APIS.deleteTopics, {
+  requires: "per-resource",
   decide:
-    ({ topics }) =>
+    ({ topics }, { access }) =>
     (image) => {
-      const decided = deleteTopics(image, topics);
+      const decided = deleteTopics(image, topics, access);
       return withResponse(decided, { throttleTimeMs: 0, responses: [...decided.response] });
     },
   errorResponse: ({ topics }, response, error) => ({
@@ -154,6 +166,7 @@ export const DELETE_TOPICS = command(APIS.deleteTopics, {
 const ELECTION_TYPES: readonly ElectionType[] = ["preferred", "unclean"];
 
 export const ELECT_LEADERS = command(APIS.electLeaders, {
+  requires: "Alter",
   decide:
     ({ electionType: id, topicPartitions }, { bestAvailable, defaults: { topicConfigs } }) =>
     (image) => {
@@ -167,7 +180,10 @@ export const ELECT_LEADERS = command(APIS.electLeaders, {
       return withResponse(decided, elections(decided.response));
     },
   errorResponse: ({ topicPartitions }, _response, error) =>
-    elections(electionErrors(topicPartitions, error)),
+    elections(
+      electionErrors(topicPartitions, error),
+      error.name === "CLUSTER_AUTHORIZATION_FAILED" ? error : null,
+    ),
 });
 
 function elections(
@@ -190,6 +206,7 @@ const UPGRADE_TYPES: ReadonlyMap<number, UpgradeType> = new Map([
  * forwarding broker fills in the per-feature results.
  */
 export const UPDATE_FEATURES = command(APIS.updateFeatures, {
+  requires: "Alter",
   decide:
     ({ featureUpdates, validateOnly }, { nodeId, quorum }) =>
     (image) => {
@@ -212,7 +229,8 @@ function featuresResponse(error: ApiError | null): Infer<typeof APIS.updateFeatu
 }
 
 export const INCREMENTAL_ALTER_CONFIGS = command(APIS.incrementalAlterConfigs, {
-  decide: ({ resources, validateOnly }, { configRules }) => {
+  requires: "per-resource",
+  decide: ({ resources, validateOnly }, context) => {
     const altered = resources.map(({ resourceType, resourceName, configs }): AlteredResource => {
       const operations = configs.flatMap(({ name, configOperation, value }) => {
         // The forwarding broker has already rejected unknown operations.
@@ -221,19 +239,20 @@ export const INCREMENTAL_ALTER_CONFIGS = command(APIS.incrementalAlterConfigs, {
       });
       return { resourceType, resourceName, change: { kind: "incremental", operations } };
     });
-    return alteration(altered, validateOnly, configRules);
+    return alteration(altered, validateOnly, context);
   },
   errorResponse: ({ resources }, response, error) =>
     alterConfigsErrorResponse(resources, response, error),
 });
 
 export const ALTER_CONFIGS = command(APIS.alterConfigs, {
-  decide: ({ resources, validateOnly }, { configRules }) => {
+  requires: "per-resource",
+  decide: ({ resources, validateOnly }, context) => {
     const altered = resources.map(({ resourceType, resourceName, configs }): AlteredResource => {
       const values = new Map(configs.map(({ name, value }) => [name, value ?? ""]));
       return { resourceType, resourceName, change: { kind: "replace", values } };
     });
-    return alteration(altered, validateOnly, configRules);
+    return alteration(altered, validateOnly, context);
   },
   errorResponse: ({ resources }, response, error) =>
     alterConfigsErrorResponse(resources, response, error),
@@ -245,10 +264,10 @@ type Resource = Pick<AlteredResource, "resourceType" | "resourceName">;
 function alteration(
   resources: readonly AlteredResource[],
   validateOnly: boolean,
-  rules: ConfigValidationContext,
+  { configRules, access }: ControllerContext,
 ): (image: MetadataImage) => ControllerResult<Alterations> {
   return (image) => {
-    const decided = alterConfigs(image, { resources, validateOnly }, rules);
+    const decided = alterConfigs(image, { resources, validateOnly }, configRules, access);
     const responses = resources.map((resource, index) =>
       resourceResponse(resource, decided.response[index] ?? null),
     );

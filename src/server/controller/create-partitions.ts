@@ -13,6 +13,7 @@ import type { MetadataImage, TopicImage } from "../metadata/image.ts";
 import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
 import { placeReplicas } from "./placement.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
+import { UNRESTRICTED } from "../security/acl/access.ts";
 
 /**
  * The coordinators' topics, with their names in messages. With more partitions, groups and
@@ -41,6 +42,7 @@ type Growth = { readonly assignment: Assignment } | { readonly error: ApiError }
 export function createPartitions(
   image: MetadataImage,
   command: CreatePartitionsCommand,
+  access = UNRESTRICTED,
 ): ControllerResult<readonly CreatePartitionsTopicResult[]> {
   const counts = new Map<string, number>();
   for (const { name } of command.topics) counts.set(name, (counts.get(name) ?? 0) + 1);
@@ -48,6 +50,10 @@ export function createPartitions(
   const response: CreatePartitionsTopicResult[] = [];
   for (const requested of command.topics) {
     if (counts.get(requested.name) !== 1) continue;
+    if (!access.authorize("Alter", "Topic", requested.name)) {
+      response.push(createPartitionsError(requested.name, apiError("TOPIC_AUTHORIZATION_FAILED")));
+      continue;
+    }
     const topic = image.topicsByName.get(requested.name);
     if (topic === undefined) {
       response.push(createPartitionsError(requested.name, apiError("UNKNOWN_TOPIC_OR_PARTITION")));

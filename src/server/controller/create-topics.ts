@@ -1,5 +1,6 @@
 import { must } from "../../base/assert.ts";
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
+import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import type {
   CreateTopicsRequest,
   CreateTopicsResponse,
@@ -23,6 +24,7 @@ import {
   validateTopicName,
   unifyCollisionCharacters,
 } from "../metadata/topic-names.ts";
+import { authorizeTopicCreation, UNRESTRICTED } from "../security/acl/access.ts";
 
 export type CreatableTopic = CreateTopicsRequest["topics"][number];
 export type CreatableTopicResult = CreateTopicsResponse["topics"][number];
@@ -57,6 +59,7 @@ export function createTopics(
   image: MetadataImage,
   command: CreateTopicsCommand,
   defaults: CreateTopicsDefaults,
+  access = UNRESTRICTED,
 ): ControllerResult<readonly CreatableTopicResult[]> {
   const { unique, repeated } = splitRepeated(command.topics);
   const topicConfigs = defaults.topicConfigs.forImage(image);
@@ -65,7 +68,9 @@ export function createTopics(
   const newNames = new Map<string, string>();
   for (const [index, topic] of unique.entries()) {
     const topicId = must(command.topicIds[index], "every new topic must have a topic id");
-    const plan = planTopic(image, topic, topicId, { ...defaults, topicConfigs }, newNames);
+    const plan = authorizeTopicCreation(access, topic.name)
+      ? planTopic(image, topic, topicId, { ...defaults, topicConfigs }, newNames)
+      : { error: apiError("TOPIC_AUTHORIZATION_FAILED", "Authorization failed.") };
     if (plan.error !== null) {
       results.push(createTopicError(topic.name, plan.error));
       continue;
@@ -74,7 +79,9 @@ export function createTopics(
       newNames.set(unifyCollisionCharacters(topic.name), topic.name);
     }
     records.push(...recordsFor(image, topic.name, topicId, plan));
-    results.push(created(topic.name, topicId, plan, topicConfigs));
+    const result = created(topic.name, topicId, plan, topicConfigs);
+    const seesConfig = access.allows("DescribeConfigs", "Topic", topic.name);
+    results.push(seesConfig ? result : withoutConfig(result));
   }
   for (const name of repeated) {
     results.push(createTopicError(name, apiError("INVALID_REQUEST", "Duplicate topic name.")));
@@ -103,6 +110,12 @@ export function createTopicError(name: string, error: ApiError): CreatableTopicR
     replicationFactor: -1,
     configs: [],
   };
+}
+
+/** Removes what a client without DescribeConfigs on the new topic may not see (KIP-525). */
+function withoutConfig(result: CreatableTopicResult): CreatableTopicResult {
+  const topicConfigErrorCode = errorCode("TOPIC_AUTHORIZATION_FAILED");
+  return { ...result, topicConfigErrorCode, numPartitions: -1, replicationFactor: -1, configs: [] };
 }
 
 function created(

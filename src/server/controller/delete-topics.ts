@@ -8,6 +8,7 @@ import {
   metadataRecord,
 } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
+import { type Access, UNRESTRICTED } from "../security/acl/access.ts";
 
 export type DeletableTopicResult = DeleteTopicsResponse["responses"][number];
 
@@ -24,6 +25,7 @@ export interface TopicReference {
 export function deleteTopics(
   image: MetadataImage,
   references: readonly TopicReference[],
+  access = UNRESTRICTED,
 ): ControllerResult<readonly DeletableTopicResult[]> {
   const counts = new Map<string, number>();
   for (const reference of references) {
@@ -41,6 +43,11 @@ export function deleteTopics(
     const key = referenceKey(reference);
     if (seen.has(key)) continue;
     seen.add(key);
+    const denial = denialOf(image, reference, access);
+    if (denial !== null) {
+      response.push(denial);
+      continue;
+    }
     const isRepeated = (counts.get(key) ?? 0) > 1;
     const found = isRepeated ? repeatedError(reference) : find(image, reference, requested);
     if ("message" in found) {
@@ -56,6 +63,25 @@ export function deleteTopics(
 /** Builds the DeleteTopics result for a topic that failed. */
 export function deleteTopicError(reference: TopicReference, error: ApiError): DeletableTopicResult {
   return { ...reference, ...errorFields(error) };
+}
+
+/**
+ * Returns the result for a topic that the client may not delete, or null if it may. Only a client that
+ * may describe the topic learns whether its name exists, or which name its id has.
+ */
+function denialOf(
+  image: MetadataImage,
+  reference: TopicReference,
+  access: Access,
+): DeletableTopicResult | null {
+  const name = reference.name ?? image.topicsById.get(reference.topicId)?.name;
+  if (name === undefined || access.allows("Delete", "Cluster")) return null;
+  const error = apiError("TOPIC_AUTHORIZATION_FAILED");
+  const mayDelete = access.authorize("Delete", "Topic", name);
+  if (mayDelete && reference.name === null) return null;
+  if (!access.authorize("Describe", "Topic", name)) return deleteTopicError(reference, error);
+  if (mayDelete || !image.topicsByName.has(name)) return null;
+  return deleteTopicError({ name, topicId: reference.topicId }, error);
 }
 
 function referenceKey({ name, topicId }: TopicReference): string {

@@ -48,6 +48,7 @@ export const ASSIGN_REPLICAS_TO_DIRS = command(CONTROLLER_APIS.assignReplicasToD
 });
 
 export const ALTER_PARTITION_REASSIGNMENTS = command(APIS.alterPartitionReassignments, {
+  requires: "Alter",
   decide:
     (request, { defaults: { topicConfigs } }) =>
     (image) => {
@@ -65,7 +66,8 @@ export const ALTER_PARTITION_REASSIGNMENTS = command(APIS.alterPartitionReassign
         return own === undefined || own.errorCode === 0 ? failed : own;
       }),
     }));
-    return reassigned(all, allowReplicationFactorChange);
+    const topLevelError = error.name === "CLUSTER_AUTHORIZATION_FAILED" ? error : null;
+    return { ...reassigned(all, allowReplicationFactorChange), ...errorFields(topLevelError) };
   },
 });
 
@@ -79,6 +81,7 @@ function reassigned(responses: ReassignmentResults, allowReplicationFactorChange
  * that it includes reassignments that have just started.
  */
 export const LIST_PARTITION_REASSIGNMENTS = command(APIS.listPartitionReassignments, {
+  requires: "Describe",
   decide:
     ({ topics }) =>
     (image) => ({

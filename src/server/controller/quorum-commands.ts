@@ -15,6 +15,7 @@ type ReplicaState =
  * Raft leader knows each replica's progress.
  */
 export const DESCRIBE_QUORUM = command(APIS.describeQuorum, {
+  requires: "Describe",
   decide: (_request, context) => () => ({
     records: [],
     response: description(context),
@@ -82,6 +83,7 @@ function replicaState(
  * now.
  */
 export const ADD_RAFT_VOTER = command(APIS.addRaftVoter, {
+  requires: "Alter",
   decide: ({ voterId, voterDirectoryId, listeners }) => {
     validateNode({ nodeId: voterId, endPoints: listeners }, "INVALID_REQUEST");
     const voter = { nodeId: voterId, directoryId: voterDirectoryId, endpoints: listeners };
@@ -91,6 +93,7 @@ export const ADD_RAFT_VOTER = command(APIS.addRaftVoter, {
 });
 
 export const REMOVE_RAFT_VOTER = command(APIS.removeRaftVoter, {
+  requires: "Alter",
   decide: ({ voterId, voterDirectoryId }) => {
     const voter = { nodeId: voterId, directoryId: voterDirectoryId };
     return () => voterChangeResult({ kind: "remove", voter });

@@ -38,6 +38,7 @@ const TOO_MANY = apiError(
 
 /** The AlterUserScramCredentials command (KIP-554). Each user succeeds or fails separately. */
 export const ALTER_USER_SCRAM_CREDENTIALS = command(APIS.alterUserScramCredentials, {
+  requires: "Alter",
   decide: (request) => (image) => {
     const changes = [...request.deletions, ...request.upsertions];
     if (changes.length > MAX_RECORDS_PER_REQUEST) {

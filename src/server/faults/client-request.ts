@@ -21,6 +21,9 @@ import {
   withKeys,
   withoutTargets,
 } from "../api/targets.ts";
+import { CREATE_ACLS, DELETE_ACLS } from "../controller/acl-commands.ts";
+import type { ControllerCommand } from "../controller/commands.ts";
+import { apiError } from "../controller/controller.ts";
 
 export interface ClientRequestDependencies {
   readonly fetchSessions: Pick<FetchSessions, "targetsOf" | "resetReportedOffsets">;
@@ -40,6 +43,9 @@ const TOP_LEVEL_ERRORS: Readonly<Record<string, readonly ErrorName[]>> = {
   Metadata: ["REBOOTSTRAP_REQUIRED"],
 };
 
+/** The APIs whose results have no keys, and belong to the entries of the request by position. */
+const POSITIONAL_COMMANDS: readonly ControllerCommand[] = [CREATE_ACLS, DELETE_ACLS];
+
 /** A decoded request of any API: what it acts on, and how to fail it in whole or in part. */
 export class ClientRequest {
   readonly #call: Call;
@@ -55,7 +61,10 @@ export class ClientRequest {
     // An incremental Fetch lists only the partitions that changed, but reads all in its session.
     // The cast is safe because the request was decoded with the schema of its API.
     const fetched = this.#isFetch()
-      ? dependencies.fetchSessions.targetsOf(call.request as FetchRequest)
+      ? dependencies.fetchSessions.targetsOf(
+          call.request as FetchRequest,
+          call.context.principal.name,
+        )
       : [];
     this.#targets = fetched.length > 0 ? fetched : targetsOf(call.request, this.#layout);
     this.#names = this.#targets.map((target) => nameOf(target, dependencies.topicNameOf));
@@ -122,13 +131,22 @@ export class ClientRequest {
     // As in Kafka, closing the connection is the only way to report an error to acks=0.
     if (!this.expectsResponse) return CLOSE_CONNECTION;
     if (typeof served === "symbol") return served;
-    if (served === null || !isPartial) return errorResponse(layout, failure);
+    if (served === null || !isPartial) return this.#errorResponse(layout, failure);
     if (this.#isFetch()) {
       this.#dependencies.fetchSessions.resetReportedOffsets(Number(served["sessionId"]));
     }
     // A response does not repeat the request's own keys, such as the group of an OffsetCommit.
     const requestKeys = withKeys({}, this.#call.request, this.#layout);
     return withErrors(withoutTargets(served, layout, isFailed, requestKeys), layout, failure);
+  }
+
+  #errorResponse(layout: Layout, failure: Failure): Struct {
+    const { api, request } = this.#call;
+    const command = POSITIONAL_COMMANDS.find((each) => each.api === api);
+    return (
+      command?.errorResponse(request, null, apiError(failure.error)) ??
+      errorResponse(layout, failure)
+    );
   }
 
   #failureOf({ error, topic, partition }: ErrorRule, targets: readonly Target[]): Failure {

@@ -89,7 +89,7 @@ export class LedgerRecorder {
     if (context.clientId === host.exemptClientId) return undefined;
     // The request was decoded with the schema of its API.
     if (api === APIS.produce) return this.#beginProduce(request as ProduceRequest, context);
-    const describe = DESCRIBERS.get(api)?.(request, this.#dependencies);
+    const describe = DESCRIBERS.get(api)?.(request, this.#dependencies, context.principal);
     if (describe === undefined) return undefined;
     return (sent) => {
       const body = describe(typeof sent === "string" ? null : sent);

@@ -57,6 +57,7 @@ import type {
 } from "./events.ts";
 import { partitionRefOf, PartitionTable, type TopicKey, type Topics } from "./partitions.ts";
 import type { Struct } from "../api/layout.ts";
+import type { Principal } from "../security/principal.ts";
 
 // How each API other than Produce becomes an event. A response is not decoded but comes from a handler
 // or a fault, so it may lack the fields that have their default value.
@@ -74,7 +75,11 @@ type EventBody = WithoutOrigin<Exclude<LedgerEvent, ProduceEvent | ProduceResult
 type Finish<Response> = (response: Response | null) => EventBody | null;
 
 /** Examines a request on its arrival. */
-type Describe<Request, Response> = (request: Request, lookups: RequestLookups) => Finish<Response>;
+type Describe<Request, Response> = (
+  request: Request,
+  lookups: RequestLookups,
+  principal: Principal,
+) => Finish<Response>;
 
 /** The APIs that are recorded, other than Produce. */
 export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
@@ -98,9 +103,13 @@ function describer<Req extends Message, Res extends Message>(
   return [api, describe as Describe<Struct, Struct>];
 }
 
-function describeFetch(request: FetchRequest, lookups: RequestLookups): Finish<FetchResponse> {
+function describeFetch(
+  request: FetchRequest,
+  lookups: RequestLookups,
+  principal: Principal,
+): Finish<FetchResponse> {
   // An incremental Fetch lists only the partitions whose position has changed.
-  const targets = lookups.fetchSessions.targetsOf(request).map((target) => {
+  const targets = lookups.fetchSessions.targetsOf(request, principal.name).map((target) => {
     const key = { name: target.topic, topicId: target.topicId };
     const ref = partitionRefOf(lookups.topics, key, target.partition);
     return { key, ref, fetchOffset: target.fetchOffset };

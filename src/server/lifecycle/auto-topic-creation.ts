@@ -3,12 +3,14 @@ import type { Logger } from "../../base/logger.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import type { ApiError } from "../controller/controller.ts";
+import type { Access } from "../security/acl/access.ts";
 
 /** The part of MetadataManager that automatic topic creation uses. */
 export interface TopicCreator {
   ensureTopics(
     names: readonly string[],
     options: { readonly timeoutMs: number },
+    access: Access,
   ): Promise<ReadonlyMap<string, ApiError>>;
 }
 
@@ -56,20 +58,20 @@ export class AutoTopicCreation {
    * one second from the first request for a topic; after that the creation continues in the
    * background.
    */
-  async create(names: readonly string[]): Promise<TopicErrors> {
+  async create(names: readonly string[], access: Access): Promise<TopicErrors> {
     const missing = names.filter((name) => !this.#inFlight.has(name));
-    this.#begin(missing.slice(0, MAX_IN_FLIGHT - this.#inFlight.size));
+    this.#begin(missing.slice(0, MAX_IN_FLIGHT - this.#inFlight.size), access);
     const results = new Set(names.flatMap((name) => this.#inFlight.get(name) ?? []));
     return new Map((await Promise.all(results)).flatMap((topicErrors) => [...topicErrors]));
   }
 
-  #begin(names: readonly string[]): void {
+  #begin(names: readonly string[], access: Access): void {
     if (names.length === 0) return;
     const result = new Promise<TopicErrors>((resolve) => {
       const timer = this.#clock.after(RESPONSE_TIMEOUT_MS, () =>
         resolve(new Map(names.map((name) => [name, "LEADER_NOT_AVAILABLE"]))),
       );
-      void this.#createTopics(names).then((topicErrors) => {
+      void this.#createTopics(names, access).then((topicErrors) => {
         timer.cancel();
         resolve(topicErrors);
       });
@@ -77,8 +79,12 @@ export class AutoTopicCreation {
     for (const name of names) this.#inFlight.set(name, result);
   }
 
-  async #createTopics(names: readonly string[]): Promise<TopicErrors> {
-    const errors = await this.#topics.ensureTopics(names, { timeoutMs: CREATION_TIMEOUT_MS });
+  async #createTopics(names: readonly string[], access: Access): Promise<TopicErrors> {
+    const errors = await this.#topics.ensureTopics(
+      names,
+      { timeoutMs: CREATION_TIMEOUT_MS },
+      access,
+    );
     for (const name of names) this.#inFlight.delete(name);
     return new Map(
       Array.from(errors, ([name, error]) => [name, this.#errorForClient(name, error)]),

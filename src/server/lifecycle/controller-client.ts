@@ -6,6 +6,8 @@ import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import type { AppendedResult } from "../controller/active-controller.ts";
 import type { ControllerResponse, ControllerApis, ControllerRequest } from "../controller/apis.ts";
 import type { ControllerCommand } from "../controller/commands.ts";
+import { toEnvelope } from "../controller/envelope.ts";
+import type { AclSubject } from "../security/acl/rules.ts";
 
 /** The transport for sending requests to the active controller on another node. */
 export interface ControllerChannel {
@@ -62,10 +64,12 @@ export class ControllerClient {
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
+    subject: AclSubject | null,
   ): Promise<AppendedResult<Infer<Res>>> {
     const { apis, channel } = this.#dependencies;
-    if (channel === null) return new Promise((resolve) => resolve(apis.run(command, request)));
-    return this.#runWithRetries(channel, command, request, timeoutMs);
+    if (channel === null)
+      return new Promise((resolve) => resolve(apis.run(command, request, subject)));
+    return this.#runWithRetries(channel, command, request, timeoutMs, subject);
   }
 
   async #runWithRetries<Req extends Message, Res extends Message>(
@@ -73,6 +77,7 @@ export class ControllerClient {
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
+    subject: AclSubject | null,
   ): Promise<AppendedResult<Infer<Res>>> {
     const { apis, clock, isActive } = this.#dependencies;
     const { key: apiKey, maxVersion: apiVersion, response } = command.api;
@@ -81,12 +86,13 @@ export class ControllerClient {
       try {
         // Check on every attempt, since this node may have gained or lost leadership in the
         // meantime.
-        if (isActive()) return apis.run(command, request);
+        if (isActive()) return apis.run(command, request, subject);
         // A decoded message is always encodable, but the type checker cannot prove that for a
         // generic message.
         const body = codecFor(command.api.request, apiVersion).encode(request as Encodable<Req>);
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
-        const forwarded = await channel.request({ apiKey, apiVersion, body }, leftMs);
+        const envelope = toEnvelope({ apiKey, apiVersion, body }, subject);
+        const forwarded = await channel.request(envelope, leftMs);
         return {
           response: codecFor(response, apiVersion).decode(forwarded.body),
           lastOffset: forwarded.lastOffset,

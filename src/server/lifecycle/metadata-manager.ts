@@ -2,6 +2,7 @@ import type { Uuid } from "../../base/ids.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Random } from "../../base/random.ts";
+import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { LeaderAndEpoch, RaftClient } from "../../raft/raft-client.ts";
@@ -35,6 +36,7 @@ import type { MetadataPublisher } from "./publisher.ts";
 import { logStateChanges } from "./state-change-log.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
+import { type Access, UNRESTRICTED } from "../security/acl/access.ts";
 
 export interface MetadataManagerDependencies {
   /** The Raft client, not yet started. The manager starts and closes it. */
@@ -131,8 +133,9 @@ export class MetadataManager {
       wallMs: () => dependencies.clock.wallMs(),
       quorum: () => dependencies.raft.quorum,
       bestAvailable: (image, offline) => this.#periodicTasks.bestAvailable(image, offline),
+      access: UNRESTRICTED,
     };
-    const apis = new ControllerApis(controller, context);
+    const apis = new ControllerApis(controller, context, new RateLimitedLogger(dependencies));
     this.#apis = apis;
     this.#client = new ControllerClient({
       ...dependencies,
@@ -263,7 +266,7 @@ export class MetadataManager {
     request: Infer<Req>,
     timeoutMs: number,
   ): Promise<Omit<AppendedResult<Infer<Res>>, "committed">> {
-    const { committed, ...result } = await this.#client.run(command, request, timeoutMs);
+    const { committed, ...result } = await this.#client.run(command, request, timeoutMs, null);
     await this.#withTimeout(timeoutMs, committed);
     return result;
   }
@@ -273,23 +276,24 @@ export class MetadataManager {
    * so that the client's next request sees it. Errors are returned in the response. After
    * `timeoutMs` that is REQUEST_TIMED_OUT, although the command may still take effect. If this node
    * was the controller and loses leadership first, the command is retried on the next one, as in
-   * Kafka's forwarding.
+   * Kafka's forwarding. The controller authorizes the command for the client that has `access`.
    */
   async execute<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
+    access: Access,
   ): Promise<Infer<Res>> {
     const startMs = this.#clock.nowMs();
     try {
-      const result = await this.#client.run(command, request, timeoutMs);
+      const result = await this.#client.run(command, request, timeoutMs, access.subject);
       if (result.lastOffset === null) return result.response;
       const failure = await this.#whenApplied(result, timeoutMs);
       if (failure === null) return result.response;
       const isDeposed = failure.name === "NOT_CONTROLLER" && !this.#isClosed;
       if (!isDeposed) return command.errorResponse(request, result.response, failure);
       const leftMs = Math.max(0, timeoutMs - (this.#clock.nowMs() - startMs));
-      return await this.execute(command, request, leftMs);
+      return await this.execute(command, request, leftMs, access);
     } catch (error) {
       if (error instanceof KafkaError)
         return command.errorResponse(request, null, toApiError(error));
@@ -304,6 +308,7 @@ export class MetadataManager {
   async ensureTopics(
     names: readonly string[],
     options: { readonly timeoutMs: number },
+    access: Access,
   ): Promise<ReadonlyMap<string, ApiError>> {
     const image = this.#controller.image ?? this.image;
     const topics = names
@@ -312,7 +317,7 @@ export class MetadataManager {
     const errors = new Map<string, ApiError>();
     const { timeoutMs } = options;
     const request = { topics, timeoutMs, validateOnly: false };
-    const created = await this.execute(CREATE_TOPICS, request, timeoutMs);
+    const created = await this.execute(CREATE_TOPICS, request, timeoutMs, access);
     for (const result of created.topics) {
       if (result.errorCode === 0) continue;
       const error = apiError(errorName(result.errorCode), result.errorMessage ?? undefined);
@@ -334,7 +339,11 @@ export class MetadataManager {
    */
   async ensureInternalTopic(name: string): Promise<void> {
     if (this.image.topicsByName.has(name)) return;
-    const errors = await this.ensureTopics([name], { timeoutMs: INTERNAL_TOPIC_TIMEOUT_MS });
+    const errors = await this.ensureTopics(
+      [name],
+      { timeoutMs: INTERNAL_TOPIC_TIMEOUT_MS },
+      UNRESTRICTED,
+    );
     const error = errors.get(name);
     // Brokers race to create the topic when the first consumers connect to several of them.
     if (error === undefined || error.name === "TOPIC_ALREADY_EXISTS") return;

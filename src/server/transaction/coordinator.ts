@@ -49,6 +49,7 @@ import { addOrVerifyPartitions, type PartitionCheck } from "./partition-requests
 import type { TransactionRecord } from "./records.ts";
 import type { TransactionsState } from "./state.ts";
 import { verifyPartition } from "./transitions.ts";
+import { UNRESTRICTED } from "../security/acl/access.ts";
 
 export interface TransactionCoordinatorDependencies {
   readonly clock: Clock;
@@ -193,9 +194,11 @@ export class TransactionCoordinator {
   addPartitionsToTxn(
     request: AddPartitionsToTxnRequest,
     apiVersion = 5,
+    access = UNRESTRICTED,
   ): Promise<AddPartitionsToTxnResponse> {
     const { topicsByName } = this.#dependencies.metadata.image;
     return addOrVerifyPartitions(request, apiVersion, {
+      access,
       exists: (topic, index) => topicsByName.get(topic)?.partitions[index] !== undefined,
       add: (command) => this.addPartitions(command),
       verify: (transactionalId, producer) => this.#verify(transactionalId, producer),

@@ -7,11 +7,13 @@ import { isInternalTopic } from "../metadata/topic-names.ts";
 import { type AddPartitionsCommand, type ClaimedProducer, withFencingError } from "./commands.ts";
 import { EPOCH_BUMP_VERSION, partitionSetOf } from "./metadata.ts";
 import { checkRequestSize } from "./request-size.ts";
+import type { Access } from "../security/acl/access.ts";
 
 /** Returns the result for one partition of a request. */
 export type PartitionCheck = (topic: string, partitionIndex: number) => ErrorName;
 
 export interface PartitionOperations {
+  readonly access: Access;
   readonly exists: (topic: string, partitionIndex: number) => boolean;
   readonly add: (command: Omit<AddPartitionsCommand, "kind">) => Promise<ErrorName>;
   readonly verify: (transactionalId: string, producer: ClaimedProducer) => PartitionCheck;
@@ -45,6 +47,14 @@ export async function addOrVerifyPartitions(
     const resultsByTopicV3AndBelow = await runTransaction(transaction, apiVersion, operations);
     return { throttleTimeMs: 0, errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow };
   }
+  if (!operations.access.authorize("ClusterAction", "Cluster")) {
+    return {
+      throttleTimeMs: 0,
+      errorCode: errorCode("CLUSTER_AUTHORIZATION_FAILED"),
+      resultsByTransaction: [],
+      resultsByTopicV3AndBelow: [],
+    };
+  }
   checkRequestSize(request.transactions, ({ partitions }) => partitions);
   const resultsByTransaction = [];
   // One at a time is fast enough, because brokers send only one.
@@ -58,7 +68,7 @@ export async function addOrVerifyPartitions(
 async function runTransaction(
   { transactionalId, producerId, producerEpoch, verifyOnly, topics }: Transaction,
   apiVersion: number,
-  { exists, add, verify }: PartitionOperations,
+  { access, exists, add, verify }: PartitionOperations,
 ): Promise<TopicResults> {
   const isFromBroker = apiVersion >= FIRST_BROKER_VERSION;
   const partitions = partitionSetOf(topics.map(({ name, partitions }) => [name, partitions]));
@@ -70,8 +80,13 @@ async function runTransaction(
         partitionErrorCode: errorCode(check(name, partitionIndex)),
       })),
     }));
+  if (!isFromBroker && !access.authorize("Write", "TransactionalId", transactionalId)) {
+    return resultsOf(() => "TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+  }
+  const mayWrite = (topic: string): boolean =>
+    isFromBroker || (!isInternalTopic(topic) && access.authorize("Write", "Topic", topic));
   const problemOf = (topic: string, partitionIndex: number): ErrorName | null => {
-    if (!isFromBroker && isInternalTopic(topic)) return "TOPIC_AUTHORIZATION_FAILED";
+    if (!mayWrite(topic)) return "TOPIC_AUTHORIZATION_FAILED";
     return exists(topic, partitionIndex) ? null : "UNKNOWN_TOPIC_OR_PARTITION";
   };
   const hasProblem = topics.some(({ name, partitions }) =>

@@ -2,6 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ProduceRequest } from "../../../protocol/messages/00-produce.ts";
 import {
+  BATCH_OVERHEAD,
   batchCompression,
   batchExactProducerId,
   batchProducerEpoch,
@@ -33,6 +34,7 @@ import { isInternalTopic } from "../../metadata/topic-names.ts";
 import type { TransactionalWrite } from "../../transaction/contract.ts";
 import type { TransactionVerifier } from "../../transaction/verifier.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
+import type { Access } from "../../security/acl/access.ts";
 
 // Produce, versions 3-13 (advertised from version 0; see ApiVersions and KAFKA-18659).
 //
@@ -119,7 +121,8 @@ export interface ProduceDependencies {
 export function produceHandler(
   dependencies: ProduceDependencies,
 ): TypedApiHandler<typeof APIS.produce.request, typeof APIS.produce.response> {
-  return handlerFor(APIS.produce, (request, context) => {
+  const rights = { inHandler: "Write on each topic, and on the transactional id of a transaction" };
+  return handlerFor(APIS.produce, rights, (request, context) => {
     const append = new ProduceAppend(dependencies, request, context);
     const responses = request.topicData
       .filter(({ partitionData }) => partitionData.length > 0)
@@ -166,6 +169,7 @@ class ProduceAppend {
   readonly #verifier: ProduceDependencies["verifier"];
   readonly #request: ProduceRequest;
   readonly #context: RequestContext;
+  readonly #isTransactionDenied: boolean;
   /**
    * Appends that wait for their own batch, or an earlier one, to be verified or validated.
    * These promises never reject: a failure goes into the partition's response.
@@ -185,6 +189,7 @@ class ProduceAppend {
     this.#verifier = dependencies.verifier;
     this.#request = request;
     this.#context = context;
+    this.#isTransactionDenied = isTransactionDenied(request, context.access);
   }
 
   /** Whether any partition has failed so far. */
@@ -197,8 +202,9 @@ class ProduceAppend {
     const topic = isById
       ? this.#replicas.topicById(request.topicId)
       : this.#replicas.topicByName(request.name);
+    const denial = this.#denial(isById ? topic?.name : request.name);
     const partitionResponses = request.partitionData.map((partition) =>
-      this.#partition(topic, partition, isById),
+      this.#partition(topic, partition, isById, denial),
     );
     return { name: request.name, topicId: request.topicId, partitionResponses };
   }
@@ -240,10 +246,18 @@ class ProduceAppend {
     });
   }
 
+  /** Returns the authorization error for a topic, if any. An unknown topic id has no name to check. */
+  #denial(name: string | undefined): KafkaError | null {
+    if (this.#isTransactionDenied) return new KafkaError("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+    if (name === undefined || this.#context.access.authorize("Write", "Topic", name)) return null;
+    return new KafkaError("TOPIC_AUTHORIZATION_FAILED");
+  }
+
   #partition(
     topic: HostedTopic | undefined,
     request: PartitionRequest,
     isById: boolean,
+    denial: KafkaError | null,
   ): PartitionResponse {
     const response: PartitionResponse = {
       index: request.index,
@@ -256,6 +270,7 @@ class ProduceAppend {
     };
     let found: Partition | null = null;
     try {
+      if (denial !== null) throw denial;
       const partition = this.#find(topic, request, isById);
       found = partition;
       partition.traffic.produceRequests += 1;
@@ -391,6 +406,25 @@ class ProduceAppend {
       }));
     }
   }
+}
+
+/**
+ * Whether any partition has a transactional batch although the client may not write with the
+ * request's transactional id. Looking at only one would let the others through (CVE-2018-17196). A
+ * second batch within a partition needs no check, because validation rejects it.
+ */
+function isTransactionDenied(
+  { transactionalId, topicData }: ProduceRequest,
+  access: Access,
+): boolean {
+  if (access.subject === null) return false;
+  if (!topicData.some(({ partitionData }) => partitionData.some(hasTransactionalBatch)))
+    return false;
+  return transactionalId === null || !access.authorize("Write", "TransactionalId", transactionalId);
+}
+
+function hasTransactionalBatch({ records }: PartitionRequest): boolean {
+  return records !== null && records.length >= BATCH_OVERHEAD && isTransactional(records);
 }
 
 function reportsLogStart(error: ErrorName, records: Buffer | null): boolean {

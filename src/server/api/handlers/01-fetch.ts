@@ -17,6 +17,7 @@ import {
   type ReplicaSelector,
 } from "../read-replicas.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
+import type { Access } from "../../security/acl/access.ts";
 
 // Fetch, versions 4-18.
 //
@@ -66,14 +67,16 @@ export function fetchHandler(
     readonly fetchMaxBytes: number;
   },
 ): TypedApiHandler<typeof APIS.fetch.request, typeof APIS.fetch.response> {
-  return handlerFor(APIS.fetch, async (request, context) => {
-    const { apiVersion, listenerName, meter } = context;
+  const rights = { inHandler: "Read on each topic, or ClusterAction to send a replica id" };
+  return handlerFor(APIS.fetch, rights, async (request, context) => {
+    const { apiVersion, listenerName, principal, access, meter } = context;
     const isById = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
-    const scope = scopeOf(request, apiVersion);
+    const replicaId = replicaIdOf(request, apiVersion);
+    const scope = scopeOf(replicaId, apiVersion);
     const { rackId } = request;
     const chooseFollower =
       scope === "in-sync" ? dependencies.followerChoice({ rackId, listenerName }) : undefined;
-    const fetchContext = dependencies.sessions.begin(request, isById);
+    const fetchContext = dependencies.sessions.begin(request, isById, principal.name);
     if (typeof fetchContext === "string")
       return { errorCode: errorCode(fetchContext), responses: [] };
     const throttleTimeMs = meter?.fetchThrottleMs() ?? 0;
@@ -89,6 +92,7 @@ export function fetchHandler(
       // Treat an unknown isolation level as read_committed, the stricter one.
       isReadCommitted: request.isolationLevel !== 0,
       scope,
+      mayRead: readCheckOf(access, replicaId),
       ...(chooseFollower === undefined ? {} : { chooseFollower }),
     });
     const running = fetch.run();
@@ -118,11 +122,24 @@ function recordBytesIn(results: PartitionResponses): number {
   return results.reduce((sum, { records }) => sum + records.length, 0);
 }
 
-function scopeOf({ replicaId, replicaState }: FetchRequest, apiVersion: number): ReadScope {
+/**
+ * Returns the ACL check for each topic, or undefined if the client is unrestricted. It runs on every
+ * read, so a revocation also reaches the partitions of a fetch session and a fetch that is waiting.
+ */
+function readCheckOf(access: Access, replicaId: number): ((topic: string) => boolean) | undefined {
+  if (access.subject === null) return undefined;
+  // As in Kafka, a client that claims to be a follower needs the rights of a broker (CVE-2018-1288).
+  if (replicaId >= 0) return () => access.authorize("ClusterAction", "Cluster");
+  return (topic) => access.authorize("Read", "Topic", topic);
+}
+
+function replicaIdOf({ replicaId, replicaState }: FetchRequest, apiVersion: number): number {
+  return apiVersion < FIRST_VERSION_WITH_REPLICA_STATE ? replicaId : replicaState.replicaId;
+}
+
+function scopeOf(replicaId: number, apiVersion: number): ReadScope {
   if (apiVersion < FIRST_VERSION_WITH_RACKS) return "leader";
-  const claimedId =
-    apiVersion < FIRST_VERSION_WITH_REPLICA_STATE ? replicaId : replicaState.replicaId;
-  return claimedId === DEBUGGING_REPLICA_ID ? "any" : "in-sync";
+  return replicaId === DEBUGGING_REPLICA_ID ? "any" : "in-sync";
 }
 
 /**

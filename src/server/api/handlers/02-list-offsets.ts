@@ -68,7 +68,8 @@ interface Dependencies {
 export function listOffsetsHandler(
   dependencies: Dependencies,
 ): TypedApiHandler<typeof APIS.listOffsets.request, typeof APIS.listOffsets.response> {
-  return handlerFor(APIS.listOffsets, async (request, { apiVersion }) => {
+  const rights = { inHandler: "Describe on each topic" };
+  return handlerFor(APIS.listOffsets, rights, async (request, { apiVersion, access }) => {
     const duplicates = duplicatePartitions(request);
     const isDebugging = request.replicaId === DEBUGGING_REPLICA_ID;
     const committedEnd = request.isolationLevel === 0 ? "highWatermark" : "lastStableOffset";
@@ -82,8 +83,10 @@ export function listOffsetsHandler(
       if (partitions.length === 0) continue;
       const responses: PartitionResponse[] = [];
       topics.push({ name, partitions: responses });
+      const isAuthorized = access.authorize("Describe", "Topic", name);
       for (const partition of partitions) {
         try {
+          if (!isAuthorized) throw new KafkaError("TOPIC_AUTHORIZATION_FAILED");
           if (duplicates.has(`${name}-${partition.partitionIndex}`)) {
             throw new KafkaError(
               "INVALID_REQUEST",

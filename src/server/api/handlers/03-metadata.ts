@@ -24,10 +24,10 @@ import {
 } from "../../metadata/topic-names.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import {
-  ALL_CLUSTER_OPERATIONS,
-  ALL_TOPIC_OPERATIONS,
+  type Access,
+  authorizeTopicCreation,
   AUTHORIZED_OPERATIONS_OMITTED,
-} from "../authorized-operations.ts";
+} from "../../security/acl/access.ts";
 
 // Metadata, versions 0-13: lists brokers, topics and partition leaders.
 //
@@ -58,6 +58,7 @@ export interface MetadataHandlerDependencies {
 type TopicLookupResult =
   | { readonly kind: "topic"; readonly topic: TopicImage }
   | { readonly kind: "missing"; readonly name: string }
+  | { readonly kind: "denied"; readonly name: string | null; readonly topicId: Uuid }
   | {
       readonly kind: "rejected";
       readonly name: string | null;
@@ -70,36 +71,45 @@ export function metadataHandler(
   dependencies: MetadataHandlerDependencies,
 ): TypedApiHandler<typeof APIS.metadata.request, typeof APIS.metadata.response> {
   const { metadata } = dependencies;
-  return handlerFor(APIS.metadata, async (request, { apiVersion, listenerName }) => {
-    const autoCreation = request.allowAutoTopicCreation ? dependencies.autoCreation : null;
-    const first = lookUpTopics(metadata.image, request, apiVersion);
-    const missing = first.flatMap((wanted) => (wanted.kind === "missing" ? wanted.name : []));
-    const creatable = missing.filter(isCreatable);
-    const errors =
-      autoCreation === null || creatable.length === 0 ? null : await autoCreation.create(creatable);
-    // Read the image again after the wait: it now has the new topics, and may have other changes.
-    const { image } = metadata;
-    const wanted = errors === null ? first : lookUpTopics(image, request, apiVersion);
-    const view: ResponseContext = {
-      image,
-      listenerName,
-      apiVersion,
-      creationErrors: errors ?? new Map<string, ErrorName>(),
-      topicOperations: request.includeTopicAuthorizedOperations
-        ? ALL_TOPIC_OPERATIONS
-        : AUTHORIZED_OPERATIONS_OMITTED,
-    };
-    return {
-      brokers: reachableBrokers(view, dependencies.latelyFenced),
-      clusterId: dependencies.clusterId,
-      controllerId: controllerForClients(image, dependencies.nodeId, listenerName),
-      topics: wanted.map((entry) => topicResponse(view, entry)),
-      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-        ? ALL_CLUSTER_OPERATIONS
-        : AUTHORIZED_OPERATIONS_OMITTED,
-      errorCode: errorCode("NONE"),
-    };
-  });
+  const rights = { inHandler: "Describe on each topic, and Create to auto-create it" };
+  return handlerFor(
+    APIS.metadata,
+    rights,
+    async (request, { apiVersion, listenerName, access }) => {
+      const autoCreation = request.allowAutoTopicCreation ? dependencies.autoCreation : null;
+      const query = { apiVersion, access, createsMissing: autoCreation !== null };
+      const first = lookUpTopics(metadata.image, request, query);
+      const missing = first.flatMap((wanted) => (wanted.kind === "missing" ? wanted.name : []));
+      const creatable = missing.filter(isCreatable);
+      const errors =
+        autoCreation === null || creatable.length === 0
+          ? null
+          : await autoCreation.create(creatable, access);
+      // Read the image again after the wait: it now has the new topics, and may have other changes.
+      const { image } = metadata;
+      const wanted = errors === null ? first : lookUpTopics(image, request, query);
+      const view: ResponseContext = {
+        image,
+        listenerName,
+        apiVersion,
+        creationErrors: errors ?? new Map<string, ErrorName>(),
+        topicOperations: (name) =>
+          request.includeTopicAuthorizedOperations
+            ? access.authorizedOperations("Topic", name)
+            : AUTHORIZED_OPERATIONS_OMITTED,
+      };
+      return {
+        brokers: reachableBrokers(view, dependencies.latelyFenced),
+        clusterId: dependencies.clusterId,
+        controllerId: controllerForClients(image, dependencies.nodeId, listenerName),
+        topics: wanted.map((entry) => topicResponse(view, entry)),
+        clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+          ? access.authorizedOperations("Cluster")
+          : AUTHORIZED_OPERATIONS_OMITTED,
+        errorCode: errorCode("NONE"),
+      };
+    },
+  );
 }
 
 /** The inputs from which one Metadata response is built. */
@@ -108,21 +118,31 @@ interface ResponseContext {
   readonly listenerName: string;
   readonly apiVersion: number;
   readonly creationErrors: ReadonlyMap<string, ErrorName>;
-  readonly topicOperations: number;
+  readonly topicOperations: (name: string) => number;
+}
+
+interface Query {
+  readonly apiVersion: number;
+  readonly access: Access;
+  /** Whether topics that do not exist will be auto-created. */
+  readonly createsMissing: boolean;
 }
 
 /**
  * Looks up the requested topics, without duplicates and in request order. A request for all topics
- * lists them sorted by name.
+ * lists those that the client may describe, sorted by name.
  */
 function lookUpTopics(
   image: MetadataImage,
   { topics }: MetadataRequest,
-  apiVersion: number,
+  query: Query,
 ): readonly TopicLookupResult[] {
+  const { apiVersion, access } = query;
   const isAll = topics === null || (apiVersion === 0 && topics.length === 0);
   if (isAll) {
-    const all = [...image.topicsByName.values()];
+    const all = [...image.topicsByName.values()].filter(({ name }) =>
+      access.allows("Describe", "Topic", name),
+    );
     all.sort((a, b) => (a.name < b.name ? -1 : 1));
     return all.map((topic) => ({ kind: "topic", topic }));
   }
@@ -131,23 +151,32 @@ function lookUpTopics(
     const byId = apiVersion >= 12 && topicId !== ZERO_UUID;
     const key = byId ? `id ${topicId}` : `name ${String(name)}`;
     if (!wanted.has(key))
-      wanted.set(key, byId ? lookUpById(image, topicId) : lookUpByName(image, name));
+      wanted.set(key, byId ? lookUpById(image, topicId, query) : lookUpByName(image, name, query));
   }
   return [...wanted.values()];
 }
 
-function lookUpById(image: MetadataImage, topicId: Uuid): TopicLookupResult {
+function lookUpById(image: MetadataImage, topicId: Uuid, { access }: Query): TopicLookupResult {
   const topic = image.topicsById.get(topicId);
-  if (topic !== undefined) return { kind: "topic", topic };
-  return { kind: "rejected", name: null, topicId, error: "UNKNOWN_TOPIC_ID" };
+  if (topic === undefined)
+    return { kind: "rejected", name: null, topicId, error: "UNKNOWN_TOPIC_ID" };
+  if (access.authorize("Describe", "Topic", topic.name)) return { kind: "topic", topic };
+  return { kind: "denied", name: null, topicId };
 }
 
-function lookUpByName(image: MetadataImage, name: string | null): TopicLookupResult {
+function lookUpByName(
+  image: MetadataImage,
+  name: string | null,
+  { access, createsMissing }: Query,
+): TopicLookupResult {
   if (name === null) {
     return { kind: "rejected", name, topicId: ZERO_UUID, error: "INVALID_REQUEST" };
   }
+  const denied = { kind: "denied", name, topicId: ZERO_UUID } as const;
+  if (!access.authorize("Describe", "Topic", name)) return denied;
   const topic = image.topicsByName.get(name);
   if (topic !== undefined) return { kind: "topic", topic };
+  if (createsMissing && !authorizeTopicCreation(access, name)) return denied;
   if (validateTopicName(name) === null) return { kind: "missing", name };
   return { kind: "rejected", name, topicId: ZERO_UUID, error: "INVALID_TOPIC_EXCEPTION" };
 }
@@ -171,12 +200,18 @@ function topicResponse(view: ResponseContext, wanted: TopicLookupResult): Topic 
         topicId: wanted.topic.topicId,
         isInternal: isInternalTopic(wanted.topic.name),
         partitions: wanted.topic.partitions.map((partition) => describe(view, partition)),
-        topicAuthorizedOperations: view.topicOperations,
+        topicAuthorizedOperations: view.topicOperations(wanted.topic.name),
       };
     case "missing": {
       const error = view.creationErrors.get(wanted.name) ?? "UNKNOWN_TOPIC_OR_PARTITION";
       return withoutPartitions(view, wanted.name, ZERO_UUID, error);
     }
+    case "denied":
+      return {
+        ...withoutPartitions(view, wanted.name, wanted.topicId, "TOPIC_AUTHORIZATION_FAILED"),
+        isInternal: false,
+        topicAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+      };
     case "rejected":
       return withoutPartitions(view, wanted.name, wanted.topicId, wanted.error);
   }
@@ -195,7 +230,8 @@ function withoutPartitions(
     topicId,
     isInternal: name !== null && isInternalTopic(name),
     partitions: [],
-    topicAuthorizedOperations: view.topicOperations,
+    topicAuthorizedOperations:
+      name === null ? AUTHORIZED_OPERATIONS_OMITTED : view.topicOperations(name),
   };
 }
 

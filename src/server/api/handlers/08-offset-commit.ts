@@ -20,11 +20,12 @@ export function offsetCommitHandler(deps: {
   readonly coordinator: GroupCoordinator;
   readonly topics: TopicLookup;
 }): TypedApiHandler<typeof APIS.offsetCommit.request, typeof APIS.offsetCommit.response> {
-  return handlerFor(APIS.offsetCommit, async (request, { apiVersion }) => {
+  const rights = { group: "Read", inHandler: "Read on each topic" } as const;
+  return handlerFor(APIS.offsetCommit, rights, async (request, { apiVersion, access }) => {
     const topics = await commitKnownPartitions(
       deps.topics,
       request.topics,
-      apiVersion >= 10,
+      { usesIds: apiVersion >= 10, access },
       (offsets) =>
         deps.coordinator.commitOffsets({
           apiVersion,

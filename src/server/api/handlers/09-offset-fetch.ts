@@ -1,6 +1,7 @@
+import { must } from "../../../base/assert.ts";
 import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { errorCode } from "../../../protocol/errors/kafka-error.ts";
+import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type {
   OffsetFetchRequest,
   OffsetFetchResponse,
@@ -8,7 +9,8 @@ import type {
 import type { TopicOffsets, TopicQuery } from "../../group/commands.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
 import type { TopicLookup } from "../../metadata/image-queries.ts";
-import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
+import type { Access } from "../../security/acl/access.ts";
 
 type RequestGroup = OffsetFetchRequest["groups"][number];
 type RequestTopic = NonNullable<RequestGroup["topics"]>[number];
@@ -34,17 +36,19 @@ interface Deps {
 export function offsetFetchHandler(
   deps: Deps,
 ): TypedApiHandler<typeof APIS.offsetFetch.request, typeof APIS.offsetFetch.response> {
-  return handlerFor(APIS.offsetFetch, async (request, { apiVersion }) => {
+  const rights = { inHandler: "Describe on each group and on each topic" };
+  return handlerFor(APIS.offsetFetch, rights, async (request, context) => {
+    const { apiVersion } = context;
     if (apiVersion >= 8) {
       const groups = request.groups.map((group) =>
-        fetchGroup(deps, group, request.requireStable, apiVersion),
+        fetchGroup(deps, group, request.requireStable, context),
       );
       return { throttleTimeMs: 0, topics: [], groups: await Promise.all(groups) };
     }
     const { groupId, requireStable } = request;
     const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
     const single = { groupId, memberId: null, memberEpoch: -1, topics };
-    const group = await fetchGroup(deps, single, requireStable, apiVersion);
+    const group = await fetchGroup(deps, single, requireStable, context);
     // Version 1 has no top-level error code, so every partition carries the error.
     const isPerPartition = apiVersion < 2 && group.errorCode !== 0;
     return {
@@ -60,43 +64,54 @@ async function fetchGroup(
   deps: Deps,
   group: RequestGroup,
   requireStable: boolean,
-  apiVersion: number,
+  { apiVersion, access }: RequestContext,
 ): Promise<ResponseGroup> {
   const usesIds = apiVersion >= 10;
   const { groupId } = group;
-  const wanted = group.topics?.map((topic) => queryOf(deps.topics, topic, usesIds)) ?? null;
-  const topics = wanted?.filter((query) => query !== null) ?? null;
+  if (!access.authorize("Describe", "Group", groupId)) {
+    return { groupId, topics: [], errorCode: errorCode("GROUP_AUTHORIZATION_FAILED") };
+  }
+  const wanted = group.topics?.map((topic) => queryOf(deps.topics, topic, usesIds, access)) ?? null;
+  const topics = wanted?.filter((query) => typeof query !== "string") ?? null;
   const result = await deps.coordinator.fetchOffsets({ groupId, topics }, requireStable);
   if (result.error !== null) {
     return { groupId, topics: [], errorCode: errorCode(result.error) };
   }
   if (group.topics === null || wanted === null) {
-    return { groupId, topics: allTopics(deps.topics, result.value, usesIds), errorCode: 0 };
+    const visible = result.value.filter(({ topic }) => access.allows("Describe", "Topic", topic));
+    return { groupId, topics: allTopics(deps.topics, visible, usesIds), errorCode: 0 };
   }
   const found = [...result.value];
   const response = group.topics.map((topic, index): ResponseTopic => {
-    const offsets = wanted[index] === null ? undefined : found.shift();
+    const query = wanted[index];
     const { name, topicId } = topic;
-    if (offsets === undefined) {
-      const partitions = failedPartitions(topic.partitionIndexes, errorCode("UNKNOWN_TOPIC_ID"));
+    if (typeof query === "string") {
+      const partitions = failedPartitions(topic.partitionIndexes, errorCode(query));
       return { name, topicId, partitions };
     }
+    const offsets = must(found.shift(), "the coordinator returns each topic of the query");
     return { name, topicId, partitions: offsets.partitions.map(partitionResponse) };
   });
   return { groupId, topics: response, errorCode: 0 };
 }
 
 /**
- * Builds the coordinator query for one topic, or returns null if its topic id is unknown.
+ * Builds the coordinator query for one topic, or returns the error for its partitions.
  *
  * The query carries the current topic id even when the client used a name. Offsets of a deleted
  * topic with the same name may still be stored, because no coordinator may have been running when
  * it was deleted.
  */
-function queryOf(topics: TopicLookup, topic: RequestTopic, usesIds: boolean): TopicQuery | null {
+function queryOf(
+  topics: TopicLookup,
+  topic: RequestTopic,
+  usesIds: boolean,
+  access: Access,
+): TopicQuery | ErrorName {
   const { partitionIndexes } = topic;
   const name = usesIds ? topics.topicName(topic.topicId) : topic.name;
-  if (name === undefined) return null;
+  if (name === undefined) return "UNKNOWN_TOPIC_ID";
+  if (!access.authorize("Describe", "Topic", name)) return "TOPIC_AUTHORIZATION_FAILED";
   return { topic: name, topicId: topics.topicId(name) ?? ZERO_UUID, partitionIndexes };
 }
 

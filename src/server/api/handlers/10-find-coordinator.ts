@@ -8,7 +8,7 @@ import {
 import type { FindCoordinatorResponse } from "../../../protocol/messages/10-find-coordinator.ts";
 import { coordinatorPartition } from "../../coordinator/partition-for-key.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../metadata/topic-names.ts";
-import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
 import type { ApiError } from "../../controller/controller.ts";
 import type { BrokerEndPoint } from "../../metadata/image-queries.ts";
 
@@ -30,8 +30,15 @@ export interface FindCoordinatorDeps {
   ) => BrokerEndPoint | null;
 }
 
-/** The topic that stores each type of key, indexed by key type. */
-const TOPIC_OF_KEY_TYPE = [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC];
+/** The topic that stores each type of key, and how the key is authorized, indexed by key type. */
+const KEY_TYPES = [
+  { topic: GROUP_METADATA_TOPIC, resourceType: "Group", denial: "GROUP_AUTHORIZATION_FAILED" },
+  {
+    topic: TRANSACTION_STATE_TOPIC,
+    resourceType: "TransactionalId",
+    denial: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  },
+] as const;
 /** Placeholder values for the single-coordinator fields, which v4 and later do not encode. */
 const UNUSED_SINGLE_FIELDS = { errorCode: 0, errorMessage: null, nodeId: 0, host: "", port: 0 };
 /** Max keys per request, to bound the work that one request causes. */
@@ -50,14 +57,11 @@ const MAX_KEYS = 10_000;
 export function findCoordinatorHandler(
   deps: FindCoordinatorDeps,
 ): TypedApiHandler<typeof APIS.findCoordinator.request, typeof APIS.findCoordinator.response> {
-  return handlerFor(APIS.findCoordinator, async (request, { apiVersion, listenerName }) => {
+  const rights = { inHandler: "Describe on each group or transactional id" };
+  return handlerFor(APIS.findCoordinator, rights, async (request, context) => {
+    const { apiVersion } = context;
     const keys = apiVersion >= 4 ? request.coordinatorKeys : [request.key];
-    const topic = await prepareTopic(deps, request.keyType, keys);
-    const found = keys.map((key) =>
-      typeof topic === "string"
-        ? locate(deps, topic, key, listenerName)
-        : errorResponse(key, topic.name, topic.message),
-    );
+    const found = await findAll(deps, request.keyType, keys, context);
     const [single] = found;
     return apiVersion >= 4 || single === undefined
       ? { throttleTimeMs: 0, ...UNUSED_SINGLE_FIELDS, coordinators: found }
@@ -65,25 +69,33 @@ export function findCoordinatorHandler(
   });
 }
 
-/**
- * Validates the request and ensures that the topic for its keys exists. Returns the topic's name, or
- * an error that applies to every key.
- */
-async function prepareTopic(
+async function findAll(
   deps: FindCoordinatorDeps,
   keyType: number,
   keys: readonly string[],
-): Promise<string | ApiError> {
-  const topic = TOPIC_OF_KEY_TYPE[keyType];
-  if (topic === undefined) {
-    return { name: "INVALID_REQUEST", message: `Unsupported coordinator key type ${keyType}.` };
-  }
-  if (keys.length > MAX_KEYS) {
-    return { name: "INVALID_REQUEST", message: `A request may contain at most ${MAX_KEYS} keys.` };
-  }
+  { access, listenerName }: RequestContext,
+): Promise<Coordinator[]> {
+  const invalid = (message: string) =>
+    keys.map((key) => errorResponse(key, "INVALID_REQUEST", message));
+  const type = KEY_TYPES[keyType];
+  if (type === undefined) return invalid(`Unsupported coordinator key type ${keyType}.`);
+  if (keys.length > MAX_KEYS) return invalid(`A request may contain at most ${MAX_KEYS} keys.`);
+  const allowed = new Set(
+    keys.filter((key) => access.authorize("Describe", type.resourceType, key)),
+  );
+  const error = allowed.size === 0 ? null : await prepareTopic(deps, type.topic);
+  return keys.map((key) => {
+    if (!allowed.has(key)) return errorResponse(key, type.denial);
+    if (error !== null) return errorResponse(key, error.name, error.message);
+    return locate(deps, type.topic, key, listenerName);
+  });
+}
+
+/** Ensures that an internal topic exists. Returns the error for its keys if it cannot be created. */
+async function prepareTopic(deps: FindCoordinatorDeps, topic: string): Promise<ApiError | null> {
   try {
-    if (keys.length > 0) await deps.ensureInternalTopic(topic);
-    return topic;
+    await deps.ensureInternalTopic(topic);
+    return null;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
     // Clients retry this error, and the message tells the user what is wrong.

@@ -15,15 +15,19 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function joinGroupHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.joinGroup.request, typeof APIS.joinGroup.response> {
-  return handlerFor(APIS.joinGroup, async (request, { apiVersion, clientId, clientHost }) => {
-    const response = await deps.coordinator.joinGroup(request, {
-      apiVersion,
-      clientId: clientId ?? "",
-      // Java's InetAddress format, which Kafka stores in group records and kafka-consumer-groups
-      // prints.
-      clientHost: `/${clientHost}`,
-    });
-    const isNullable = apiVersion >= 7;
-    return isNullable ? response : { ...response, protocolName: response.protocolName ?? "" };
-  });
+  return handlerFor(
+    APIS.joinGroup,
+    { group: "Read" },
+    async (request, { apiVersion, clientId, clientHost }) => {
+      const response = await deps.coordinator.joinGroup(request, {
+        apiVersion,
+        clientId: clientId ?? "",
+        // Java's InetAddress format, which Kafka stores in group records and kafka-consumer-groups
+        // prints.
+        clientHost: `/${clientHost}`,
+      });
+      const isNullable = apiVersion >= 7;
+      return isNullable ? response : { ...response, protocolName: response.protocolName ?? "" };
+    },
+  );
 }

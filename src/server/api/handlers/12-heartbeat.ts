@@ -9,5 +9,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function heartbeatHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.heartbeat.request, typeof APIS.heartbeat.response> {
-  return handlerFor(APIS.heartbeat, (request) => deps.coordinator.heartbeat(request));
+  return handlerFor(APIS.heartbeat, { group: "Read" }, (request) =>
+    deps.coordinator.heartbeat(request),
+  );
 }

@@ -13,7 +13,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function leaveGroupHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.leaveGroup.request, typeof APIS.leaveGroup.response> {
-  return handlerFor(APIS.leaveGroup, async (request, { apiVersion }) => {
+  return handlerFor(APIS.leaveGroup, { group: "Read" }, async (request, { apiVersion }) => {
     const isSingle = apiVersion < 3;
     const members = isSingle
       ? [{ memberId: request.memberId, groupInstanceId: null, reason: null }]

@@ -13,7 +13,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function syncGroupHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.syncGroup.request, typeof APIS.syncGroup.response> {
-  return handlerFor(APIS.syncGroup, (request, { apiVersion }) => {
+  return handlerFor(APIS.syncGroup, { group: "Read" }, (request, { apiVersion }) => {
     const isNamed = request.protocolType !== null && request.protocolName !== null;
     if (apiVersion >= 5 && !isNamed) return syncError("INCONSISTENT_GROUP_PROTOCOL");
     return deps.coordinator.syncGroup(request);

@@ -4,7 +4,7 @@ import type { DescribeGroupsResponse } from "../../../protocol/messages/15-descr
 import type { GroupResult, GroupCoordinator } from "../../group/coordinator.ts";
 import type { GroupDescription } from "../../group/listing.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { ALL_GROUP_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED } from "../authorized-operations.ts";
+import { AUTHORIZED_OPERATIONS_OMITTED } from "../../security/acl/access.ts";
 
 type Described = DescribeGroupsResponse["groups"][number];
 
@@ -22,18 +22,18 @@ const DEAD = "Dead";
 export function describeGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.describeGroups.request, typeof APIS.describeGroups.response> {
-  return handlerFor(APIS.describeGroups, async (request, { apiVersion }) => {
+  const rights = { inHandler: "Describe on each group" };
+  return handlerFor(APIS.describeGroups, rights, async (request, { apiVersion, access }) => {
     const groupIds = [...new Set(request.groups)];
     const results = await deps.coordinator.describeGroups(groupIds);
-    const operations = request.includeAuthorizedOperations
-      ? ALL_GROUP_OPERATIONS
-      : AUTHORIZED_OPERATIONS_OMITTED;
     const groups = results.map((result, index) => {
-      const group = describe(groupIds[index] ?? "", result, apiVersion);
-      return {
-        ...group,
-        authorizedOperations: group.errorCode === 0 ? operations : AUTHORIZED_OPERATIONS_OMITTED,
-      };
+      const groupId = groupIds[index] ?? "";
+      if (!access.authorize("Describe", "Group", groupId)) {
+        return describe(groupId, { error: "GROUP_AUTHORIZATION_FAILED" }, apiVersion);
+      }
+      const group = describe(groupId, result, apiVersion);
+      if (!request.includeAuthorizedOperations || group.errorCode !== 0) return group;
+      return { ...group, authorizedOperations: access.authorizedOperations("Group", groupId) };
     });
     return { throttleTimeMs: 0, groups };
   });

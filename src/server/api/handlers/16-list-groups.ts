@@ -13,10 +13,14 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function listGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.listGroups.request, typeof APIS.listGroups.response> {
-  return handlerFor(APIS.listGroups, async ({ statesFilter, typesFilter }) => {
+  const rights = { inHandler: "Describe on the cluster or on a group, to list that group" };
+  return handlerFor(APIS.listGroups, rights, async ({ statesFilter, typesFilter }, { access }) => {
     const result = await deps.coordinator.listGroups({ states: statesFilter, types: typesFilter });
+    const seesAll = access.allows("Describe", "Cluster");
+    const isVisible = ({ groupId }: { readonly groupId: string }): boolean =>
+      seesAll || access.allows("Describe", "Group", groupId);
     return result.error === null
-      ? { throttleTimeMs: 0, errorCode: 0, groups: result.value }
+      ? { throttleTimeMs: 0, errorCode: 0, groups: result.value.filter(isVisible) }
       : { throttleTimeMs: 0, errorCode: errorCode(result.error), groups: [] };
   });
 }

@@ -3,6 +3,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import type { ApiVersionsRequest } from "../../../protocol/messages/18-api-versions.ts";
 import { type ApiHandler, handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { FeatureRange } from "../../metadata/image.ts";
+import { PUBLIC } from "../authorization.ts";
 
 // ApiVersions, versions 0-5: lists the supported APIs and the cluster's features. The dispatcher
 // responds to newer versions itself, in version 0.
@@ -42,7 +43,7 @@ export function apiVersionsHandler(
     advertise({ ...apiVersions, api: apiVersions }),
   ];
   apiKeys.sort((a, b) => a.apiKey - b.apiKey);
-  return handlerFor(apiVersions, (request, { apiVersion }) => {
+  return handlerFor(apiVersions, PUBLIC, (request, { apiVersion }) => {
     if (apiVersion >= 3 && !hasValidSoftwareInfo(request)) {
       return { errorCode: errorCode("INVALID_REQUEST"), apiKeys: [] };
     }

@@ -2,6 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { CREATE_TOPICS } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // CreateTopics, versions 2-7. Responds once this broker has applied the change, so that the
 // client's next request finds the partitions.
@@ -14,7 +15,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function createTopicsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.createTopics.request, typeof APIS.createTopics.response> {
-  return handlerFor(APIS.createTopics, (request) =>
-    dependencies.metadata.execute(CREATE_TOPICS, request, request.timeoutMs),
+  return handlerFor(APIS.createTopics, ON_CONTROLLER, (request, { access }) =>
+    dependencies.metadata.execute(CREATE_TOPICS, request, request.timeoutMs, access),
   );
 }

@@ -5,6 +5,7 @@ import { apiError } from "../../controller/controller.ts";
 import { deleteTopicError } from "../../controller/delete-topics.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // DeleteTopics, versions 1-6. Responds once the partitions have been removed from this broker.
 //
@@ -16,7 +17,7 @@ export function deleteTopicsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
   readonly isDeletionEnabled: boolean;
 }): TypedApiHandler<typeof APIS.deleteTopics.request, typeof APIS.deleteTopics.response> {
-  return handlerFor(APIS.deleteTopics, async (request, { apiVersion }) => {
+  return handlerFor(APIS.deleteTopics, ON_CONTROLLER, async (request, { apiVersion, access }) => {
     const references =
       apiVersion >= 6
         ? request.topics
@@ -29,6 +30,6 @@ export function deleteTopicsHandler(dependencies: {
       return { responses: references.map((reference) => deleteTopicError(reference, error)) };
     }
     const deletion = { ...request, topics: references };
-    return dependencies.metadata.execute(DELETE_TOPICS, deletion, request.timeoutMs);
+    return dependencies.metadata.execute(DELETE_TOPICS, deletion, request.timeoutMs, access);
   });
 }

@@ -26,14 +26,17 @@ export function deleteRecordsHandler(dependencies: {
   readonly replicas: ReplicaManager;
 }): TypedApiHandler<typeof APIS.deleteRecords.request, typeof APIS.deleteRecords.response> {
   const { replicas } = dependencies;
-  return handlerFor(APIS.deleteRecords, async ({ topics, timeoutMs }) => {
+  const rights = { inHandler: "Delete on each topic" };
+  return handlerFor(APIS.deleteRecords, rights, async ({ topics, timeoutMs }, { access }) => {
     const requested = topics.filter(({ partitions }) => partitions.length > 0);
     // Start all deletions before awaiting any, so that one checkpoint covers them all.
     const responses = requested.map(async ({ name, partitions }) => ({
       name,
-      partitions: await Promise.all(
-        partitions.map((each) => deleteFromPartition(replicas, name, each, timeoutMs)),
-      ),
+      partitions: access.authorize("Delete", "Topic", name)
+        ? await Promise.all(
+            partitions.map((each) => deleteFromPartition(replicas, name, each, timeoutMs)),
+          )
+        : partitions.map(denied),
     }));
     return { throttleTimeMs: 0, topics: await Promise.all(responses) };
   });
@@ -60,4 +63,8 @@ async function deleteFromPartition(
   } catch (error) {
     return { partitionIndex, lowWatermark: -1, errorCode: toKafkaError(error).code };
   }
+}
+
+function denied({ partitionIndex }: PartitionRequest): PartitionResponse {
+  return { partitionIndex, lowWatermark: -1, errorCode: errorCode("TOPIC_AUTHORIZATION_FAILED") };
 }

@@ -1,10 +1,11 @@
 import { APIS } from "../../../protocol/apis.ts";
-import { errorCode, KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { InitProducerIdRequest } from "../../../protocol/messages/22-init-producer-id.ts";
 import type { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
 import { errorResult, type ProducerResult, withFencingError } from "../../transaction/commands.ts";
 import type { TransactionCoordinator } from "../../transaction/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import type { Access } from "../../security/acl/access.ts";
 
 export interface InitProducerIdDependencies {
   readonly producerIds: Pick<ProducerIdManager, "next">;
@@ -25,11 +26,26 @@ export interface InitProducerIdDependencies {
 export function initProducerIdHandler(
   dependencies: InitProducerIdDependencies,
 ): TypedApiHandler<typeof APIS.initProducerId.request, typeof APIS.initProducerId.response> {
-  return handlerFor(APIS.initProducerId, async (request, { apiVersion }) => {
-    const { error, producerId, producerEpoch } = await initProducer(dependencies, request);
+  const rights = { inHandler: "Write on the transactional id, or else on any topic" };
+  return handlerFor(APIS.initProducerId, rights, async (request, { apiVersion, access }) => {
+    const denial = denialOf(request, access);
+    const { error, producerId, producerEpoch } =
+      denial !== null ? errorResult(denial) : await initProducer(dependencies, request);
     const code = errorCode(withFencingError(error, apiVersion >= 4));
     return { errorCode: code, producerId, producerEpoch };
   });
+}
+
+function denialOf({ transactionalId }: InitProducerIdRequest, access: Access): ErrorName | null {
+  if (transactionalId !== null) {
+    return access.authorize("Write", "TransactionalId", transactionalId)
+      ? null
+      : "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
+  }
+  // IdempotentWrite is the right that was required before KIP-679, and it still suffices.
+  return access.allowsSome("Write", "Topic") || access.authorize("IdempotentWrite", "Cluster")
+    ? null
+    : "CLUSTER_AUTHORIZATION_FAILED";
 }
 
 async function initProducer(

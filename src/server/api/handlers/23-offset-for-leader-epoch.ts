@@ -22,13 +22,18 @@ export function offsetForLeaderEpochHandler({
   typeof APIS.offsetForLeaderEpoch.request,
   typeof APIS.offsetForLeaderEpoch.response
 > {
-  return handlerFor(APIS.offsetForLeaderEpoch, ({ topics }) => ({
+  const rights = { inHandler: "ClusterAction, or Describe on each topic" };
+  return handlerFor(APIS.offsetForLeaderEpoch, rights, ({ topics }, { access }) => ({
     topics: topics.map(({ topic, partitions }) => {
+      const isAuthorized =
+        access.allows("ClusterAction", "Cluster") || access.authorize("Describe", "Topic", topic);
       const hosted = replicas.topicByName(topic);
       return {
         topic,
         partitions: partitions.map((wanted): PartitionResponse => {
-          const found = replicas.find(hosted, wanted.partition, false);
+          const found = isAuthorized
+            ? replicas.find(hosted, wanted.partition, false)
+            : "TOPIC_AUTHORIZATION_FAILED";
           const rejection = typeof found === "string" ? found : checkLeadership(found, wanted);
           const end =
             typeof found === "string" || rejection !== null

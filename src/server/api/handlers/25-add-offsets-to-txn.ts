@@ -25,7 +25,8 @@ export interface AddOffsetsToTxnDependencies {
 export function addOffsetsToTxnHandler(
   deps: AddOffsetsToTxnDependencies,
 ): TypedApiHandler<typeof APIS.addOffsetsToTxn.request, typeof APIS.addOffsetsToTxn.response> {
-  return handlerFor(APIS.addOffsetsToTxn, async (request, { apiVersion }) => {
+  const rights = { transactionalId: "Write", group: "Read" } as const;
+  return handlerFor(APIS.addOffsetsToTxn, rights, async (request, { apiVersion }) => {
     const error = withFencingError(await addOffsets(deps, request), apiVersion >= 2);
     return { throttleTimeMs: 0, errorCode: errorCode(error) };
   });

@@ -16,7 +16,8 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function endTxnHandler(deps: {
   readonly transactions: TransactionCoordinator;
 }): TypedApiHandler<typeof APIS.endTxn.request, typeof APIS.endTxn.response> {
-  return handlerFor(APIS.endTxn, async ({ committed, ...producer }, { apiVersion }) => {
+  const rights = { transactionalId: "Write" } as const;
+  return handlerFor(APIS.endTxn, rights, async ({ committed, ...producer }, { apiVersion }) => {
     const { error, producerId, producerEpoch } = await deps.transactions.endTransaction({
       isCommit: committed,
       transactionVersion: apiVersion >= 5 ? EPOCH_BUMP_VERSION : 0,

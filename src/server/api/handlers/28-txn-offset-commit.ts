@@ -25,29 +25,40 @@ export function txnOffsetCommitHandler(deps: {
   readonly verifyWrite: VerifyWrite;
 }): TypedApiHandler<typeof APIS.txnOffsetCommit.request, typeof APIS.txnOffsetCommit.response> {
   const { coordinator, topics, verifyWrite } = deps;
+  const rights = {
+    transactionalId: "Write",
+    group: "Read",
+    inHandler: "Read on each topic",
+  } as const;
   return handlerFor(
     APIS.txnOffsetCommit,
-    async (request, { apiVersion }) => ({
+    rights,
+    async (request, { apiVersion, access }) => ({
       throttleTimeMs: 0,
-      topics: await commitKnownPartitions(topics, request.topics, false, async (offsets) => {
-        const result = await coordinator.commitTransactionalOffsets(
-          {
-            apiVersion,
-            transactionalId: request.transactionalId,
-            producerId: clampInt64(request.producerId),
-            producerEpoch: request.producerEpoch,
-            groupId: request.groupId,
-            generationId: request.generationIdOrMemberEpoch,
-            memberId: request.memberId,
-            groupInstanceId: request.groupInstanceId,
-            offsets,
-          },
-          verifyWrite,
-        );
-        return result.error === null
-          ? result
-          : { error: errorForVersion(result.error, apiVersion) };
-      }),
+      topics: await commitKnownPartitions(
+        topics,
+        request.topics,
+        { usesIds: false, access },
+        async (offsets) => {
+          const result = await coordinator.commitTransactionalOffsets(
+            {
+              apiVersion,
+              transactionalId: request.transactionalId,
+              producerId: clampInt64(request.producerId),
+              producerEpoch: request.producerEpoch,
+              groupId: request.groupId,
+              generationId: request.generationIdOrMemberEpoch,
+              memberId: request.memberId,
+              groupInstanceId: request.groupInstanceId,
+              offsets,
+            },
+            verifyWrite,
+          );
+          return result.error === null
+            ? result
+            : { error: errorForVersion(result.error, apiVersion) };
+        },
+      ),
     }),
     { maxVersion: 5 },
   );

@@ -9,8 +9,9 @@ import type { ConfigAdmin } from "../../admin/config-admin.ts";
 export function describeConfigsHandler(dependencies: {
   readonly configAdmin: Pick<ConfigAdmin, "describe">;
 }): TypedApiHandler<typeof APIS.describeConfigs.request, typeof APIS.describeConfigs.response> {
-  return handlerFor(APIS.describeConfigs, async (request) => ({
+  const rights = { inHandler: "DescribeConfigs on each topic or group, or else on the cluster" };
+  return handlerFor(APIS.describeConfigs, rights, async (request, { access }) => ({
     throttleTimeMs: 0,
-    results: await dependencies.configAdmin.describe(request),
+    results: await dependencies.configAdmin.describe(request, access),
   }));
 }

@@ -22,7 +22,7 @@ export function alterReplicaLogDirsHandler(
   typeof APIS.alterReplicaLogDirs.request,
   typeof APIS.alterReplicaLogDirs.response
 > {
-  return handlerFor(APIS.alterReplicaLogDirs, async ({ dirs }) => {
+  return handlerFor(APIS.alterReplicaLogDirs, { cluster: "Alter" }, async ({ dirs }) => {
     const results = new Map<string, TopicResponse>();
     for (const { path, topics } of dirs) {
       for (const { name, partitions } of topics) {

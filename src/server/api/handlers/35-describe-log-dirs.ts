@@ -29,7 +29,7 @@ export function describeLogDirsHandler(
   dependencies: DescribeLogDirsDependencies,
 ): TypedApiHandler<typeof APIS.describeLogDirs.request, typeof APIS.describeLogDirs.response> {
   const { logs } = dependencies;
-  return handlerFor(APIS.describeLogDirs, async (request) => {
+  return handlerFor(APIS.describeLogDirs, { cluster: "Describe" }, async (request) => {
     const isWanted = partitionFilter(request);
     const spaces = new Map<string, DiskSpace | null>();
     for (const { path, isOnline } of logs.directories) {

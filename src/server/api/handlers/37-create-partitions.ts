@@ -2,6 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { CREATE_PARTITIONS } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // CreatePartitions, versions 0-3 (KIP-195). Responds once this broker has applied the change, so
 // that the client's next request finds the new partitions.
@@ -13,7 +14,7 @@ export function createPartitionsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.createPartitions.request, typeof APIS.createPartitions.response> {
   const { metadata } = dependencies;
-  return handlerFor(APIS.createPartitions, (request) =>
-    metadata.execute(CREATE_PARTITIONS, request, request.timeoutMs),
+  return handlerFor(APIS.createPartitions, ON_CONTROLLER, (request, { access }) =>
+    metadata.execute(CREATE_PARTITIONS, request, request.timeoutMs, access),
   );
 }

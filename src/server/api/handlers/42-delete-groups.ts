@@ -3,6 +3,7 @@ import { errorCode, errorMessage } from "../../../protocol/errors/kafka-error.ts
 import type { DeleteGroupsResponse } from "../../../protocol/messages/42-delete-groups.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
+import type { Access } from "../../security/acl/access.ts";
 
 /**
  * DeleteGroups, versions 0-3: deletes empty groups and their committed offsets, with an error code
@@ -11,10 +12,11 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function deleteGroupsHandler(deps: {
   readonly coordinator: GroupCoordinator;
 }): TypedApiHandler<typeof APIS.deleteGroups.request, typeof APIS.deleteGroups.response> {
-  return handlerFor(APIS.deleteGroups, async ({ groupsNames }) => {
+  const rights = { inHandler: "Delete on each group" };
+  return handlerFor(APIS.deleteGroups, rights, async ({ groupsNames }, { access }) => {
     // Deduplicate: a second deletion of the same group would report it as not found.
     const results = [...new Set(groupsNames)].map((groupId) =>
-      deleteGroup(deps.coordinator, groupId),
+      deleteGroup(deps.coordinator, groupId, access),
     );
     return { throttleTimeMs: 0, results: await Promise.all(results) };
   });
@@ -23,8 +25,11 @@ export function deleteGroupsHandler(deps: {
 async function deleteGroup(
   coordinator: GroupCoordinator,
   groupId: string,
+  access: Access,
 ): Promise<DeleteGroupsResponse["results"][number]> {
-  const { error } = await coordinator.deleteGroup(groupId);
+  const { error } = access.authorize("Delete", "Group", groupId)
+    ? await coordinator.deleteGroup(groupId)
+    : { error: "GROUP_AUTHORIZATION_FAILED" as const };
   return error === null
     ? { groupId, errorCode: 0, errorMessage: null }
     : { groupId, errorCode: errorCode(error), errorMessage: errorMessage(error) };

@@ -2,6 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { ELECT_LEADERS } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // ElectLeaders, versions 0-2 (KIP-183, KIP-460). A null partition list means all partitions; the
 // response then omits those that needed no election. v0 supports only preferred elections; v1 adds
@@ -10,7 +11,7 @@ import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 export function electLeadersHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.electLeaders.request, typeof APIS.electLeaders.response> {
-  return handlerFor(APIS.electLeaders, (request) =>
-    dependencies.metadata.execute(ELECT_LEADERS, request, request.timeoutMs),
+  return handlerFor(APIS.electLeaders, ON_CONTROLLER, (request, { access }) =>
+    dependencies.metadata.execute(ELECT_LEADERS, request, request.timeoutMs, access),
   );
 }

@@ -2,6 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { ALTER_PARTITION_REASSIGNMENTS } from "../../controller/partition-commands.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // AlterPartitionReassignments, versions 0-1 (KIP-455): starts a reassignment, or cancels one if the
 // replica list is null. v1 lets the client forbid a change of replication factor (KIP-860).
@@ -14,7 +15,7 @@ export function alterPartitionReassignmentsHandler({
   typeof APIS.alterPartitionReassignments.request,
   typeof APIS.alterPartitionReassignments.response
 > {
-  return handlerFor(APIS.alterPartitionReassignments, (request) =>
-    metadata.execute(ALTER_PARTITION_REASSIGNMENTS, request, request.timeoutMs),
+  return handlerFor(APIS.alterPartitionReassignments, ON_CONTROLLER, (request, { access }) =>
+    metadata.execute(ALTER_PARTITION_REASSIGNMENTS, request, request.timeoutMs, access),
   );
 }

@@ -2,6 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { LIST_PARTITION_REASSIGNMENTS } from "../../controller/partition-commands.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // ListPartitionReassignments, version 0 (KIP-455): asks the active controller for the reassignments
 // in progress.
@@ -14,7 +15,7 @@ export function listPartitionReassignmentsHandler({
   typeof APIS.listPartitionReassignments.request,
   typeof APIS.listPartitionReassignments.response
 > {
-  return handlerFor(APIS.listPartitionReassignments, (request) =>
-    metadata.execute(LIST_PARTITION_REASSIGNMENTS, request, request.timeoutMs),
+  return handlerFor(APIS.listPartitionReassignments, ON_CONTROLLER, (request, { access }) =>
+    metadata.execute(LIST_PARTITION_REASSIGNMENTS, request, request.timeoutMs, access),
   );
 }

@@ -22,7 +22,7 @@ export function describeClientQuotasHandler({
   typeof APIS.describeClientQuotas.request,
   typeof APIS.describeClientQuotas.response
 > {
-  return handlerFor(APIS.describeClientQuotas, (filter) => {
+  return handlerFor(APIS.describeClientQuotas, { cluster: "DescribeConfigs" }, (filter) => {
     const error = validateFilter(filter.components);
     if (error !== null) return { throttleTimeMs: 0, entries: null, ...errorFields(error) };
     const entries = [...metadata.image.clientQuotas.values()]

@@ -14,7 +14,7 @@ const NOT_FOUND = "Attempt to describe a user credential that does not exist";
 export function describeUserScramCredentialsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "image">;
 }): ApiHandler {
-  return handlerFor(APIS.describeUserScramCredentials, ({ users }) => {
+  return handlerFor(APIS.describeUserScramCredentials, { cluster: "Describe" }, ({ users }) => {
     const { scramCredentials } = dependencies.metadata.image;
     const requested = (users ?? []).map(({ name }) => name);
     const names = requested.length > 0 ? requested : [...scramCredentials.keys()];

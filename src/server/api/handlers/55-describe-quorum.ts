@@ -10,6 +10,7 @@ import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { DESCRIBE_QUORUM } from "../../controller/quorum-commands.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../metadata/topic-names.ts";
 import { QUORUM_TIMEOUT_MS } from "./raft-voters.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // DescribeQuorum, versions 0-2 (KIP-595). Any broker accepts the request and forwards it to the
 // active controller.
@@ -26,12 +27,12 @@ export function describeQuorumHandler({
 }: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.describeQuorum.request, typeof APIS.describeQuorum.response> {
-  return handlerFor(APIS.describeQuorum, async (request, { apiVersion }) => {
+  return handlerFor(APIS.describeQuorum, ON_CONTROLLER, async (request, { apiVersion, access }) => {
     if (!isForMetadataPartition(request)) {
       const none = { errorCode: errorCode("NONE"), errorMessage: null };
       return { ...none, topics: unknownPartitions(request), nodes: [] };
     }
-    const response = await metadata.execute(DESCRIBE_QUORUM, request, QUORUM_TIMEOUT_MS);
+    const response = await metadata.execute(DESCRIBE_QUORUM, request, QUORUM_TIMEOUT_MS, access);
     return apiVersion >= FIRST_VERSION_WITH_DIRECTORIES ? response : withoutDirectories(response);
   });
 }

@@ -4,6 +4,7 @@ import type { UpdateFeaturesRequest } from "../../../protocol/messages/57-update
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { UPDATE_FEATURES } from "../../controller/commands.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // UpdateFeatures, versions 0-2 (KIP-584).
 //
@@ -23,7 +24,7 @@ const LAST_VERSION_WITH_RESULTS = 1;
 export function updateFeaturesHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.updateFeatures.request, typeof APIS.updateFeatures.response> {
-  return handlerFor(APIS.updateFeatures, async (request, { apiVersion }) => {
+  return handlerFor(APIS.updateFeatures, ON_CONTROLLER, async (request, { apiVersion, access }) => {
     const { featureUpdates, timeoutMs } = request;
     const command = {
       ...request,
@@ -33,7 +34,13 @@ export function updateFeaturesHandler(dependencies: {
         allowDowngrade: false,
       })),
     };
-    const response = await dependencies.metadata.execute(UPDATE_FEATURES, command, timeoutMs);
+    const response = await dependencies.metadata.execute(
+      UPDATE_FEATURES,
+      command,
+      timeoutMs,
+      access,
+    );
+    if (response.errorCode === errorCode("CLUSTER_AUTHORIZATION_FAILED")) return response;
     if (response.errorCode !== errorCode("NONE")) {
       const errorMessage =
         "The update failed for all features since the following feature had an error: " +

@@ -5,11 +5,11 @@ import type {
   DescribeClusterResponse,
 } from "../../../protocol/messages/60-describe-cluster.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { ALL_CLUSTER_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED } from "../authorized-operations.ts";
 import { type ApiError, apiError } from "../../controller/controller.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import { controllerForClients, endPointOf, isReachableBy } from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
+import { AUTHORIZED_OPERATIONS_OMITTED } from "../../security/acl/access.ts";
 
 // DescribeCluster, versions 0-2 (KIP-700). Only the broker endpoint type is served: controllers
 // have no Kafka-protocol listener.
@@ -29,31 +29,36 @@ const CONTROLLER_ENDPOINT = 2;
 export function describeClusterHandler(
   dependencies: DescribeClusterDependencies,
 ): TypedApiHandler<typeof APIS.describeCluster.request, typeof APIS.describeCluster.response> {
-  return handlerFor(APIS.describeCluster, (request, { apiVersion, listenerName }) => {
-    const error = checkEndpointType(request, apiVersion);
-    if (error !== null) {
+  const rights = { inHandler: "Describe on the cluster, only for its authorized operations" };
+  return handlerFor(
+    APIS.describeCluster,
+    rights,
+    (request, { apiVersion, listenerName, access }) => {
+      const error = checkEndpointType(request, apiVersion);
+      if (error !== null) {
+        return {
+          throttleTimeMs: 0,
+          errorCode: errorCode(error.name),
+          errorMessage: error.message,
+          clusterId: "",
+          brokers: [],
+        };
+      }
+      const { image } = dependencies.metadata;
       return {
         throttleTimeMs: 0,
-        errorCode: errorCode(error.name),
-        errorMessage: error.message,
-        clusterId: "",
-        brokers: [],
+        errorCode: errorCode("NONE"),
+        errorMessage: null,
+        endpointType: BROKER_ENDPOINT,
+        clusterId: dependencies.clusterId,
+        controllerId: controllerForClients(image, dependencies.nodeId, listenerName),
+        brokers: brokersOf(image, listenerName, request.includeFencedBrokers),
+        clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+          ? access.authorizedOperations("Cluster")
+          : AUTHORIZED_OPERATIONS_OMITTED,
       };
-    }
-    const { image } = dependencies.metadata;
-    return {
-      throttleTimeMs: 0,
-      errorCode: errorCode("NONE"),
-      errorMessage: null,
-      endpointType: BROKER_ENDPOINT,
-      clusterId: dependencies.clusterId,
-      controllerId: controllerForClients(image, dependencies.nodeId, listenerName),
-      brokers: brokersOf(image, listenerName, request.includeFencedBrokers),
-      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-        ? ALL_CLUSTER_OPERATIONS
-        : AUTHORIZED_OPERATIONS_OMITTED,
-    };
-  });
+    },
+  );
 }
 
 function checkEndpointType(

@@ -6,6 +6,7 @@ import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { validateTopicName } from "../../metadata/topic-names.ts";
+import type { Access } from "../../security/acl/access.ts";
 
 // DescribeProducers, version 0 (KIP-664): returns the producer state that a partition's leader
 // holds.
@@ -18,22 +19,27 @@ export function describeProducersHandler({
 }: {
   readonly replicas: ReplicaManager;
 }): TypedApiHandler<typeof APIS.describeProducers.request, typeof APIS.describeProducers.response> {
-  return handlerFor(APIS.describeProducers, ({ topics }) => ({
+  const rights = { inHandler: "Read on each topic" };
+  return handlerFor(APIS.describeProducers, rights, ({ topics }, { access }) => ({
     throttleTimeMs: 0,
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,
-      partitions: partitionIndexes.map((index) => describePartition(replicas, name, index)),
+      partitions: partitionIndexes.map((index) => describePartition(replicas, access, name, index)),
     })),
   }));
 }
 
 function describePartition(
   replicas: ReplicaManager,
+  access: Access,
   topic: string,
   partitionIndex: number,
 ): PartitionResponse {
   const problem = validateTopicName(topic);
   if (problem !== null) return errorResponse(partitionIndex, "INVALID_TOPIC_EXCEPTION", problem);
+  if (!access.authorize("Read", "Topic", topic)) {
+    return errorResponse(partitionIndex, "TOPIC_AUTHORIZATION_FAILED");
+  }
   const partition = replicas.find(replicas.topicByName(topic), partitionIndex, false);
   if (typeof partition === "string") return errorResponse(partitionIndex, partition);
   const rejection = partition.rejection(-1);

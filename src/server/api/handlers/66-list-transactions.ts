@@ -13,9 +13,13 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 export function listTransactionsHandler(deps: {
   readonly transactions: TransactionCoordinator;
 }): TypedApiHandler<typeof APIS.listTransactions.request, typeof APIS.listTransactions.response> {
-  return handlerFor(APIS.listTransactions, async (request) => {
+  const rights = { inHandler: "Describe on a transactional id, to list it" };
+  return handlerFor(APIS.listTransactions, rights, async (request, { access }) => {
     const listed = await deps.transactions.listTransactions(request);
     const unknown = listed.errorCode === 0 ? unknownStateFilters(request.stateFilters) : [];
-    return { throttleTimeMs: 0, unknownStateFilters: unknown, ...listed };
+    const transactionStates = listed.transactionStates.filter(({ transactionalId }) =>
+      access.allows("Describe", "TransactionalId", transactionalId),
+    );
+    return { throttleTimeMs: 0, unknownStateFilters: unknown, ...listed, transactionStates };
   });
 }

@@ -32,7 +32,8 @@ export function listConfigResourcesHandler(dependencies: {
   typeof APIS.listConfigResources.request,
   typeof APIS.listConfigResources.response
 > {
-  return handlerFor(APIS.listConfigResources, ({ resourceTypes }, { apiVersion }) => {
+  const rights = { cluster: "DescribeConfigs" } as const;
+  return handlerFor(APIS.listConfigResources, rights, ({ resourceTypes }, { apiVersion }) => {
     const requested = apiVersion === 0 ? [CLIENT_METRICS_RESOURCE] : resourceTypes;
     const isKnown = requested.every((type) => TYPES.some((known) => known === type));
     const image = dependencies.image();

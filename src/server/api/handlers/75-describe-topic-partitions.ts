@@ -5,12 +5,12 @@ import type {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
 } from "../../../protocol/messages/75-describe-topic-partitions.ts";
-import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { ALL_TOPIC_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED } from "../authorized-operations.ts";
+import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
 import { type MetadataImage, NO_LEADER, type PartitionImage } from "../../metadata/image.ts";
 import { isReachableBy, offlineReplicas } from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { isInternalTopic, validateTopicName } from "../../metadata/topic-names.ts";
+import { type Access, AUTHORIZED_OPERATIONS_OMITTED } from "../../security/acl/access.ts";
 
 // DescribeTopicPartitions, version 0 (KIP-966): describes topics in name order, paginated by
 // partition count with a cursor. An empty topic list means all topics.
@@ -34,7 +34,8 @@ export function describeTopicPartitionsHandler(
   typeof APIS.describeTopicPartitions.request,
   typeof APIS.describeTopicPartitions.response
 > {
-  return handlerFor(APIS.describeTopicPartitions, (request, { listenerName }) => {
+  const rights = { inHandler: "Describe on each topic" };
+  return handlerFor(APIS.describeTopicPartitions, rights, (request, context) => {
     if (!isWellFormed(request)) {
       return {
         throttleTimeMs: 0,
@@ -43,7 +44,11 @@ export function describeTopicPartitionsHandler(
     }
     const { image } = dependencies.metadata;
     const limit = Math.min(dependencies.maxPartitions, request.responsePartitionLimit);
-    return { throttleTimeMs: 0, ...page(image, request, Math.max(1, limit), listenerName) };
+    const { allowed, denied } = remainingNames(image, request, context.access);
+    const range = { names: allowed, cursor: request.cursor, limit: Math.max(1, limit) };
+    const { topics, nextCursor } = page(image, range, context);
+    const denials = denied.map((name) => errorResponse(name, "TOPIC_AUTHORIZATION_FAILED"));
+    return { throttleTimeMs: 0, topics: [...topics, ...denials], nextCursor };
   });
 }
 
@@ -55,27 +60,41 @@ function isWellFormed({ topics, cursor }: DescribeTopicPartitionsRequest): boole
 }
 
 /**
+ * Lists the requested topics from the cursor on, in name order. Denied topics take no part in the
+ * pagination, so that the next cursor never reveals one.
+ */
+function remainingNames(
+  image: MetadataImage,
+  { topics, cursor }: DescribeTopicPartitionsRequest,
+  access: Access,
+): { readonly allowed: readonly string[]; readonly denied: readonly string[] } {
+  const isAll = topics.length === 0;
+  const requested = new Set(isAll ? image.topicsByName.keys() : topics.map(({ name }) => name));
+  const names = [...requested].filter((name) => name >= (cursor?.topicName ?? "")).sort();
+  return {
+    allowed: names.filter((name) => access.allows("Describe", "Topic", name)),
+    denied: isAll ? [] : names.filter((name) => !access.authorize("Describe", "Topic", name)),
+  };
+}
+
+/**
  * Returns up to `limit` partitions starting at the cursor, and the cursor of the next page (null
  * after the last).
  */
 function page(
   image: MetadataImage,
-  { topics: requested, cursor }: DescribeTopicPartitionsRequest,
-  limit: number,
-  listenerName: string,
+  { names, cursor, limit }: { names: readonly string[]; cursor: Cursor | null; limit: number },
+  { listenerName, access }: RequestContext,
 ): { readonly topics: readonly Topic[]; readonly nextCursor: Cursor | null } {
-  const isAll = requested.length === 0;
-  const names = isAll ? image.topicsByName.keys() : requested.map(({ name }) => name);
-  const first = cursor?.topicName ?? "";
   const topics: Topic[] = [];
   let partitionsLeft = limit;
-  for (const name of [...new Set(names)].filter((each) => each >= first).sort()) {
+  for (const name of names) {
     if (partitionsLeft === 0) return { topics, nextCursor: { topicName: name, partitionIndex: 0 } };
     const topic = image.topicsByName.get(name);
     if (topic === undefined) {
       const isInvalid = validateTopicName(name) !== null;
       const error = isInvalid ? "INVALID_TOPIC_EXCEPTION" : "UNKNOWN_TOPIC_OR_PARTITION";
-      topics.push(errorResponse(name, error, ALL_TOPIC_OPERATIONS));
+      topics.push(errorResponse(name, error, access.authorizedOperations("Topic", name)));
       continue;
     }
     const from = name === cursor?.topicName ? cursor.partitionIndex : 0;
@@ -86,7 +105,7 @@ function page(
       topicId: topic.topicId,
       isInternal: isInternalTopic(name),
       partitions: partitions.map((partition) => describe(image, partition, listenerName)),
-      topicAuthorizedOperations: ALL_TOPIC_OPERATIONS,
+      topicAuthorizedOperations: access.authorizedOperations("Topic", name),
     });
     const next = from + partitions.length;
     if (next < topic.partitions.length && partitions.length > 0) {

@@ -4,6 +4,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { ADD_RAFT_VOTER } from "../../controller/quorum-commands.ts";
 import { validateVoterRequest, voterErrorResponse } from "./raft-voters.ts";
+import { ON_CONTROLLER } from "../authorization.ts";
 
 // AddRaftVoter, versions 0-1 (KIP-853): promotes a controller from observer to voter. v1 lets the
 // client skip waiting for the commit (KIP-1186), but this handler always waits.
@@ -12,7 +13,7 @@ export function addRaftVoterHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
   readonly clusterId: string;
 }): TypedApiHandler<typeof APIS.addRaftVoter.request, typeof APIS.addRaftVoter.response> {
-  return handlerFor(APIS.addRaftVoter, (request) => {
+  return handlerFor(APIS.addRaftVoter, ON_CONTROLLER, (request, { access }) => {
     const { voterDirectoryId, listeners, timeoutMs } = request;
     const problem = validateVoterRequest(request, dependencies.clusterId);
     if (problem !== null) return problem;
@@ -22,6 +23,6 @@ export function addRaftVoterHandler(dependencies: {
         "The new voter must have a directory id and at least one endpoint",
       );
     }
-    return dependencies.metadata.execute(ADD_RAFT_VOTER, request, timeoutMs);
+    return dependencies.metadata.execute(ADD_RAFT_VOTER, request, timeoutMs, access);
   });
 }

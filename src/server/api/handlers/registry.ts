@@ -38,6 +38,9 @@ import { addOffsetsToTxnHandler } from "./25-add-offsets-to-txn.ts";
 import { endTxnHandler } from "./26-end-txn.ts";
 import { writeTxnMarkersHandler } from "./27-write-txn-markers.ts";
 import { txnOffsetCommitHandler } from "./28-txn-offset-commit.ts";
+import { describeAclsHandler } from "./29-describe-acls.ts";
+import { createAclsHandler } from "./30-create-acls.ts";
+import { deleteAclsHandler } from "./31-delete-acls.ts";
 import { describeConfigsHandler } from "./32-describe-configs.ts";
 import { alterConfigsHandler } from "./33-alter-configs.ts";
 import { alterReplicaLogDirsHandler } from "./34-alter-replica-log-dirs.ts";
@@ -74,6 +77,7 @@ import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import type { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
 import type { TransactionCoordinator } from "../../transaction/coordinator.ts";
 import { finalizedLevels } from "../../controller/update-features.ts";
+import { hasAuthorizer } from "../../config/keys-authorizer.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys-node.ts";
 import {
   type ConsumerLocation,
@@ -115,6 +119,7 @@ export function createHandlers(
     ...groupHandlers(dependencies),
     ...transactionHandlers(dependencies),
     ...metadataHandlers(dependencies, config),
+    ...aclHandlers(dependencies, config),
     ...adminHandlers(dependencies, config),
     ...configHandlers(dependencies),
   ];
@@ -215,6 +220,14 @@ function groupHandlers({
     deleteGroupsHandler({ coordinator }),
     offsetDeleteHandler({ coordinator, topics }),
   ];
+}
+
+function aclHandlers(
+  { metadata }: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
+  const deps = { metadata, hasAuthorizer: hasAuthorizer(config) };
+  return [describeAclsHandler(deps), createAclsHandler(deps), deleteAclsHandler(deps)];
 }
 
 function transactionHandlers(dependencies: HandlerDependencies): readonly ApiHandler[] {

@@ -16,6 +16,7 @@ import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
 import { apiVersionsHandler } from "../../../../src/server/api/handlers/18-api-versions.ts";
 import type { RequestOutcome } from "../../../../src/server/network/connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
+import { PUBLIC } from "../../../../src/server/api/authorization.ts";
 
 const CONNECTION = {
   connectionId: "c-1",
@@ -28,14 +29,14 @@ const software = { clientSoftwareName: "test-client", clientSoftwareVersion: "1.
 
 type HeartbeatFunction = Parameters<
   typeof handlerFor<typeof heartbeat.request, typeof heartbeat.response>
->[1];
+>[2];
 
 function setUp(heartbeatFunction: HeartbeatFunction = () => ({ errorCode: 0 })) {
   const logger = new RecordingLogger();
   const others: ApiHandler[] = [
-    handlerFor(heartbeat, heartbeatFunction),
-    handlerFor(produce, () => NO_RESPONSE),
-    handlerFor(initProducerId, () => CLOSE_CONNECTION),
+    handlerFor(heartbeat, PUBLIC, heartbeatFunction),
+    handlerFor(produce, PUBLIC, () => NO_RESPONSE),
+    handlerFor(initProducerId, PUBLIC, () => CLOSE_CONNECTION),
   ];
   const versions = apiVersionsHandler({
     handlers: others,

@@ -305,7 +305,7 @@ describe("unknown, ignored and unsupported keys", () => {
   });
 
   test.each([
-    "authorizer.class.name",
+    "create.topic.policy.class.name",
     "listener.name.plaintext.principal.builder.class",
     "remote.log.storage.system.enable",
   ])("rejects the unsupported key %s unless it is disabled", (key) => {

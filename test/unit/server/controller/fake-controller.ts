@@ -14,6 +14,7 @@ import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
 import type { Infer, Message } from "../../../../src/protocol/codec/schema.ts";
 import { DEFAULTS } from "./cluster-image.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 
 export const CONFIG_RULES = {
   topicConfigs: DEFAULTS.topicConfigs,
@@ -31,7 +32,7 @@ const QUORUM: QuorumDescription = {
 /** The context of a single active controller. */
 export const CONTEXT: ControllerContext = {
   bestAvailable: () => null,
-  ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES },
+  ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES, access: UNRESTRICTED },
   random: new SeededRandom("deciding"),
   sessions: new BrokerSessions({ sessionTimeoutMs: 9000 }),
   nowMs: () => 0,
@@ -100,7 +101,7 @@ export async function createTopics(
   options: Options,
 ) {
   const request = { ...options, topics: [...topics] };
-  return (await manager.execute(CREATE_TOPICS, request, options.timeoutMs)).topics;
+  return (await manager.execute(CREATE_TOPICS, request, options.timeoutMs, UNRESTRICTED)).topics;
 }
 
 export async function deleteTopics(
@@ -109,5 +110,5 @@ export async function deleteTopics(
   { timeoutMs }: Pick<Options, "timeoutMs">,
 ) {
   const request = { topics: [...topics], topicNames: [], timeoutMs };
-  return (await manager.execute(DELETE_TOPICS, request, timeoutMs)).responses;
+  return (await manager.execute(DELETE_TOPICS, request, timeoutMs, UNRESTRICTED)).responses;
 }

@@ -13,6 +13,7 @@ import { ClientRequest } from "../../../../src/server/faults/client-request.ts";
 import type { RequestConditions } from "../../../../src/server/faults/rules.ts";
 import { newFetchSessions } from "../support/fetch-sessions.ts";
 import type { Struct } from "../../../../src/server/api/layout.ts";
+import { ANONYMOUS } from "../../../../src/server/security/principal.ts";
 
 const TOPIC_ID = uuidFromBytes(Buffer.alloc(16, 1));
 const ERROR = "POLICY_VIOLATION";
@@ -47,6 +48,9 @@ const EXPECTED: Readonly<Record<string, readonly [names: string, errorPath: stri
   InitProducerId: ["transactionalId", ""],
   OffsetForLeaderEpoch: ["topic partition", "topics.partitions"],
   DescribeConfigs: ["topic", "results"],
+  DescribeAcls: ["", ""],
+  CreateAcls: ["", "results"],
+  DeleteAcls: ["", "filterResults"],
   AlterConfigs: ["topic", "responses"],
   AlterReplicaLogDirs: ["topic partition", "results.partitions"],
   DescribeLogDirs: ["topic partition", ""],
@@ -100,7 +104,12 @@ function sampleValue({ kind, fields, element }: Field, version: number): unknown
 
 function setUp(api: Api, apiVersion: number, body: Struct, handle: Call["handle"] = () => ({})) {
   const fetchSessions = newFetchSessions();
-  const context = { apiVersion, clientId: "app", correlationId: 1 } as RequestContext;
+  const context = {
+    apiVersion,
+    clientId: "app",
+    correlationId: 1,
+    principal: ANONYMOUS,
+  } as RequestContext;
   const topicNameOf = (id: Uuid) => (id === TOPIC_ID ? "x" : undefined);
   const requestOf = (value: Struct) => {
     const codec = codecFor(api.request, apiVersion);
@@ -312,7 +321,7 @@ describe("error responses", () => {
     }));
     const base = { maxWaitMs: 500, minBytes: 1, forgottenTopicsData: [] };
     const serve = (request: Struct): Struct => {
-      const context = fetchSessions.begin(request as FetchRequest, true);
+      const context = fetchSessions.begin(request as FetchRequest, true, "ANONYMOUS");
       if (typeof context === "string") throw new Error(context);
       const results = context.targets.map(({ partition }) => ({
         ...{ partitionIndex: partition, errorCode: 0, highWatermark: 3, logStartOffset: 0 },

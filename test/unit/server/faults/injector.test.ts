@@ -16,6 +16,7 @@ import { drained, ManualClock } from "../../../support/manual-clock.ts";
 import { newFetchSessions } from "../support/fetch-sessions.ts";
 import { MemoryConnection } from "../support/memory-connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
+import { PUBLIC } from "../../../../src/server/api/authorization.ts";
 
 type Action = RequestRule extends infer Rule
   ? Rule extends unknown
@@ -55,7 +56,7 @@ function setUp(action: Action) {
       return (errors) => log.set(correlationId, errors);
     },
   };
-  const handler = handlerFor(APIS.produce, async ({ acks, topicData }) => {
+  const handler = handlerFor(APIS.produce, PUBLIC, async ({ acks, topicData }) => {
     const { index, records } = topicData[0]!.partitionData[0]!;
     appended.push(records!.at(-1)!);
     if (index === SLOW_PARTITION) await new Promise<void>((end) => clock.after(SLOW_MS, end));

@@ -5,6 +5,7 @@ import { AutoTopicCreation } from "../../../../src/server/lifecycle/auto-topic-c
 import { type ApiError, apiError } from "../../../../src/server/controller/controller.ts";
 import { drained, ManualClock } from "../../../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 
 test.each<[ErrorName, ErrorName, boolean]>([
   ["INVALID_REPLICATION_FACTOR", "UNKNOWN_TOPIC_OR_PARTITION", true],
@@ -20,7 +21,7 @@ test.each<[ErrorName, ErrorName, boolean]>([
     clock: new ManualClock(),
     logger,
   });
-  expect([...(await creation.create(["x"]))]).toEqual([["x", clientError]]);
+  expect([...(await creation.create(["x"], UNRESTRICTED))]).toEqual([["x", clientError]]);
   expect(logger.lines.map(({ fields }) => fields)).toEqual(isLogged ? [{ topic: "x", error }] : []);
 });
 
@@ -49,15 +50,17 @@ describe("a slow topic creation", () => {
 
   test("delays clients for at most one second, and is requested only once", async () => {
     const { clock, asked: requests, finishers, creation } = slowCreation();
-    const first = creation.create(["x"]);
+    const first = creation.create(["x"], UNRESTRICTED);
     await clock.advance(1_000);
     expect([...(await first)]).toEqual([["x", "LEADER_NOT_AVAILABLE"]]);
-    expect([...(await creation.create(["x"]))]).toEqual([["x", "LEADER_NOT_AVAILABLE"]]);
+    expect([...(await creation.create(["x"], UNRESTRICTED))]).toEqual([
+      ["x", "LEADER_NOT_AVAILABLE"],
+    ]);
     expect(requests).toEqual([["x"]]);
     finishers[0]!();
     await drained();
     // The topic has been deleted since, so it is created again.
-    const again = creation.create(["x"]);
+    const again = creation.create(["x"], UNRESTRICTED);
     finishers[1]!();
     expect([...(await again)]).toEqual([]);
     expect(clock.pendingCount).toBe(0);
@@ -66,10 +69,10 @@ describe("a slow topic creation", () => {
   test("counts towards a limit of 1000 creations in flight", async () => {
     const { clock, asked: requests, creation } = slowCreation();
     const names = Array.from({ length: 1_001 }, (_, index) => `t${index}`);
-    const first = creation.create(names);
+    const first = creation.create(names, UNRESTRICTED);
     await clock.advance(1_000);
     expect((await first).size).toBe(1_000);
-    expect([...(await creation.create(["t1000"]))]).toEqual([]);
+    expect([...(await creation.create(["t1000"], UNRESTRICTED))]).toEqual([]);
     expect(requests).toEqual([names.slice(0, 1_000)]);
   });
 });

@@ -10,6 +10,7 @@ import { breakable, fillable, SimWorld } from "../../../support/sim-world.ts";
 import { topic, uuid } from "../controller/cluster-image.ts";
 import { createTopics, deleteTopics } from "../controller/fake-controller.ts";
 import { openManager, startNode } from "./sim-node.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 
 const NOW = { validateOnly: false, timeoutMs: 30_000 };
 const byName = (name: string) => ({ name, topicId: ZERO_UUID });
@@ -117,7 +118,7 @@ describe("a controller command", () => {
     expect(errorName(result!.errorCode)).toBe("REQUEST_TIMED_OUT");
     const again = await world.run(createTopics(manager, [topic("x")], NOW));
     expect(errorName(again[0]!.errorCode)).toBe("TOPIC_ALREADY_EXISTS");
-    expect((await world.run(manager.ensureTopics(["x"], NOW))).size).toBe(0);
+    expect((await world.run(manager.ensureTopics(["x"], NOW, UNRESTRICTED))).size).toBe(0);
     expect(manager.image.topicsByName.has("x")).toBe(true);
   });
 
@@ -146,7 +147,7 @@ describe("ensureTopics", () => {
     const world = new SimWorld(5);
     const { manager, host } = await startNode(world);
     const requests = Array.from({ length: 5 }, async () => {
-      const errors = await manager.ensureTopics(["x", "a b"], NOW);
+      const errors = await manager.ensureTopics(["x", "a b"], NOW, UNRESTRICTED);
       expect([...errors.keys()]).toEqual(["a b"]);
       expect(host.led.has("x-0")).toBe(true);
       expect(manager.image.topicsByName.has("x")).toBe(true);

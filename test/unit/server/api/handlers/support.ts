@@ -5,11 +5,13 @@ import { FRAME_SIZE_BYTES } from "../../../../../src/protocol/frame.ts";
 import { decodeResponseHeader } from "../../../../../src/protocol/header.ts";
 import type { Encodable, Infer, Message } from "../../../../../src/protocol/codec/schema.ts";
 import type { RequestContext, TypedApiHandler } from "../../../../../src/server/api/api-handler.ts";
+import { UNRESTRICTED } from "../../../../../src/server/security/acl/access.ts";
 
 /** A request context whose connection the test can close. */
 export class FakeContext implements RequestContext {
   principal = ANONYMOUS;
   sasl = null;
+  access = UNRESTRICTED;
   readonly apiVersion: number;
   readonly correlationId = 1;
   readonly clientId: string | null;

@@ -1,0 +1,93 @@
+import type { Uuid } from "../../base/ids.ts";
+import { randomUuid } from "../../base/random.ts";
+import { APIS } from "../../protocol/apis.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import {
+  type AclBinding,
+  matchesFilter,
+  patternKey,
+  validateBinding,
+  validateFilter,
+} from "../security/acl/binding.ts";
+import { command } from "./commands.ts";
+import { apiError, errorFields, MAX_RECORDS_PER_REQUEST, metadataRecord } from "./controller.ts";
+import { fitsOneBatch } from "./record-batches.ts";
+
+/**
+ * The CreateAcls command. The valid ACLs are created atomically, so that an Allow never takes effect
+ * without the Deny beside it. Creating an ACL that exists succeeds and changes nothing.
+ */
+export const CREATE_ACLS = command(APIS.createAcls, {
+  requires: "Alter",
+  decide:
+    ({ creations }, { random }) =>
+    (image) => {
+      const existing = new Set(Array.from(image.acls.values(), bindingKey));
+      const records: Buffer[] = [];
+      const results = creations.map(({ resourcePatternType: patternType, ...rest }) => {
+        const acl = { patternType, ...rest };
+        const problem = validateBinding(acl);
+        if (problem !== null) return invalidRequest(problem);
+        if (!existing.has(bindingKey(acl))) {
+          existing.add(bindingKey(acl));
+          records.push(metadataRecord("accessControlEntry", { id: randomUuid(random), ...acl }));
+        }
+        return errorFields();
+      });
+      if (!fitsOneBatch(records)) throw tooManyAcls();
+      return { records, response: { throttleTimeMs: 0, results } };
+    },
+  errorResponse: ({ creations }, _response, error) => ({
+    throttleTimeMs: 0,
+    results: creations.map(() => errorFields(error)),
+  }),
+});
+
+/** The DeleteAcls command. An ACL that matches several filters is listed in the result of each. */
+export const DELETE_ACLS = command(APIS.deleteAcls, {
+  requires: "Alter",
+  decide:
+    ({ filters }) =>
+    (image) => {
+      const acls = [...image.acls.values()];
+      const matchedIds: Uuid[] = [];
+      const filterResults = filters.map((filter) => {
+        const problem = validateFilter(filter);
+        if (problem !== null) return { matchingAcls: [], ...invalidRequest(problem) };
+        const matching = acls.filter((acl) => matchesFilter(filter, acl));
+        if (matchedIds.length + matching.length > MAX_RECORDS_PER_REQUEST) throw tooManyAcls();
+        matchedIds.push(...matching.map(({ id }) => id));
+        const matchingAcls = matching.map((acl) => ({ ...acl, ...errorFields() }));
+        return { matchingAcls, ...errorFields() };
+      });
+      const records = Array.from(new Set(matchedIds), (id) =>
+        metadataRecord("removeAccessControlEntry", { id }),
+      );
+      return { records, response: { throttleTimeMs: 0, filterResults } };
+    },
+  errorResponse: ({ filters }, _response, error) => ({
+    throttleTimeMs: 0,
+    filterResults: filters.map(() => ({ matchingAcls: [], ...errorFields(error) })),
+  }),
+});
+
+function bindingKey(acl: AclBinding): string {
+  return JSON.stringify([
+    patternKey(acl),
+    acl.principal,
+    acl.host,
+    acl.operation,
+    acl.permissionType,
+  ]);
+}
+
+function invalidRequest(message: string) {
+  return errorFields(apiError("INVALID_REQUEST", message));
+}
+
+function tooManyAcls(): KafkaError {
+  return new KafkaError(
+    "POLICY_VIOLATION",
+    `The request is too large to take effect atomically (at most ${MAX_RECORDS_PER_REQUEST} ACLs). Split it into several requests.`,
+  );
+}
