@@ -42,6 +42,7 @@ var scenarios = map[string]func(world) facts{
 	"groups":       groupsScenario,
 	"transactions": transactionsScenario,
 	"unserved":     unservedScenario,
+	"security":     securityScenario,
 }
 
 func main() {
