@@ -16,6 +16,8 @@ export interface KafkaOptions {
   /** The node's folder, which holds server.properties and the log directory. */
   readonly folder: string;
   readonly properties?: Readonly<Record<string, string | number>>;
+  /** A client listener besides PLAINTEXT, as NAME://host:port. */
+  readonly extraListener?: string;
 }
 
 /** A real Apache Kafka node in combined mode (broker and controller), listening on free ports. */
@@ -40,12 +42,18 @@ export class KafkaProcess {
     for (let attempt = 1; ; attempt += 1) {
       const [port = 0, controllerPort = 0] = await freePorts(2);
       const extra = Object.entries(options.properties ?? {}).map(([k, v]) => `${k}=${v}`);
+      if (options.extraListener !== undefined) {
+        const clients = `PLAINTEXT://127.0.0.1:${port},${options.extraListener}`;
+        const controller = `CONTROLLER://127.0.0.1:${controllerPort}`;
+        extra.push(`listeners=${clients},${controller}`, `advertised.listeners=${clients}`);
+      }
       await promisify(execFile)("bash", [NODE, "format", "1", "1", options.folder], {
         env: {
           ...process.env,
           BROKER_PORT: String(port),
           CONTROLLER_PORT: String(controllerPort),
-          EXTRA: extra.join(" "),
+          // The script splits at spaces, so those within a value are escaped.
+          EXTRA: extra.map((line) => line.replaceAll(" ", String.raw`\u0020`)).join(" "),
         },
       });
       try {

@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
+import { fuzzAuthentication } from "./authentication.ts";
 import { fuzzBatches, loadBatches } from "./batches.ts";
 import { fuzzBroker } from "./brokers.ts";
 import { fuzzCodecs } from "./codecs.ts";
@@ -13,9 +14,11 @@ import { loadGroups } from "./vectors.ts";
  * Runs mutated golden vectors against the protocol codecs, the record batch readers and a live
  * broker. Any input must yield a value or an expected error type within bounded memory, and the
  * broker must survive. Exits with 1 otherwise. `--start I --frames 1` reruns frame I.
+ * It also checks SASL conversations against a model; the same options rerun conversation I.
  */
 const BATCH_SHARE = 0.15;
 const BROKER_SHARE = 0.03;
+const CONVERSATIONS_PER_FRAME = 0.03;
 /** Min frames that every API version must receive, per million frames. */
 const MIN_FRAMES_PER_MILLION = 1000;
 /** Frames after which all codecs are compiled and caches are full. Later growth is a leak. */
@@ -76,12 +79,21 @@ async function run(frames: number, seed: string, start: number): Promise<number>
     report("broker", live);
   }
   const violations = [...codecs.violations, ...records.violations, ...live.violations];
+  violations.push(...(await runConversations(frames, seed, start)));
   if (!isRerun) violations.push(...shortfalls(codecs, frames, before, after));
   console.log(`retained memory: ${mib(before.totalBytes)} before, ${mib(after.totalBytes)} after`);
   console.log(`${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
   for (const text of violations.slice(0, 20)) console.error(`VIOLATION ${text}`);
   console.log(violations.length === 0 ? "no violation" : `${violations.length} violations`);
   return violations.length === 0 ? 0 : 1;
+}
+
+async function runConversations(frames: number, seed: string, start: number): Promise<string[]> {
+  const tally = new Tally();
+  const count = Math.ceil(frames * CONVERSATIONS_PER_FRAME);
+  await fuzzAuthentication(tally, { seed, start, count });
+  console.log(`authentication: ${count} conversations\n  steps: ${formatCounts(tally.outcomes)}`);
+  return tally.violations;
 }
 
 function report(name: string, tally: Tally): void {

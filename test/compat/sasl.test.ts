@@ -1,0 +1,88 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { createBroker, type EmbeddedBroker } from "../../src/index.ts";
+import { killProcessesIn } from "../support/child-processes.ts";
+import { KafkaProcess } from "../support/kafka-process.ts";
+import { KafkaTools } from "../support/kafka-tools.ts";
+import { freePorts } from "../support/ports.ts";
+import { conformanceConfig, saslConformance } from "../support/sasl/conformance.ts";
+
+let folder: string;
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), "holdfast-"));
+});
+
+afterAll(async () => {
+  await killProcessesIn(folder);
+  await rm(folder, { recursive: true });
+});
+
+describe("Apache Kafka", () => {
+  let port = 0;
+
+  beforeAll(async () => {
+    [port = 0] = await freePorts(1);
+    const config = await conformanceConfig(folder);
+    const jwks = config["sasl.oauthbearer.jwks.endpoint.url"];
+    vi.stubEnv("JAVA_TOOL_OPTIONS", `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${jwks}`);
+    const kafka = await KafkaProcess.create({
+      folder: join(folder, "kafka"),
+      extraListener: `SASL_PLAINTEXT://127.0.0.1:${port}`,
+      properties: {
+        ...config,
+        "listener.security.protocol.map":
+          "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+      },
+    });
+    vi.unstubAllEnvs();
+    return () => kafka.kill9();
+  });
+
+  saslConformance(() => port);
+});
+
+describe("kafka-configs", () => {
+  let broker: EmbeddedBroker;
+
+  beforeAll(async () => {
+    broker = await createBroker({
+      config: {
+        listeners: "SASL_PLAINTEXT://127.0.0.1:0",
+        "inter.broker.listener.name": "SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+        "holdfast.bootstrap.scram.credentials": "SCRAM-SHA-512=[name=admin,password=admin-secret]",
+      },
+    });
+    return () => broker.close();
+  });
+
+  async function runAs(user: string, line: string): Promise<string> {
+    const file = join(folder, `${user}.properties`);
+    const login = `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password="${user}-secret";`;
+    await writeFile(
+      file,
+      `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=${login}\n`,
+    );
+    const args = ["--command-config", file, "--entity-type", "users", ...line.split(" ")];
+    const tools = new KafkaTools({ bootstrap: broker.bootstrapServers });
+    const { stdout, stderr } = await tools.result("kafka-configs", args);
+    return stdout + stderr;
+  }
+
+  test("creates, describes and deletes a SCRAM user, starting from the bootstrap user", async () => {
+    const [alter, done] = [
+      "--alter --entity-name carol",
+      "Completed updating config for user carol.",
+    ];
+    const credential = "SCRAM-SHA-512=[iterations=8192,password=carol-secret]";
+    expect(await runAs("admin", `${alter} --add-config ${credential}`)).toContain(done);
+    const described = await runAs("carol", "--describe");
+    expect(described).toContain("user-principal 'admin' are SCRAM-SHA-512=iterations=4096");
+    expect(described).toContain("user-principal 'carol' are SCRAM-SHA-512=iterations=8192");
+    expect(await runAs("admin", `${alter} --delete-config SCRAM-SHA-512`)).toContain(done);
+    expect(await runAs("carol", "--describe")).toContain("due to invalid credentials");
+  });
+});

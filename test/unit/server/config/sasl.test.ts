@@ -1,0 +1,91 @@
+import { expect, test } from "vitest";
+import { parseJaasConfig } from "../../../../src/server/config/jaas.ts";
+import { saslListenersOf } from "../../../../src/server/config/sasl.ts";
+import { parseBootstrapCredentials } from "../../../../src/server/config/scram.ts";
+import { readCommandLine } from "../../../../src/server/process/command-line.ts";
+import { PLAIN_JAAS_CONFIG, SECRET } from "../../../support/sasl/credentials.ts";
+
+const MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule";
+const PREFIX = "KAFKA_LISTENER_NAME_SASL__PLAINTEXT";
+const JAAS = `${PREFIX}_PLAIN_SASL_JAAS_CONFIG`;
+const MECHANISMS = "KAFKA_SASL_ENABLED_MECHANISMS";
+const BOOTSTRAP = "KAFKA_HOLDFAST_BOOTSTRAP_SCRAM_CREDENTIALS";
+const BASE = {
+  KAFKA_LISTENERS: "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+  [MECHANISMS]: "PLAIN",
+  [JAAS]: PLAIN_JAAS_CONFIG,
+};
+
+function load(environment: Record<string, string> = {}) {
+  const result = readCommandLine([], { ...BASE, ...environment });
+  if (result.kind === "exit") throw new Error(result.text);
+  return result.loaded;
+}
+
+test("a mechanism's config overrides the listener's, which overrides the broker's", () => {
+  const { config, notices } = load({
+    [`${PREFIX}_SASL_ENABLED_MECHANISMS`]: "PLAIN,SCRAM-SHA-512",
+    KAFKA_CONNECTIONS_MAX_REAUTH_MS: "1",
+    [`${PREFIX}_CONNECTIONS_MAX_REAUTH_MS`]: "2",
+    [`${PREFIX}_SCRAM___SHA___512_CONNECTIONS_MAX_REAUTH_MS`]: "3",
+  });
+  expect(saslListenersOf(config)[0]?.mechanisms).toMatchObject([
+    { name: "PLAIN", maxSessionMs: 2 },
+    { name: "SCRAM-SHA-512", maxSessionMs: 3 },
+  ]);
+  expect(notices).toEqual([]);
+});
+
+test.each([
+  ["Kerberos is not supported", { [MECHANISMS]: undefined }],
+  ["has no SASL mechanism", { [MECHANISMS]: "" }],
+  ["unknown mechanism plain", { [MECHANISMS]: "plain" }],
+  [JAAS, { [JAAS]: undefined }],
+  ["has no users", { [JAAS]: `${MODULE} required username="a" password="${SECRET}";` }],
+  ["no control flag", { [JAAS]: `${MODULE} user_a="${SECRET}";` }],
+  ["semicolon", { [JAAS]: `${MODULE} required user_a="${SECRET}"` }],
+  ["option 1 is malformed", { [JAAS]: `${MODULE} required user_a="${SECRET};` }],
+  ["option 2 is malformed", { [JAAS]: `${MODULE} required user_a=my ${SECRET};` }],
+  ["more than one login module", { [JAAS]: PLAIN_JAAS_CONFIG.repeat(2) }],
+  ["jaas.config names a Java class", { [JAAS]: `my.Module required user_a="${SECRET}";` }],
+  [
+    "handler.class names a Java class",
+    { [`${PREFIX}_PLAIN_SASL_SERVER_CALLBACK_HANDLER_CLASS`]: "my.Handler" },
+  ],
+  ["reauth.ms must be", { [`${PREFIX}_CONNECTIONS_MAX_REAUTH_MS`]: "soon" }],
+  ["unsigned tokens are never accepted", { [MECHANISMS]: "OAUTHBEARER" }],
+  [
+    "without a user name or password",
+    {
+      [MECHANISMS]: "OAUTHBEARER",
+      KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL: `https://a:${SECRET}@localhost`,
+    },
+  ],
+  ["syntax error", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=my,${SECRET}]` }],
+  ["a mechanism is not", { [BOOTSTRAP]: `SCRAM-SHA-1=[name=a,password=${SECRET}]` }],
+  ["needs a password", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,saltedpassword=${SECRET}]` }],
+  ["iterations must be", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET},iterations=1]` }],
+])("stops the start without showing a secret: %s", (message, environment) => {
+  const result = readCommandLine([], { ...BASE, ...environment });
+  expect(result).toMatchObject({ kind: "exit", code: 78 });
+  expect(JSON.stringify(result)).toContain(message);
+  expect(JSON.stringify(result)).not.toContain(SECRET);
+});
+
+test("JAAS options may have quotes, escapes and comments", () => {
+  const text = String.raw`M Required /* a="1" */ b = bare // c="2"
+    "user_x@y"='a"b' d="; //=\"\\\t\101";`;
+  expect(Object.fromEntries(parseJaasConfig("key", text).options)).toEqual({
+    b: "bare",
+    "user_x@y": 'a"b',
+    d: '; //="\\\tA',
+  });
+});
+
+test("a quoted bootstrap password may contain any character", () => {
+  const password = '],name="x\\';
+  const text = `SCRAM-SHA-512=[name=a,password=${JSON.stringify(password)},iterations=8192]`;
+  expect(parseBootstrapCredentials(text)).toMatchObject([
+    { name: "a", iterations: 8192, secret: { password } },
+  ]);
+});

@@ -1,0 +1,88 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
+import { Jwks, MIN_RELOAD_INTERVAL_MS } from "../../../../../src/server/security/sasl/jwks.ts";
+import { oauthBearerMechanism } from "../../../../../src/server/security/sasl/oauthbearer.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
+import { bearerMessage, SECRET, TokenIssuer } from "../../../../support/sasl/credentials.ts";
+import { until } from "../../../../support/until.ts";
+import { RecordingLogger } from "../../support/recording-logger.ts";
+
+const REFRESH_MS = 60_000;
+const [oldKey, newKey] = [new TokenIssuer("old"), new TokenIssuer("new")];
+
+async function setUp() {
+  const endpoint = { status: 200, body: oldKey.jwks, requestCount: 0 };
+  const server = createServer((_request, response) => {
+    endpoint.requestCount += 1;
+    response.writeHead(endpoint.status, { connection: "close", location: "/" }).end(endpoint.body);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const url = new URL(
+    `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys?key=${SECRET}`,
+  );
+  const [clock, logger] = [new ManualClock(), new RecordingLogger()];
+  const open = async (maxRetryBackoffMs = 0) => {
+    const config = { url, refreshMs: REFRESH_MS, retryBackoffMs: 100, maxRetryBackoffMs };
+    const { keyFor } = await Jwks.open({ clock, logger }, config);
+    const jwt = { audiences: [], issuer: null, subjectClaim: "client", clockSkewSeconds: 0 };
+    const exchange = oauthBearerMechanism(jwt, { clock, keyFor });
+    return async (issuer: TokenIssuer, aud?: string) => {
+      const step = await exchange(bearerMessage(issuer.token({ client: "app", aud })));
+      return step.kind === "success" && step.user === "app";
+    };
+  };
+  return { endpoint, clock, logger, open };
+}
+
+test("an unknown key causes a reload, at a limited rate", async () => {
+  const { endpoint, clock, open } = await setUp();
+  const accepts = await open();
+  expect(await Promise.all([accepts(newKey), accepts(newKey)])).toEqual([false, false]);
+  endpoint.body = newKey.jwks;
+  expect(await accepts(newKey)).toBe(false);
+  expect(endpoint.requestCount).toBe(2);
+  await clock.advance(MIN_RELOAD_INTERVAL_MS);
+  expect(await accepts(newKey)).toBe(true);
+});
+
+test("keeps the keys through an outage, and then drops a withdrawn one", async () => {
+  const { endpoint, clock, logger, open } = await setUp();
+  const accepts = await open();
+  endpoint.status = 503;
+  await clock.advance(REFRESH_MS);
+  await until(() => logger.lines.length > 0, "the reload has failed");
+  expect(await accepts(oldKey)).toBe(true);
+  Object.assign(endpoint, { status: 200, body: newKey.jwks });
+  await clock.advance(REFRESH_MS);
+  await until(async () => !(await accepts(oldKey)), "the old key is rejected");
+});
+
+test("retries at startup", async () => {
+  const { endpoint, clock, open } = await setUp();
+  endpoint.status = 503;
+  const opening = open(1_000);
+  await until(() => clock.pendingCount > 0, "the first attempt has failed");
+  endpoint.status = 200;
+  await clock.advance(100);
+  expect(await (await opening)(oldKey)).toBe(true);
+});
+
+test.each([
+  [{ status: 302 }, "HTTP status 302"],
+  [{ body: SECRET }, "it is not JSON"],
+  [{ body: "{}" }, "malformed"],
+])("the response %j stops the startup", async (response, reason) => {
+  const { endpoint, open } = await setUp();
+  Object.assign(endpoint, response);
+  const error = String(await open().catch((thrown: unknown) => thrown));
+  expect(error).toMatch(new RegExp(`^ConfigError: .*/keys .*${reason}`));
+  expect(error).not.toContain(SECRET);
+});
+
+test("rejects a token with an audience if none is expected", async () => {
+  const accepts = await (await setUp()).open();
+  expect(await accepts(oldKey, "another-service")).toBe(false);
+});
