@@ -183,7 +183,7 @@ describe("confluent-kafka (librdkafka)", () => {
   test("gets an immediate error for unsupported APIs", async () => {
     expect(await run("unserved")).toEqual({
       acls: "_UNSUPPORTED_FEATURE",
-      scram: "_UNSUPPORTED_FEATURE",
+      scram: "",
       brokersAfter: 1,
     });
   });

@@ -216,7 +216,7 @@ describe("franz-go and its admin client", () => {
 
   test("gets an immediate error for unsupported APIs", async () => {
     expect(await run("unserved")).toEqual({
-      errors: { acls: TOO_OLD, scram: TOO_OLD },
+      errors: { acls: TOO_OLD, scram: "" },
       brokersAfter: 1,
     });
   });

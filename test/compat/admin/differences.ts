@@ -41,5 +41,5 @@ export const PENDING: readonly KnownDifference[] = [
     cases:
       /^(share|streams) groups\/|^features\/(finalized|supported) (group|share|streams)\.version$/,
   },
-  { row: "SCRAM users, ACLs, delegation tokens", cases: /^(acls|scram|tokens)\// },
+  { row: "ACLs, delegation tokens", cases: /^(acls|tokens)\// },
 ];
