@@ -1,4 +1,4 @@
-import type { BrokerValues } from "./keys.ts";
+import { type BrokerValues, specOf } from "./keys.ts";
 import { TLS_KEYS } from "./keys-quorum.ts";
 import { tlsListenerOf } from "./quorum.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
@@ -31,6 +31,12 @@ export function supportOf(
   if (tlsListener === null || (listener?.toUpperCase() ?? tlsListener) !== tlsListener)
     return "unused";
   return Object.hasOwn(TLS_KEYS, name) ? "tls" : "unsupported";
+}
+
+/** Whether a key's value must never be shown. An unknown key may hold a secret too. */
+export function isSensitiveKey(key: string): boolean {
+  const spec = specOf(withoutListenerPrefix(key));
+  return spec === undefined || spec.type.kind === "password";
 }
 
 /** Returns a key without its `listener.name.<name>.` prefix. */

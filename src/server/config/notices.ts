@@ -3,7 +3,7 @@ import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
 import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
 import { isSingleNodeCluster, otherControllerListenersOf } from "./quorum.ts";
-import { supportOf, withoutListenerPrefix } from "./key-support.ts";
+import { isSensitiveKey, supportOf, withoutListenerPrefix } from "./key-support.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
 
@@ -43,6 +43,7 @@ export function overriddenConfigNotice(layers: LayeredConfig): string | null {
     const staticValue = others.find(({ source }) => source === CONFIG_SOURCES.staticBroker);
     if (effective === undefined || staticValue === undefined) return [];
     if (staticValue.name === key && staticValue.value === effective.value) return [];
+    if (isSensitiveKey(key)) return [`${key} overrides its static value`];
     return [`${key}=${effective.value} overrides ${staticValue.name}=${staticValue.value}`];
   });
   if (overridden.length === 0) return null;

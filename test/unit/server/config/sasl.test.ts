@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
 import { parseJaasConfig } from "../../../../src/server/config/jaas.ts";
+import { LayeredConfig } from "../../../../src/server/config/layers.ts";
+import { overriddenConfigNotice } from "../../../../src/server/config/notices.ts";
 import { saslListenersOf } from "../../../../src/server/config/sasl.ts";
 import { parseBootstrapCredentials } from "../../../../src/server/config/scram.ts";
 import { readCommandLine } from "../../../../src/server/process/command-line.ts";
@@ -70,6 +72,14 @@ test.each([
   expect(result).toMatchObject({ kind: "exit", code: 78 });
   expect(JSON.stringify(result)).toContain(message);
   expect(JSON.stringify(result)).not.toContain(SECRET);
+});
+
+test("the warning about an overridden config shows no secret", () => {
+  const key = "listener.name.sasl_plaintext.plain.sasl.jaas.config";
+  const dynamic = { cluster: new Map<string, string>(), broker: new Map([[key, SECRET]]) };
+  const notice = overriddenConfigNotice(new LayeredConfig(load().config, dynamic));
+  expect(notice).toContain(key);
+  expect(notice).not.toContain(SECRET);
 });
 
 test("JAAS options may have quotes, escapes and comments", () => {
