@@ -11,6 +11,7 @@ import type { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
 import { type Broker, createBroker } from "../broker.ts";
 import { type CommandLine, EXIT_CODES } from "./command-line.ts";
 import { metadataLogDirOf } from "../config/directories.ts";
+import { ConfigError } from "../config/error.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { describeDurability, durabilityOf } from "../config/durability.ts";
 import { AdminHttp, openAdminPort } from "../http/admin-http.ts";
@@ -219,6 +220,7 @@ class ProcessLifecycle {
     if (this.isStopping && error instanceof KafkaError) return;
     // These errors explain the cause and the remedy. Log any other with its stack trace.
     const isSelfExplanatory =
+      error instanceof ConfigError ||
       error instanceof DirectoryError ||
       error instanceof QuorumStateError ||
       error instanceof ListenError;
@@ -297,6 +299,7 @@ class ProcessLifecycle {
  * directory.
  */
 function isBadConfiguration(error: unknown): boolean {
+  if (error instanceof ConfigError) return true;
   if (error instanceof ListenError) return error.isBadConfiguration;
   return (
     error instanceof DirectoryError &&
