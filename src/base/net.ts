@@ -9,10 +9,10 @@ export interface Connection {
   readonly localAddress: string;
   readonly localPort: number;
   /**
-   * The subject of the peer's verified TLS certificate in RFC 2253 form, or null if the peer has
-   * presented none. It is final once `onData` has been called.
+   * The name that the peer's verified TLS certificate maps to, or null if the peer has presented no
+   * certificate. It is final once `onData` has been called.
    */
-  readonly peerSubject: string | null;
+  readonly peerName: string | null;
   /**
    * Bytes that were written but are still queued in this process, because the peer is not reading
    * fast enough.
@@ -57,6 +57,36 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+export interface ListenOptions {
+  readonly host: string;
+  readonly port: number;
+  /**
+   * Serves TLS. A connection is handed over before its handshake, and delivers no data until the
+   * handshake has succeeded.
+   */
+  readonly tls?: ListenTls | undefined;
+}
+
+export interface ListenTls {
+  /** Returns the context for a new connection: the same object until the context is reloaded. */
+  context(): TlsContext;
+  /** Maps a certificate subject in RFC 2253 form to a `peerName`. Null rejects the client. */
+  nameOf(subject: string): string | null;
+  /** Reports a failed handshake. `clientHost` is empty if the socket had already closed. */
+  onHandshakeFailure(reason: string, clientHost: string): void;
+}
+
+/** A TLS server's credentials and parameters. All but `clientAuth` are options of `node:tls`. */
+export interface TlsContext {
+  readonly key: string;
+  readonly cert: string;
+  readonly ca: string[];
+  readonly clientAuth: "none" | "requested" | "required";
+  readonly minVersion: "TLSv1.2" | "TLSv1.3";
+  readonly maxVersion: "TLSv1.2" | "TLSv1.3";
+  readonly ciphers?: string;
+}
+
 /**
  * The network interface for client connections, injected so that the simulator can replace it
  * (docs/internals/architecture.md).
@@ -65,10 +95,7 @@ export interface Net {
   /**
    * Binds the address. Rejects with an Error whose `code` is EADDRINUSE, EACCES, EADDRNOTAVAIL, …
    */
-  listen(
-    address: { readonly host: string; readonly port: number },
-    onConnection: (connection: Connection) => void,
-  ): Promise<Listener>;
+  listen(options: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener>;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { must } from "../base/assert.ts";
+import type { RpcTls } from "../base/rpc.ts";
 import { COMPRESSION_TYPES } from "../protocol/records/batch.ts";
 import type { LogManagerOptions } from "../storage/manager/log-manager.ts";
 import {
@@ -9,7 +10,6 @@ import {
 import { metadataLogDirOf } from "./config/directories.ts";
 import type { BrokerConfig } from "./config/keys.ts";
 import { isOnlyVoter } from "./config/quorum.ts";
-import { peerTlsOf } from "./config/tls.ts";
 import { listenersOf } from "./config/config.ts";
 import type { GroupCoordinatorOptions } from "./group/coordinator.ts";
 import type { ConfigValidationContext } from "./controller/alter-configs.ts";
@@ -159,11 +159,12 @@ export function nodeMetadataOptionsOf(
   config: BrokerConfig,
   configRules: ConfigValidationContext,
   clusterId: string,
+  tls: RpcTls | null,
 ): NodeMetadataOptions {
   const peers = peerOptionsOf(config);
   return {
     nodeId: config["node.id"],
-    quorum: peers === null ? null : quorumOptionsOf(peers, config),
+    quorum: peers === null ? null : quorumOptionsOf(peers, config, tls),
     snapshots: {
       maxBytes: config["metadata.log.max.record.bytes.between.snapshots"].value,
       maxIntervalMs: config["metadata.log.max.snapshot.interval.ms"].value,
@@ -174,7 +175,11 @@ export function nodeMetadataOptionsOf(
   };
 }
 
-function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOptions {
+function quorumOptionsOf(
+  peers: PeerOptions,
+  config: BrokerConfig,
+  tls: RpcTls | null,
+): QuorumOptions {
   const { nodeId, isController, listener, voters, bootstrap, timing, fetchMaxBytes } = peers;
   return {
     nodeId,
@@ -188,7 +193,7 @@ function quorumOptionsOf(peers: PeerOptions, config: BrokerConfig): QuorumOption
     autoJoin: isController && peers.autoJoin,
     listen: { host: listener.host, port: listener.port },
     advertised: { host: listener.advertisedHost, port: listener.advertisedPort },
-    tls: peerTlsOf(config),
+    tls,
     controllerListenerName: must(
       config["controller.listener.names"][0],
       "controller.listener.names must have been validated",

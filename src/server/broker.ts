@@ -22,6 +22,7 @@ import { partitionCoordinatorLog } from "./coordinator/partition-log.ts";
 import { brokerListDefault, ConfigAdmin } from "./admin/config-admin.ts";
 import type { BrokerConfig } from "./config/keys.ts";
 import { LiveConfig } from "./config/layers.ts";
+import { SECURITY_PROTOCOLS } from "./config/listeners.ts";
 import { overriddenConfigNotice } from "./config/notices.ts";
 import { GroupCoordinator } from "./group/coordinator.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "./metadata/topic-names.ts";
@@ -62,6 +63,8 @@ import { saslListenersOf } from "./config/sasl.ts";
 import type { Principal } from "./security/principal.ts";
 import { openSaslListeners } from "./security/sasl/listeners.ts";
 import { createAuthorizer } from "./security/acl/authorizer.ts";
+import type { TlsManager } from "./security/tls/manager.ts";
+import { openTls } from "./security/tls/open.ts";
 
 /** One Holdfast node: a broker, a controller, or both. */
 export interface Broker {
@@ -80,6 +83,8 @@ export interface Broker {
   readonly metadata: Pick<MetadataManager, "image" | "controllerId" | "isVoter"> | null;
   /** The partitions on this node. Null until it has opened its logs, and if it is not a broker. */
   readonly replicas: Pick<ReplicaManager, "topicByName"> | null;
+  /** The keys and certificates. Null before `start`, and if no listener uses TLS. */
+  readonly tls: Pick<TlsManager, "reload"> | null;
   /** Runs the readiness checks behind `/readyz`. */
   health(): readonly HealthCheck[];
   /** Writes the node's metrics. There are none until it is serving. */
@@ -213,6 +218,10 @@ class NodeBroker implements Broker {
     return this.#metadata;
   }
 
+  get tls(): TlsManager | null {
+    return this.#listeners.tls;
+  }
+
   get replicas(): ReplicaManager | null {
     return this.#replicas;
   }
@@ -269,6 +278,7 @@ class NodeBroker implements Broker {
 
   async #open(): Promise<void> {
     const { clock, logger, offload, random } = this.#ports;
+    this.#listeners.tls = await openTls(this.#live.layers.config, logger);
     const timers = new TimerQueue(clock);
     this.#onClose(() => timers.close());
     await this.#openSasl();
@@ -372,6 +382,7 @@ class NodeBroker implements Broker {
           logger,
           topicConfigs: this.#topicConfigs,
           layers: () => this.#live.layers,
+          tls: this.tls,
           logLevels: this.#host.logLevels ?? null,
         }),
       },
@@ -510,7 +521,7 @@ class NodeBroker implements Broker {
         onMetadataLost: (error) => this.#onMetadataLost(error),
         onClose: (close) => this.#onClose(close),
       },
-      nodeMetadataOptionsOf(this.#config, rules, logs.clusterId),
+      nodeMetadataOptionsOf(this.#config, rules, logs.clusterId, this.tls?.peer ?? null),
     );
     const { metadata, lifecycle } = node;
     brokerEpoch = () => lifecycle.brokerEpoch ?? logs.previousBrokerEpoch;
@@ -572,19 +583,11 @@ class NodeBroker implements Broker {
    */
   async #register(parts: Parts, timers: TimerQueue): Promise<void> {
     const { logs, metadata, lifecycle, coordinator, peers } = parts;
-    const clientEndPoints = this.#listeners.bound.map(({ name, host, port }) => ({
-      name: endPointNameOf(name),
-      host,
-      port,
-    }));
-    const address = peers?.hello().address ?? null;
-    const endPoints =
-      address === null
-        ? clientEndPoints
-        : [...clientEndPoints, { name: PEER_ENDPOINT, ...address }];
+    const endPoints = this.#endPoints(peers);
     metadata.subscribe((image, { removedTopics }) => {
       const cluster = clusterOverrides(image);
       this.#live.update({ cluster, broker: brokerOverrides(image, this.#config["node.id"]) });
+      this.tls?.update(this.#live.layers.dynamic.broker);
       coordinator.onTopicsDeleted(removedTopics);
     });
     const publisher = this.#createPublisher(parts, timers);
@@ -592,7 +595,7 @@ class NodeBroker implements Broker {
     logs.setReplicaRoleSource((id) => replicaRoleOf(metadata.pendingImage, nodeId, id));
     const registered = lifecycle.start({
       broker: {
-        endPoints: endPoints.map((endPoint) => ({ ...endPoint, securityProtocol: 0 })),
+        endPoints,
         rack: this.#config["broker.rack"],
         hasOfflineDirectories: logs.directories.some(({ isOnline }) => !isOnline),
         logDirs: logs.directories.flatMap(({ directoryId }) => directoryId ?? []),
@@ -613,6 +616,21 @@ class NodeBroker implements Broker {
     logs.setRecoveryListener(() => void publisher.retry());
     scheduleOpenRetry(timers, logs, publisher);
     logs.finishStart();
+  }
+
+  /** The endpoints that this broker registers: its client listeners, and its port for other nodes. */
+  #endPoints(peers: Parts["peers"]) {
+    const clientEndPoints = this.#listeners.bound.map(({ name, host, port, securityProtocol }) => ({
+      name: endPointNameOf(name),
+      host,
+      port,
+      securityProtocol: SECURITY_PROTOCOLS.indexOf(securityProtocol),
+    }));
+    const securityProtocol = SECURITY_PROTOCOLS.indexOf(this.tls?.peer ? "SSL" : "PLAINTEXT");
+    const address = peers?.hello().address ?? null;
+    return address === null
+      ? clientEndPoints
+      : [...clientEndPoints, { name: PEER_ENDPOINT, securityProtocol, ...address }];
   }
 
   #createPublisher(

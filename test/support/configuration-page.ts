@@ -85,7 +85,7 @@ ${Object.entries(KEYS_WITHOUT_EFFECT).filter(isPublic).map(row).join("\n")}
 
 These keys affect security or where data is stored, so the broker does not ignore them. It refuses to start if one has a
 value other than its default, empty, \`false\` or \`0\`, with or without a \`listener.name.<name>.\` prefix. Keys that start
-with \`ssl.\` are rejected only if they apply to a controller listener that uses SSL. Otherwise they are ignored with a
+with \`ssl.\` are rejected only if they apply to a listener that uses TLS. Otherwise they are ignored with a
 warning, like all SASL keys.
 
 ${HEADER}

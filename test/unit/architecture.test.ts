@@ -18,7 +18,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/replica": "stream < partition < fetch < .",
   "src/server":
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < faults, metrics < http < ledger < . < process",
-  "src/server/security": ". < acl, sasl",
+  "src/server/security": ". < acl, sasl, tls",
   "src/server/api": ". < handlers",
   "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",
@@ -80,7 +80,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?(net|tls)$/,
     files:
-      /^src\/(rpc\/grpc-|server\/network\/|storage\/disk\/(node-disk|directory-lock)\.ts|cluster\/|cli\/doctor\/)/,
+      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|cluster\/|cli\/doctor\/)/,
   },
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {

@@ -44,6 +44,7 @@ import {
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { type Access, configDenial } from "../security/acl/access.ts";
+import type { TlsManager } from "../security/tls/manager.ts";
 
 type Metadata = Pick<MetadataManager, "image" | "execute">;
 
@@ -57,6 +58,8 @@ export interface ConfigAdminDependencies {
   readonly clock: Pick<Clock, "nowMs" | "afterPoll">;
   /** The process's log levels, or null if clients cannot change them (an embedded broker). */
   readonly logLevels: LogLevels | null;
+  /** Absent if no listener uses TLS. */
+  readonly tls?: Pick<TlsManager, "validate" | "update"> | null;
   readonly logger: Logger;
 }
 
@@ -178,7 +181,9 @@ export class ConfigAdmin {
     const forwarded = resources.filter((_resource, index) => prepared[index]?.kind === "forward");
     const committed = forwarded.length === 0 ? [] : await this.#commit(forwarded, commit);
     if (!validateOnly) {
-      this.#logChanges(forwarded.filter((_resource, index) => committed[index]?.errorCode === 0));
+      const altered = forwarded.filter((_resource, index) => committed[index]?.errorCode === 0);
+      this.#logChanges(altered);
+      this.#reloadTlsStores(altered);
     }
     const results = committed.values();
     return resources.map(({ resourceType, resourceName }, index) => {
@@ -245,7 +250,7 @@ export class ConfigAdmin {
    * broker configs itself first.
    */
   #validateForForwarding(
-    { resourceType, resourceName }: Pick<LegacyResource, "resourceType" | "resourceName">,
+    { resourceType, resourceName, configs }: LegacyResource | IncrementalResource,
     change: ConfigChange,
   ): Prepared {
     if (!PERSISTENT_RESOURCES.has(resourceType)) {
@@ -265,7 +270,21 @@ export class ConfigAdmin {
       next.configs,
       isCluster,
     );
-    return problem === null ? { kind: "forward" } : rejected(problem);
+    if (problem !== null) return rejected(problem);
+    const keys = configs.map(({ name }) => name);
+    const tlsProblem = isCluster ? null : this.#dependencies.tls?.validate(next.configs, keys);
+    return typeof tlsProblem === "string" ? rejected(tlsProblem) : { kind: "forward" };
+  }
+
+  /** Reloads stores whose files were replaced in place, which changes nothing in the metadata. */
+  #reloadTlsStores(resources: readonly (LegacyResource | IncrementalResource)[]): void {
+    const { tls, layers } = this.#dependencies;
+    const keys = resources
+      .filter(
+        ({ resourceType, resourceName }) => resourceType === BROKER_RESOURCE && resourceName !== "",
+      )
+      .flatMap(({ configs }) => configs.map(({ name }) => name));
+    tls?.update(layers().dynamic.broker, keys);
   }
 
   /**

@@ -1,7 +1,7 @@
 import { parseIpOverrides } from "../config/connection-limits.ts";
 import { ConfigError } from "../config/error.ts";
 import { specOf } from "../config/keys.ts";
-import { isDisabled, supportOf } from "../config/key-support.ts";
+import { isDisabled, isReloadable, supportOf } from "../config/key-support.ts";
 import type { LayeredConfig, ConfigLayer } from "../config/layers.ts";
 import { isUnknownKey, nearestKey } from "../config/notices.ts";
 import { ConfigValueError } from "../config/types.ts";
@@ -98,8 +98,8 @@ function checkKeysAreSupported(layers: LayeredConfig, next: ConfigLayer): string
     if (support === "unsupported" && !isDisabled(key, text)) {
       return `${key} is not supported by this broker`;
     }
-    if (support === "tls" && text !== layers.text(key)) return restartRequired(key);
-    if (support === "sasl" && text !== layers.text(key)) return restartRequired(key);
+    const isStatic = support === "sasl" || (support === "tls" && !isReloadable(key, layers.config));
+    if (isStatic && text !== layers.text(key)) return restartRequired(key);
     if (isUnknownKey(key, layers.config)) {
       const nearest = nearestKey(key);
       return `Unknown broker config name: ${key}${nearest === null ? "" : `; did you mean ${nearest}?`}`;

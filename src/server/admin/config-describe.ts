@@ -4,6 +4,7 @@ import type {
   DescribeConfigsResponse,
 } from "../../protocol/messages/32-describe-configs.ts";
 import { allKeys, specOf } from "../config/keys.ts";
+import { isSensitiveKey, withoutListenerPrefix } from "../config/key-support.ts";
 import { type LayeredConfig, CONFIG_SOURCES, type Synonym } from "../config/layers.ts";
 import type { ConfigKind, ConfigType } from "../config/types.ts";
 import type { LogLevels } from "../../base/log-levels.ts";
@@ -310,9 +311,8 @@ function brokerEntry(
   value: string | null,
   synonyms: readonly Synonym[],
 ): ConfigEntry {
-  const spec = specOf(name);
-  // An unknown key may hold a secret, so treat it as sensitive.
-  const isSensitive = spec === undefined || spec.type.kind === "password";
+  const spec = specOf(withoutListenerPrefix(name));
+  const isSensitive = isSensitiveKey(name);
   return {
     name,
     value: isSensitive ? null : value,

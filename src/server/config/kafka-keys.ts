@@ -213,6 +213,14 @@ const SHARE_GROUPS = keys("share groups are not supported yet", {
   "share.coordinator.write.timeout.ms": int(5000, { min: 1 }),
 });
 
+const TLS = keys("TLS is implemented by OpenSSL, and nodes always verify each other's host names", {
+  "ssl.endpoint.identification.algorithm": perBroker(string("https")),
+  "ssl.keymanager.algorithm": perBroker(string("SunX509")),
+  "ssl.protocol": perBroker(string("TLSv1.3")),
+  "ssl.secure.random.implementation": perBroker(optionalString()),
+  "ssl.trustmanager.algorithm": perBroker(string("PKIX")),
+});
+
 const KERBEROS = keys("Kerberos is not supported", {
   "sasl.kerberos.kinit.cmd": perBroker(string("/usr/bin/kinit")),
   "sasl.kerberos.min.time.before.relogin": perBroker(long(60000, {})),
@@ -357,6 +365,7 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...CONSUMER_GROUPS,
   ...STREAMS_GROUPS,
   ...SHARE_GROUPS,
+  ...TLS,
   ...KERBEROS,
   ...SASL_LIMITS,
   ...OAUTH_SCOPES,

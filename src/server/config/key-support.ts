@@ -1,6 +1,7 @@
+import { KEYS_WITHOUT_EFFECT } from "./kafka-keys.ts";
 import { type BrokerValues, specOf } from "./keys.ts";
-import { TLS_KEYS } from "./keys-quorum.ts";
-import { tlsListenerOf } from "./quorum.ts";
+import { TLS_KEYS, TLS_STORE_KEYS } from "./keys-tls.ts";
+import { tlsListenerNames, tlsListenerOf } from "./quorum.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import { SASL_KEYS } from "./keys-sasl.ts";
 import { clientListenerNames, usesSasl } from "./listeners.ts";
@@ -27,10 +28,18 @@ export function supportOf(
     return saslSupportOf(name, listener, values);
   if (!name.startsWith("ssl."))
     return Object.hasOwn(UNSUPPORTED_KEYS, name) ? "unsupported" : "other";
-  const tlsListener = tlsListenerOf(values);
-  if (tlsListener === null || (listener?.toUpperCase() ?? tlsListener) !== tlsListener)
-    return "unused";
+  const isUsed = tlsListenerNames(values).some(
+    (each) => (listener ?? each.toLowerCase()) === each.toLowerCase(),
+  );
+  if (!isUsed) return "unused";
+  if (Object.hasOwn(KEYS_WITHOUT_EFFECT, name)) return "other";
   return Object.hasOwn(TLS_KEYS, name) ? "tls" : "unsupported";
+}
+
+/** Whether a TLS config can change at run time, which is true of a client listener's stores. */
+export function isReloadable(key: string, values: BrokerValues): boolean {
+  const [, listener, name = ""] = SCOPED_KEY.exec(key) ?? [];
+  return Object.hasOwn(TLS_STORE_KEYS, name) && listener?.toUpperCase() !== tlsListenerOf(values);
 }
 
 /** Whether a key's value must never be shown. An unknown key may hold a secret too. */

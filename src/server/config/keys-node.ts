@@ -110,12 +110,12 @@ export const LISTENER_KEYS = {
     ),
   ),
   "inter.broker.listener.name": optionalString(
-    "The listener whose host a broker-only node uses for traffic between nodes, unless holdfast.peer.listener is set. If not set, the listener named PLAINTEXT is used, or else the first client listener.",
+    "The listener whose host a broker-only node uses for traffic between nodes, unless holdfast.peer.listener is set. If not set, the listener named by security.inter.broker.protocol is used, or else the first client listener.",
   ),
   "security.inter.broker.protocol": oneOf(
     "PLAINTEXT",
-    ["PLAINTEXT"],
-    "The security protocol of the inter-broker listener. To encrypt traffic between nodes, use SSL on the controller listener instead.",
+    ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"],
+    "The default of inter.broker.listener.name. It does not secure traffic between nodes; use SSL on the controller listener for that.",
   ),
   "controller.listener.names": withoutDefault(
     list(

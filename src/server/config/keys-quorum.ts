@@ -6,16 +6,12 @@ import {
   internal,
   list,
   long,
-  oneOf,
   optionalString,
-  password,
-  perBroker,
-  string,
   withoutDefault,
 } from "./spec.ts";
 import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
 
-// Configs for the controller quorum, replication, and TLS between nodes.
+// Configs for the controller quorum and replication.
 
 export const QUORUM_KEYS = {
   "controller.quorum.voters": list(
@@ -92,49 +88,6 @@ export const QUORUM_KEYS = {
   ),
   "holdfast.peer.listener": optionalString(
     "The host:port on which a broker-only node accepts connections from other nodes. If not set, it uses the inter-broker listener's host and a free port.",
-  ),
-} as const;
-
-/** TLS configs. They apply when the controller listener uses SSL and have no effect otherwise. */
-export const TLS_KEYS = {
-  "ssl.client.auth": perBroker(
-    oneOf(
-      "none",
-      ["required", "requested", "none"],
-      "Accepted for compatibility with Kafka. With TLS, nodes always require each other's certificates; TLS for clients is not supported yet.",
-    ),
-  ),
-  "ssl.keystore.type": perBroker(
-    string(
-      "JKS",
-      "The format of ssl.keystore.location. It must be set to PEM, the only supported format.",
-    ),
-  ),
-  "ssl.keystore.location": perBroker(
-    optionalString("The path of a PEM file with this node's private key and certificate chain."),
-  ),
-  "ssl.keystore.key": perBroker(
-    password("This node's private key in PEM format, as an alternative to ssl.keystore.location."),
-  ),
-  "ssl.keystore.certificate.chain": perBroker(
-    password(
-      "This node's certificate chain in PEM format, as an alternative to ssl.keystore.location.",
-    ),
-  ),
-  "ssl.key.password": perBroker(password("The password of the private key, if it is encrypted.")),
-  "ssl.truststore.type": perBroker(
-    string(
-      "JKS",
-      "The format of ssl.truststore.location. It must be set to PEM, the only supported format.",
-    ),
-  ),
-  "ssl.truststore.location": perBroker(
-    optionalString("The path of a PEM file with the trusted CA certificates."),
-  ),
-  "ssl.truststore.certificates": perBroker(
-    password(
-      "The trusted CA certificates in PEM format, as an alternative to ssl.truststore.location.",
-    ),
   ),
 } as const;
 

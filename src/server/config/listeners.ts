@@ -189,15 +189,6 @@ function clientEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
       "listeners contains no client listener. Add one, for example listeners=PLAINTEXT://127.0.0.1:9092.",
     );
   }
-  for (const { name } of endPoints) {
-    const protocol = requireProtocol(raw.protocolMap, name);
-    if (usesTls(protocol)) {
-      throw new ConfigError(
-        `Listener ${name} uses ${protocol}, which is not supported for clients yet. ` +
-          `Replace ${name}:${protocol} with ${name}:PLAINTEXT in listener.security.protocol.map.`,
-      );
-    }
-  }
   return endPoints;
 }
 

@@ -1,8 +1,9 @@
 import { allKeys, type BrokerConfig, type BrokerValues, specOf } from "./keys.ts";
+import { listenerPrefixOf } from "./tls.ts";
 import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
-import { controllerEndPoints, rawListenerConfig } from "./listeners.ts";
+import { clientListenerNames, controllerEndPoints, rawListenerConfig } from "./listeners.ts";
 import { type LayeredConfig, CONFIG_SOURCES } from "./layers.ts";
-import { isSingleNodeCluster, otherControllerListenersOf } from "./quorum.ts";
+import { isSingleNodeCluster, otherControllerListenersOf, tlsListenerOf } from "./quorum.ts";
 import { isSensitiveKey, supportOf, withoutListenerPrefix } from "./key-support.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { Setting } from "./properties.ts";
@@ -13,7 +14,7 @@ export interface Notice {
   readonly message: string;
 }
 
-const UNUSED_SECURITY_DOC = `${NO_EFFECT}TLS and SASL configs apply only to listeners that use them; client connections are neither encrypted nor authenticated.`;
+const UNUSED_SECURITY_DOC = `${NO_EFFECT}TLS and SASL configs apply only to listeners that use them.`;
 
 /**
  * Returns the startup messages for a valid config: keys without effect, and values that do not suit
@@ -26,9 +27,10 @@ export function noticesOf(
   const singleNodeNotices = [...unusedControllerListeners(config), ...replicationFactors(config)];
   return [
     ...ignoredKeys(given, config),
+    ...ignoredClientAuth(config),
     ...(isSingleNodeCluster(config, config.hostName)
       ? singleNodeNotices
-      : closedControllerListeners(config)),
+      : [...closedControllerListeners(config), ...plaintextReplication(config)]),
   ];
 }
 
@@ -103,6 +105,28 @@ function ignoredKeys(given: ReadonlyMap<string, Setting>, values: BrokerValues):
     notices.push({ level, message: ignoredKeysMessage(keys, doc) });
   }
   return notices;
+}
+
+function ignoredClientAuth(config: BrokerConfig): readonly Notice[] {
+  if (config["ssl.client.auth"] === "none") return [];
+  return clientListenerNames(config, (protocol) => protocol === "SASL_SSL")
+    .map((name) => `${listenerPrefixOf(name)}ssl.client.auth`)
+    .filter((key) => !config.given.has(key))
+    .map((key) => ({
+      level: "warn",
+      message: `ssl.client.auth does not apply to SASL_SSL listeners. To request client certificates there, set ${key}.`,
+    }));
+}
+
+/** Kafka replicates over the inter-broker listener, so the same config may protect more in Kafka. */
+function plaintextReplication(values: BrokerValues): readonly Notice[] {
+  const secured = clientListenerNames(values, (protocol) => protocol !== "PLAINTEXT");
+  if (secured.length === 0 || tlsListenerOf(values) !== null) return [];
+  const message =
+    "Replication and other traffic between nodes is neither encrypted nor authenticated: it uses the " +
+    "security protocol of the controller listener, not that of the inter-broker listener. " +
+    "To protect it, map the controller listener to SSL in listener.security.protocol.map.";
+  return [{ level: "warn", message }];
 }
 
 function unusedControllerListeners(values: BrokerValues): readonly Notice[] {

@@ -3,6 +3,7 @@ import { ConfigError } from "./error.ts";
 import type { BrokerValues } from "./keys.ts";
 import {
   advertisedEndPoints,
+  clientListenerNames,
   controllerEndPoints,
   type EndPoint,
   type ListenerConfig,
@@ -10,6 +11,7 @@ import {
   rawListenerConfig,
   protocolOf,
   resolveListeners,
+  usesTls,
   WILDCARD_HOSTS,
 } from "./listeners.ts";
 
@@ -158,6 +160,11 @@ export function tlsListenerOf(values: BrokerValues): string | null {
   return name !== undefined && protocolOf(protocolMap, name) === "SSL" ? name : null;
 }
 
+/** Returns the names of the listeners that use TLS, for clients or between nodes. */
+export function tlsListenerNames(values: BrokerValues): readonly string[] {
+  return clientListenerNames(values, usesTls).concat(tlsListenerOf(values) ?? []);
+}
+
 function controllerListener(values: BrokerValues, hostName: string): ListenerConfig {
   const raw = rawListenerConfig(values);
   const listener = must(
@@ -173,7 +180,8 @@ function controllerListener(values: BrokerValues, hostName: string): ListenerCon
 
 function interBrokerListener(values: BrokerValues, hostName: string): ListenerConfig {
   const listeners = resolveListeners(rawListenerConfig(values), hostName);
-  const wanted = values["inter.broker.listener.name"]?.toUpperCase() ?? "PLAINTEXT";
+  const wanted =
+    values["inter.broker.listener.name"]?.toUpperCase() ?? values["security.inter.broker.protocol"];
   const found = listeners.find(({ name }) => name === wanted) ?? listeners[0];
   return must(found, "a broker must have a client listener");
 }

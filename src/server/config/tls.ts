@@ -1,88 +1,53 @@
-import { createPrivateKey } from "node:crypto";
-import { readFileSync } from "node:fs";
-import type { RpcTls } from "../../base/rpc.ts";
+import { readFileSync, statSync } from "node:fs";
 import { ConfigError } from "./error.ts";
 import type { BrokerConfig, BrokerValues } from "./keys.ts";
-import { TLS_KEYS } from "./keys-quorum.ts";
-import { tlsListenerOf } from "./quorum.ts";
+import { TLS_KEYS } from "./keys-tls.ts";
+import { protocolOf, rawListenerConfig } from "./listeners.ts";
+import { ConfigValueError } from "./types.ts";
 
-const KEY = /-----BEGIN [A-Z ]*PRIVATE KEY-----[^-]*-----END [A-Z ]*PRIVATE KEY-----/;
-const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+/** The TLS configs that are in effect for one listener. */
+export type TlsConfig = Pick<BrokerValues, keyof typeof TLS_KEYS>;
+
+/** Max size of a keystore or truststore. A store with all public CAs has about 200 KiB. */
+const MAX_STORE_BYTES = 4 * 1024 * 1024;
 
 /**
- * Loads the key and certificates for TLS between nodes. They must be in PEM format, either inline
- * in the config or in files (KIP-651). Returns null if traffic between nodes is plaintext. Throws
- * ConfigError.
+ * Returns a listener's TLS configs. `listener.name.<name>.<key>` takes precedence over `<key>`.
+ * Throws ConfigError.
  */
-export function peerTlsOf(config: BrokerConfig): RpcTls | null {
-  const listenerName = tlsListenerOf(config);
-  if (listenerName === null) return null;
-  const values = withListenerOverrides(config, listenerName);
-  const store = readStore(values, "ssl.keystore.location");
-  const key = values["ssl.keystore.key"] ?? KEY.exec(store)?.[0];
-  const chain = values["ssl.keystore.certificate.chain"] ?? certificates(store);
-  const trusted = values["ssl.truststore.certificates"];
-  const authorities = trusted ?? certificates(readStore(values, "ssl.truststore.location"));
-  if (key === undefined || chain === "") {
-    throw new ConfigError(
-      "The controller listener uses SSL but no private key and certificate are configured. Set ssl.keystore.type=PEM " +
-        "and ssl.keystore.location, or set ssl.keystore.key and ssl.keystore.certificate.chain.",
-    );
-  }
-  if (authorities === "") {
-    throw new ConfigError(
-      "The controller listener uses SSL but no truststore is configured. Set ssl.truststore.type=PEM " +
-        "and ssl.truststore.location, or set ssl.truststore.certificates.",
-    );
-  }
-  return { authorities, certificateChain: chain, privateKey: decryptKey(key, values) };
-}
-
-/** Applies the TLS configs that are set as `listener.name.<name>.<key>`, which take precedence. */
-function withListenerOverrides(config: BrokerConfig, listenerName: string): BrokerValues {
-  const overrides = Object.keys(TLS_KEYS).flatMap((key) => {
-    const text = config.given.get(`listener.name.${listenerName.toLowerCase()}.${key}`)?.trim();
-    return text === undefined || text === "" ? [] : [[key, text] as const];
+export function tlsConfigOf(config: BrokerConfig, listenerName: string): TlsConfig {
+  const overrides = Object.entries(TLS_KEYS).flatMap(([name, { type }]) => {
+    const key = listenerPrefixOf(listenerName) + name;
+    const text = config.given.get(key);
+    try {
+      return text === undefined ? [] : [[name, type.parse(key, text)] as const];
+    } catch (error) {
+      if (!(error instanceof ConfigValueError)) throw error;
+      throw new ConfigError(error.message, { cause: error });
+    }
   });
-  return { ...config, ...Object.fromEntries(overrides) };
+  // A SASL_SSL listener ignores ssl.client.auth unless it has the listener's prefix (KIP-684).
+  const protocol = protocolOf(rawListenerConfig(config).protocolMap, listenerName);
+  const clientAuth = protocol === "SASL_SSL" ? "none" : config["ssl.client.auth"];
+  return { ...config, "ssl.client.auth": clientAuth, ...Object.fromEntries(overrides) };
 }
 
-function readStore(
-  values: BrokerValues,
-  key: "ssl.keystore.location" | "ssl.truststore.location",
-): string {
-  const path = values[key];
-  const typeKey = key === "ssl.keystore.location" ? "ssl.keystore.type" : "ssl.truststore.type";
-  if (path === null) return "";
-  if (values[typeKey].toUpperCase() !== "PEM") {
-    throw new ConfigError(
-      `${typeKey}=${values[typeKey]} is not supported. Set it to PEM and point ${key} to a PEM file.`,
-    );
-  }
+/** Returns `listener.name.<name>.`, which limits a config to one listener. */
+export function listenerPrefixOf(listenerName: string): string {
+  return `listener.name.${listenerName.toLowerCase()}.`;
+}
+
+/** Reads the keystore or truststore that the config `key` names. Throws ConfigError. */
+export function readStoreFile(key: string, path: string): Buffer {
   try {
-    return readFileSync(path, "utf8");
+    // A client can set the path. Reading a FIFO or /dev/zero would block the event loop forever.
+    const stats = statSync(path);
+    if (stats.isFile() && stats.size <= MAX_STORE_BYTES) return readFileSync(path);
   } catch (error) {
     const code = error instanceof Error && "code" in error ? String(error.code) : "unreadable";
     throw new ConfigError(`Cannot read ${key}=${path} (${code})`, { cause: error });
   }
-}
-
-function certificates(text: string): string {
-  return (text.match(CERTIFICATES) ?? []).join("\n");
-}
-
-/**
- * Decrypts the private key with `ssl.key.password`, if set, and returns it as unencrypted PKCS #8.
- */
-function decryptKey(key: string, values: BrokerValues): string {
-  try {
-    const passphrase = values["ssl.key.password"];
-    const options = passphrase === null ? { key } : { key, passphrase };
-    return createPrivateKey(options).export({ type: "pkcs8", format: "pem" }).toString();
-  } catch (error) {
-    throw new ConfigError(
-      "Cannot load the private key from the keystore. It must be in PEM format and, if it is encrypted, ssl.key.password must be its password.",
-      { cause: error },
-    );
-  }
+  throw new ConfigError(
+    `${key}=${path} must be a regular file of at most ${MAX_STORE_BYTES} bytes`,
+  );
 }

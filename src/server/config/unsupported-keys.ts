@@ -6,9 +6,7 @@ import {
   list,
   optionalClass,
   optionalString,
-  password,
   perBroker,
-  string,
 } from "./spec.ts";
 
 /**
@@ -17,25 +15,10 @@ import {
  * or 0 is rejected.
  */
 
-const TLS = keys(
-  "TLS between nodes cannot be customized. The key has no effect unless the controller listener uses SSL",
-  {
-    "ssl.allow.dn.changes": boolean(false),
-    "ssl.allow.san.changes": boolean(false),
-    "ssl.cipher.suites": perBroker(list("")),
-    "ssl.enabled.protocols": perBroker(list("TLSv1.2,TLSv1.3")),
-    "ssl.endpoint.identification.algorithm": perBroker(string("https")),
-    "ssl.engine.factory.class": perBroker(optionalClass()),
-    "ssl.keymanager.algorithm": perBroker(string("SunX509")),
-    "ssl.keystore.password": perBroker(password()),
-    "ssl.principal.mapping.rules": string("DEFAULT"),
-    "ssl.protocol": perBroker(string("TLSv1.3")),
-    "ssl.provider": perBroker(optionalString()),
-    "ssl.secure.random.implementation": perBroker(optionalString()),
-    "ssl.trustmanager.algorithm": perBroker(string("PKIX")),
-    "ssl.truststore.password": perBroker(password()),
-  },
-);
+const TLS = keys("Java's TLS plug-ins cannot be loaded", {
+  "ssl.engine.factory.class": perBroker(optionalClass()),
+  "ssl.provider": perBroker(optionalString()),
+});
 
 const OTHERS = keys(
   "this feature is not supported yet, and it affects security or where data is stored",

@@ -5,7 +5,7 @@ import type { Connection } from "../../base/net.ts";
 import type { TickBudget } from "../../base/time-slice.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
-import { ANONYMOUS, type Principal } from "../security/principal.ts";
+import { ANONYMOUS, type Principal, userPrincipal } from "../security/principal.ts";
 import {
   AUTHENTICATION_TIMEOUT_MS,
   MAX_UNAUTHENTICATED_BYTES,
@@ -148,6 +148,7 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   readonly sasl: SaslSession | null;
   readonly #dependencies: ClientConnectionDependencies;
   readonly #connection: Connection;
+  #certificatePrincipal: Principal | null = null;
   readonly #decoder: FrameDecoder;
   readonly #maxIdleMs: number;
   readonly #waiting: WaitingRequests;
@@ -206,7 +207,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
   }
 
   get principal(): Principal {
-    return this.sasl?.principal ?? ANONYMOUS;
+    if (this.sasl !== null) return this.sasl.principal;
+    const { peerName } = this.#connection;
+    return peerName === null ? ANONYMOUS : (this.#certificatePrincipal ??= userPrincipal(peerName));
   }
 
   /** Starts reading, after a delay of `throttleMs`. */

@@ -2,8 +2,15 @@ import { must } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { Connection, Listener, Net } from "../../base/net.ts";
-import { type ClientListenerConfig, type EndPoint, usesSasl } from "../config/listeners.ts";
+import type { Connection, Listener, ListenTls, Net } from "../../base/net.ts";
+import {
+  type ClientListenerConfig,
+  type EndPoint,
+  type SecurityProtocol,
+  usesSasl,
+  usesTls,
+} from "../config/listeners.ts";
+import type { TlsManager } from "../security/tls/manager.ts";
 import { MemoryBudget } from "../../base/memory-budget.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { APIS, apiByKey } from "../../protocol/apis.ts";
@@ -26,6 +33,7 @@ export interface BoundListener {
   /** The advertised host, to which clients connect. */
   readonly host: string;
   readonly port: number;
+  readonly securityProtocol: SecurityProtocol;
 }
 
 export interface ListenersDependencies {
@@ -94,6 +102,8 @@ export class Listeners {
   readonly budget: MemoryBudget;
   /** The SASL listeners by name. It must be set before any of them is bound. */
   sasl: ReadonlyMap<string, SaslListener> = new Map();
+  /** The keys and certificates. It must be set before a TLS listener is bound. */
+  tls: TlsManager | null = null;
   readonly #partialFrames = new PartialFrameQueue();
   readonly #tickBudget: TickBudget;
   readonly #pool = new BufferPool({ maxFreeBytes: MAX_FREE_FRAME_BYTES });
@@ -139,8 +149,8 @@ export class Listeners {
     return this.#options.listeners.flatMap((config) => {
       const port = this.#bound.get(config.name)?.port ?? config.port;
       if (port === 0) return [];
-      const { name, advertisedHost: host, advertisedPort } = config;
-      return [{ name, host, port: advertisedPort === 0 ? port : advertisedPort }];
+      const { name, advertisedHost: host, advertisedPort, securityProtocol } = config;
+      return [{ name, host, port: advertisedPort === 0 ? port : advertisedPort, securityProtocol }];
     });
   }
 
@@ -164,8 +174,10 @@ export class Listeners {
 
   async #bind(configs: readonly ClientListenerConfig[]): Promise<void> {
     for (const config of configs) {
+      const { host, port } = config;
+      const tls = usesTls(config.securityProtocol) ? this.#listenTlsOf(config) : undefined;
       try {
-        const listener = await this.#dependencies.net.listen(config, (connection) =>
+        const listener = await this.#dependencies.net.listen({ host, port, tls }, (connection) =>
           this.#accept(connection, config),
         );
         this.#bound.set(config.name, listener);
@@ -173,6 +185,19 @@ export class Listeners {
         throw listenError(config, error);
       }
     }
+  }
+
+  #listenTlsOf({ name: listenerName, securityProtocol }: ClientListenerConfig): ListenTls {
+    const tls = must(this.tls, "a TLS listener must have its stores");
+    return {
+      context: () => tls.listener(listenerName).context,
+      // With SASL, the certificate does not determine the principal, so no rule needs to match.
+      nameOf: usesSasl(securityProtocol)
+        ? (subject) => subject
+        : tls.listener(listenerName).mapPrincipal,
+      onHandshakeFailure: (reason, clientHost) =>
+        this.#logger.warn({ clientHost, listenerName }, `TLS handshake failed: ${reason}`),
+    };
   }
 
   /** Expires the SASL sessions of the matching principals, and returns their number. */

@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import type { Clock } from "../../base/clock.ts";
-import type { BoundListener } from "./listeners.ts";
+import type { EndPoint } from "../config/listeners.ts";
 
 /** The connect timeout of the reachability check. */
 const TIMEOUT_MS = 3_000;
@@ -12,7 +12,7 @@ const TIMEOUT_MS = 3_000;
  */
 export async function reachabilityWarning(
   clock: Clock,
-  { name, host, port }: BoundListener,
+  { name, host, port }: EndPoint,
 ): Promise<string | null> {
   const failure = await connectionFailure(clock, host, port);
   if (failure === null) return null;

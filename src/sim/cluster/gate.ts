@@ -186,8 +186,8 @@ function connectionGate(connection: Connection, pass: Gate["pass"]): Connection 
     remotePort,
     localAddress,
     localPort,
-    get peerSubject() {
-      return connection.peerSubject;
+    get peerName() {
+      return connection.peerName;
     },
     get queuedBytes() {
       return connection.queuedBytes;

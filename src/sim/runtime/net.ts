@@ -1,5 +1,12 @@
-import { must } from "../../base/assert.ts";
-import type { Connection, ConnectionListener, Listener, Net, OnSent } from "../../base/net.ts";
+import { assert, must } from "../../base/assert.ts";
+import type {
+  Connection,
+  ConnectionListener,
+  Listener,
+  ListenOptions,
+  Net,
+  OnSent,
+} from "../../base/net.ts";
 import { randomBelow, type Random } from "../../base/random.ts";
 import type { SimClock } from "./clock.ts";
 
@@ -110,7 +117,11 @@ export class SimHost implements Net {
     this.#ports = ports;
   }
 
-  listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener> {
+  listen(
+    address: ListenOptions,
+    onConnection: (connection: Connection) => void,
+  ): Promise<Listener> {
+    assert(address.tls === undefined, "the simulated network has no TLS");
     return new Promise((resolve) => {
       const port = this.#ports.bind(this, address.port, onConnection);
       this.#bound.add(port);
@@ -164,7 +175,7 @@ class Endpoint implements Connection {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  readonly peerSubject = null;
+  readonly peerName = null;
   readonly #clock: SimClock;
   readonly #random: Random;
   readonly #splitOneIn: number;

@@ -133,8 +133,8 @@ function tracedConnection(connection: Connection, trace: Trace): Connection {
     remotePort,
     localAddress,
     localPort,
-    get peerSubject() {
-      return connection.peerSubject;
+    get peerName() {
+      return connection.peerName;
     },
     get queuedBytes() {
       return traceValue(trace, "queued", connection.queuedBytes);

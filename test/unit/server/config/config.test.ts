@@ -507,7 +507,6 @@ describe("listeners", () => {
       { "advertised.listeners": "OTHER://a:9092" },
       "contains OTHER, which is not defined in listeners",
     ],
-    [{ listeners: "SSL://:9092" }, "Listener SSL uses SSL, which is not supported for clients yet"],
     [{ listeners: "SASL_PLAINTEXT://:9092" }, "Kerberos is not supported"],
     [{ listeners: "MINE://:9092" }, "Add MINE:PLAINTEXT to listener.security.protocol.map"],
     [

@@ -1,12 +1,7 @@
-import { generateKeyPairSync } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readCommandLine } from "../../../../src/server/process/command-line.ts";
 import { ConfigError } from "../../../../src/server/config/error.ts";
-import { leaseMsOf } from "../../../../src/server/config/quorum.ts";
-import { peerTlsOf } from "../../../../src/server/config/tls.ts";
+import { leaseMsOf, tlsListenerOf } from "../../../../src/server/config/quorum.ts";
 import {
   listenersOf,
   readPropertiesFile,
@@ -154,7 +149,7 @@ describe("multi-node config", () => {
 
   test("defaults the controller listener to PLAINTEXT if there is no protocol map", () => {
     for (const values of [THREE, BROKER, CONTROLLER]) {
-      expect(peerTlsOf(configOf(without(values, "listener.security.protocol.map")))).toBeNull();
+      expect(tlsListenerOf(configOf(without(values, "listener.security.protocol.map")))).toBeNull();
     }
   });
 
@@ -321,96 +316,4 @@ describe("multi-node config", () => {
     const bootstrap = { ...alone, "controller.quorum.bootstrap.servers": "10.0.0.2:9093" };
     expect(peerOptionsOf(configOf(bootstrap))).not.toBeNull();
   });
-});
-
-describe("TLS between nodes", () => {
-  const directory = "test/support/certificates";
-  const key = readFileSync(join(directory, "cluster-node.key"), "utf8");
-  const chain = readFileSync(join(directory, "cluster-node.pem"), "utf8");
-  const authorities = readFileSync(join(directory, "cluster-authority.pem"), "utf8");
-  const SSL = {
-    ...THREE,
-    "listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:PLAINTEXT",
-    "ssl.keystore.type": "PEM",
-    "ssl.truststore.type": "PEM",
-  };
-  const INLINE = {
-    ...SSL,
-    "ssl.keystore.key": key,
-    "ssl.keystore.certificate.chain": chain,
-    "ssl.truststore.certificates": authorities,
-  };
-
-  test("is off if the controller listener is PLAINTEXT", () => {
-    expect(peerTlsOf(configOf(THREE))).toBeNull();
-  });
-
-  test("loads PEM keys and certificates from the config or from files", () => {
-    const folder = mkdtempSync(join(tmpdir(), "holdfast-"));
-    try {
-      const keystore = join(folder, "keystore.pem");
-      writeFileSync(keystore, `${key}${chain}`);
-      const inFiles = {
-        ...SSL,
-        "ssl.keystore.location": keystore,
-        "ssl.truststore.location": join(directory, "cluster-authority.pem"),
-        "ssl.client.auth": "required",
-      };
-      for (const values of [INLINE, inFiles]) {
-        const tls = peerTlsOf(configOf(values))!;
-        expect(tls.privateKey.trim()).toBe(key.trim());
-        expect(tls.certificateChain.trim()).toBe(chain.trim());
-        expect(tls.authorities.trim()).toBe(authorities.trim());
-      }
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
-  });
-
-  test("decrypts the private key with ssl.key.password", () => {
-    const { privateKey } = generateKeyPairSync("ec", {
-      namedCurve: "prime256v1",
-      publicKeyEncoding: { type: "spki", format: "pem" },
-      privateKeyEncoding: {
-        type: "pkcs8",
-        format: "pem",
-        cipher: "aes-256-cbc",
-        passphrase: "secret",
-      },
-    });
-    const locked = { ...INLINE, "ssl.keystore.key": privateKey };
-    const tls = peerTlsOf(configOf({ ...locked, "ssl.key.password": "secret" }));
-    expect(tls?.privateKey).toContain("BEGIN PRIVATE KEY");
-    for (const password of [{}, { "ssl.key.password": "wrong" }]) {
-      expect(messageOf(() => peerTlsOf(configOf({ ...locked, ...password })))).toContain(
-        "ssl.key.password must be its password",
-      );
-    }
-  });
-
-  test.each([
-    [SSL, "no private key and certificate are configured"],
-    [without(INLINE, "ssl.keystore.key"), "no private key and certificate are configured"],
-    [without(INLINE, "ssl.truststore.certificates"), "no truststore is configured"],
-    [
-      { ...SSL, "ssl.keystore.location": "/nowhere/at/all" },
-      "Cannot read ssl.keystore.location=/nowhere/at/all (ENOENT)",
-    ],
-    [{ ...SSL, "ssl.keystore.type": "JKS", "ssl.keystore.location": "x" }, "Set it to PEM"],
-  ])("rejects an incomplete config: %#", (values, mentioned) => {
-    expect(messageOf(() => peerTlsOf(configOf(values)))).toContain(mentioned);
-  });
-
-  test("prefers the configs with the controller listener's prefix", () => {
-    const prefixed = { "listener.name.controller.ssl.truststore.certificates": chain };
-    expect(peerTlsOf(configOf({ ...INLINE, ...prefixed }))?.authorities).toBe(chain.trim());
-  });
-
-  test.each(["ssl.cipher.suites", "listener.name.controller.ssl.cipher.suites"])(
-    "rejects %s only if the controller listener uses SSL",
-    (name) => {
-      expect(messageOf(() => configOf({ ...INLINE, [name]: "x" }))).toContain("is not supported");
-      expect(() => configOf({ ...THREE, [name]: "x" })).not.toThrow();
-    },
-  );
 });

@@ -6,7 +6,7 @@ export class MemoryConnection implements Connection {
   readonly remotePort = 50_000;
   readonly localAddress = "10.0.0.1";
   readonly localPort = 9092;
-  peerSubject: string | null = null;
+  peerName: string | null = null;
   /** The bytes that the broker has written, one buffer per write. */
   readonly written: Buffer[] = [];
   isPaused = false;
