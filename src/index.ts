@@ -3,11 +3,14 @@ import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-ty
 export type { Logger } from "./base/logger.ts";
 export { ClusterError, type ClusterErrorCode } from "./cluster/api/errors.ts";
 export type { ScenarioAim, ScenarioName, ScenarioResult } from "./cluster/api/scenarios.ts";
+export type * from "./cluster/api/security.ts";
 export type * from "./cluster/api/types.ts";
 export type {
   Cluster,
+  ExpireSessionsOptions,
   MoveOptions,
   NodeReference,
+  RotateCertificateOptions,
   ScenarioOptions,
 } from "./cluster/client/cluster.ts";
 export type { Fault } from "./cluster/client/fault.ts";

@@ -1,14 +1,26 @@
 import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
-import { connect as connectTls } from "node:tls";
+import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import type { Api } from "../protocol/apis.ts";
 import { codecFor } from "../protocol/codec/codec.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
 import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
+import { authenticate, type SaslLogin } from "./sasl-client.ts";
 
 const CLOSED = "the broker closed the connection";
+/** Brokers reject more frequent re-authentications. */
+const MIN_REAUTHENTICATION_MS = 1_000;
 const MAX_FRAME_BYTES = 256 * 1024 * 1024;
+
+/** How a client secures its connections. With neither property, they are PLAINTEXT. */
+export interface ConnectionSecurity {
+  readonly tls?: Pick<
+    ConnectionOptions,
+    "ca" | "cert" | "key" | "rejectUnauthorized" | "checkServerIdentity"
+  >;
+  readonly sasl?: SaslLogin;
+}
 
 /**
  * A minimal Kafka protocol client: one connection to a broker, with one request in
@@ -20,6 +32,8 @@ export class TcpClient {
   readonly #decoder = new FrameDecoder(MAX_FRAME_BYTES);
   #waiting: { resolve(frame: Buffer): void; reject(error: Error): void } | null = null;
   #nextCorrelationId = 0;
+  /** The SASL login, and when to authenticate with it again. */
+  #session: { readonly login: SaslLogin; readonly renewalMs: number } | null = null;
 
   private constructor(socket: Socket, clientId: string) {
     this.#clientId = clientId;
@@ -51,15 +65,16 @@ export class TcpClient {
     readonly port: number;
     readonly clientId: string;
     readonly signal: AbortSignal;
-    readonly isTls?: boolean;
+    readonly security?: ConnectionSecurity | undefined;
   }): Promise<TcpClient> {
-    const { host, port, clientId, signal, isTls = false } = options;
+    const { host, port, clientId, signal, security: { tls, sasl } = {} } = options;
     const socket = connect({ host, port, signal, noDelay: true });
     await once(socket, "connect");
-    if (!isTls) return new TcpClient(socket, clientId);
-    const secure = connectTls({ socket, host, servername: isIP(host) === 0 ? host : "" });
-    const client = new TcpClient(secure, clientId);
-    await once(secure, "secureConnect", { signal });
+    const secure =
+      tls && connectTls({ socket, host, servername: isIP(host) === 0 ? host : "", ...tls });
+    const client = new TcpClient(secure ?? socket, clientId);
+    if (secure) await once(secure, "secureConnect", { signal });
+    if (sasl) await client.#authenticate(sasl);
     return client;
   }
 
@@ -72,6 +87,9 @@ export class TcpClient {
     version: number,
     body: Encodable<Req>,
   ): Promise<Infer<Res>> {
+    if (this.#session !== null && performance.now() >= this.#session.renewalMs) {
+      await this.#authenticate(this.#session.login);
+    }
     if (this.#socket.destroyed) throw new Error(CLOSED);
     const client = { correlationId: this.#nextCorrelationId++, clientId: this.#clientId };
     const frame = await new Promise<Buffer>((resolve, reject) => {
@@ -84,5 +102,22 @@ export class TcpClient {
 
   close(): void {
     this.#socket.destroy();
+  }
+
+  async #authenticate(login: SaslLogin): Promise<void> {
+    this.#session = null;
+    try {
+      const lifetimeMs = await authenticate(
+        (api, version, body) => this.request(api, version, body),
+        login,
+      );
+      this.#session = {
+        login,
+        renewalMs: performance.now() + Math.max(MIN_REAUTHENTICATION_MS, lifetimeMs / 2),
+      };
+    } catch (error) {
+      this.close();
+      throw error;
+    }
   }
 }

@@ -22,8 +22,8 @@ export async function startSharedCluster(options: ClusterOptions = {}): Promise<
   if (shared !== null) {
     throw new ClusterError(
       "INVALID_ARGUMENT",
-      `A test run has one shared cluster, but its projects configure both ${shared.optionsJson} and ` +
-        `${optionsJson}. Use the same options, or call startCluster() in the tests that need others.`,
+      `A test run has one shared cluster, but its projects configure both ${redacted(shared.optionsJson)} and ` +
+        `${redacted(optionsJson)}. Use the same options, or call startCluster() in the tests that need others.`,
     );
   }
   const cluster = await startCluster(options);
@@ -42,6 +42,13 @@ export async function closeSharedCluster(): Promise<void> {
   shared = null;
   replaceEnvironment(replaced);
   await cluster.close();
+}
+
+/** Hides the passwords and the control token in the JSON of a cluster's options. */
+function redacted(optionsJson: string): string {
+  return JSON.stringify(JSON.parse(optionsJson), (key, value: unknown) =>
+    key === "users" || key === "token" ? "[hidden]" : value,
+  );
 }
 
 /** Sets or removes environment variables, and returns their previous values. */

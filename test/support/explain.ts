@@ -24,7 +24,7 @@ const NO_FLUSH = { "flush.messages": "9223372036854775807" };
  */
 export async function expectAgreementWithLab(port: number, profile: Profile): Promise<void> {
   const read = (topic: string) =>
-    readTopic(topic, [{ host: "127.0.0.1", port }], { isTls: false, timeoutMs: TIMEOUT_MS });
+    readTopic(topic, [{ host: "127.0.0.1", port }], { security: {}, timeoutMs: TIMEOUT_MS });
   const all = ROWS.flatMap(({ configs, startIsr }) =>
     configs.map((config) => ({ config, startIsr })),
   );

@@ -75,7 +75,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|lab\/ledger\/|(cli\/)?cluster\/|cli\/run\/run\.ts|lab\/report\/(files|page)\.ts|cli\/common\/audit\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|lab\/ledger\/|(cli\/)?cluster\/|cli\/run\/run\.ts|lab\/report\/(files|page)\.ts|cli\/common\/(audit|security)\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

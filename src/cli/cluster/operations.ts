@@ -5,6 +5,7 @@ import { defineFaultCommands } from "./faults.ts";
 import { defineNetworkCommands } from "./network.ts";
 import { defineNodeCommands } from "./nodes.ts";
 import { defineScenarioCommands } from "./scenarios.ts";
+import { defineSecurityCommands } from "./security.ts";
 import { defineStatusCommands } from "./status.ts";
 import { defineTopicCommands } from "./topics.ts";
 import { removeUrlFile } from "./discovery.ts";
@@ -23,4 +24,5 @@ export function addOperationCommands(parent: Command, connect: () => Promise<Con
   defineFaultCommands(definer(parent, "Request and disk faults:", connect));
   defineScenarioCommands(definer(parent, "Scenarios:", connect));
   defineTopicCommands(definer(parent, "Topics and groups:", connect));
+  defineSecurityCommands(definer(parent, "Security:", connect));
 }

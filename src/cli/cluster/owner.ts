@@ -3,6 +3,7 @@ import type { NodeLogEntry } from "../../cluster/api/operations.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../cluster/api/types.ts";
 import { Supervisor } from "../../cluster/client/supervisor.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
+import { securityText } from "../common/security.ts";
 import { removeUrlFile, writeUrlFile } from "./discovery.ts";
 import { Prompt } from "./prompt.ts";
 
@@ -91,6 +92,12 @@ export class ClusterOwner {
         `Console:           ${info.controlUrl}/`,
         `Control API:       ${info.controlUrl}`,
         `Profile:           ${info.profile}`,
+        ...(info.security.protocol === "PLAINTEXT"
+          ? []
+          : [
+              `Security:          ${securityText(info.security)}`,
+              "Client config:     holdfast cluster client-config java|librdkafka|env",
+            ]),
         `Data and logs:     ${info.dataDir}`,
       ].join("\n"),
       `The cluster is ready. ${hint}`,

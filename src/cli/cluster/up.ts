@@ -5,11 +5,12 @@ import type { ClusterProfile, ClusterSpec, Config, TopicOptions } from "../../cl
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
+import { addSecurityOptions, type SecurityFlags, securityOf } from "../common/security.ts";
 import { timeoutOption } from "./define.ts";
 import { type ClusterLocation, clusterIn, controlToken, DEFAULT_DATA_DIR } from "./discovery.ts";
 import { ClusterOwner } from "./owner.ts";
 
-interface UpOptions extends ClusterLocation {
+interface UpOptions extends ClusterLocation, SecurityFlags {
   readonly nodes?: number;
   readonly profile: ClusterProfile;
   readonly config?: Config;
@@ -55,7 +56,7 @@ export function upCommand(): Command {
     .option("--control-port <port>", "The control API's port (default: a free one)", parseInteger)
     .option("--no-ledger", "Do not record requests for audits, which takes up to 4 GiB per node")
     .addOption(timeoutOption(60_000));
-  return command.action((file?: string) => up(file, command.optsWithGlobals()));
+  return addSecurityOptions(command).action((file?: string) => up(file, command.optsWithGlobals()));
 }
 
 async function up(file: string | undefined, options: UpOptions): Promise<void> {
@@ -71,6 +72,7 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     profile: options.profile,
     config: { ...configIn(file), ...options.config },
     topics: options.topic,
+    security: securityOf(options),
     dataDir: resolve(dataDir),
     basePort: basePort === 0 ? undefined : basePort,
     host: options.host,

@@ -5,11 +5,15 @@ import { controlToken } from "../cluster/discovery.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { printResult } from "../common/output.ts";
 import { parseAddress } from "../doctor/command.ts";
+import {
+  commandConfigOption,
+  type ConnectionFlags,
+  connectionSecurityOf,
+} from "../doctor/connection-options.ts";
 import type { Address } from "../doctor/probe.ts";
 
-interface ConsoleOptions {
+interface ConsoleOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];
-  readonly tls?: boolean;
   readonly host: string;
   readonly port: number;
   readonly json?: boolean;
@@ -29,6 +33,7 @@ export function consoleCommand(): Command {
       (text) => text.split(",").map(parseAddress),
     )
     .option("--tls", "Connect to the brokers with TLS. NODE_EXTRA_CA_CERTS adds a trusted CA.")
+    .addOption(commandConfigOption())
     .option(
       "--host <host>",
       "The console's address. Any but a loopback address needs HOLDFAST_CONTROL_TOKEN.",
@@ -40,7 +45,7 @@ export function consoleCommand(): Command {
 }
 
 async function serveConsole(options: ConsoleOptions): Promise<void> {
-  const { bootstrapServer, tls, host, port, json } = options;
+  const { bootstrapServer, host, port, json } = options;
   const token = controlToken();
   if (token === undefined && !isLoopback(host)) {
     throw new ClusterError(
@@ -49,7 +54,10 @@ async function serveConsole(options: ConsoleOptions): Promise<void> {
     );
   }
   const { startConsoleServer } = await import("../../console/server/server.ts");
-  const cluster = { bootstrapServers: bootstrapServer, isTls: tls === true };
+  const cluster = {
+    bootstrapServers: bootstrapServer,
+    security: await connectionSecurityOf(options),
+  };
   const server = await startConsoleServer(cluster, { host, port, token });
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void server.close());
   const url = `${server.url}/`;

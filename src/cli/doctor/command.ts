@@ -2,12 +2,16 @@ import { Command, InvalidArgumentError } from "commander";
 import { parseInteger } from "../common/arguments.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { printResult, sections, table, withProgress } from "../common/output.ts";
+import {
+  commandConfigOption,
+  type ConnectionFlags,
+  connectionSecurityOf,
+} from "./connection-options.ts";
 import { type Check, checkAdvertised, checkBootstrap } from "./diagnosis.ts";
 import { type Address, probe, type ProbeOptions } from "./probe.ts";
 
-interface DoctorOptions {
+interface DoctorOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];
-  readonly tls?: boolean;
   readonly timeoutMs: number;
   readonly json?: boolean;
 }
@@ -27,10 +31,12 @@ export function doctorCommand(): Command {
       (text) => text.split(",").map(parseAddress),
     )
     .option("--tls", "Connect with TLS. NODE_EXTRA_CA_CERTS adds a trusted CA.")
+    .addOption(commandConfigOption())
     .option("--timeout-ms <ms>", "Time limit of each step", parseInteger, 5_000)
     .option("--json", "Print the result as JSON")
-    .action(async ({ bootstrapServer, tls, timeoutMs, json }: DoctorOptions) => {
-      const work = runChecks(bootstrapServer, { isTls: tls === true, timeoutMs });
+    .action(async ({ bootstrapServer, timeoutMs, json, ...flags }: DoctorOptions) => {
+      const security = await connectionSecurityOf(flags);
+      const work = runChecks(bootstrapServer, { security, timeoutMs });
       const checks = await withProgress("Checking addresses", work);
       const ok = checks.every(({ status }) => status !== "failed");
       printResult({ json: { ok, checks }, text: reportText(checks) }, json === true);

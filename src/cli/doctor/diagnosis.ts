@@ -20,15 +20,37 @@ export interface Bootstrap extends Address {
 const FIX_BOOTSTRAP =
   "Set the client's bootstrap.servers to the port of a client listener in the broker's listeners.";
 
+const FAILURES: Readonly<Record<ProbeFailure["kind"], string>> = {
+  unresolved: "The host name does not resolve",
+  unreachable: "Cannot connect",
+  "tls-failed": "The TLS handshake failed",
+  "sasl-failed": "SASL authentication failed",
+  "tls-closed": "Closes connections after the TLS handshake",
+  tls: "Speaks TLS, not plaintext Kafka",
+  http: "Speaks HTTP, not Kafka: this may be an admin, metrics or REST port",
+  controller: "Is a controller listener or another gRPC server, which does not serve Kafka clients",
+  silent: "Accepts connections but does not respond: the broker may be paused or overloaded",
+  closed:
+    "Closes connections without a response: this may be a proxy or port mapping with no broker behind it",
+  "unknown-protocol": "Responds in a protocol other than Kafka's",
+  "no-metadata":
+    "Speaks Kafka but does not respond to Metadata, as a listener that requires SASL does",
+};
+
 /** Remedies that do not depend on where the address came from. */
 const REMEDIES: Partial<Record<ProbeFailure["kind"], string>> = {
-  tls: "Set the client's security.protocol to SSL or SASL_SSL and check again with --tls, or use a PLAINTEXT listener.",
+  tls: "Set the client's security.protocol to SSL or SASL_SSL and check again with --tls or --command-config, or use a PLAINTEXT listener.",
   "tls-failed":
-    "If the listener is PLAINTEXT, omit --tls. Otherwise set NODE_EXTRA_CA_CERTS to the CA's PEM file, " +
+    "If the listener is PLAINTEXT, omit --tls. Otherwise set NODE_EXTRA_CA_CERTS to the CA's PEM file " +
+    "or set the truststore in --command-config, " +
     "and check that the certificate in the broker's ssl.keystore.location names this host.",
   "no-metadata":
-    "If the listener uses SASL, set the client's security.protocol and sasl.mechanism. " +
-    "This command cannot authenticate, so it cannot check the advertised addresses.",
+    "If the listener uses SASL, set the client's security.protocol and sasl.mechanism, " +
+    "and check again with --command-config.",
+  "sasl-failed":
+    "Check security.protocol, sasl.mechanism and sasl.jaas.config in --command-config.",
+  "tls-closed":
+    "If the listener requires a client certificate, set a keystore that it trusts in --command-config.",
 };
 
 /** Checks an address from `--bootstrap-server`. `first` is the first such address that responded. */
@@ -98,28 +120,8 @@ function checker(broker: number | null, address: Address) {
 }
 
 function failureText(failure: ProbeFailure): string {
-  switch (failure.kind) {
-    case "unresolved":
-      return `The host name does not resolve (${failure.cause})`;
-    case "unreachable":
-      return `Cannot connect (${failure.cause})`;
-    case "tls-failed":
-      return `The TLS handshake failed (${failure.cause})`;
-    case "tls":
-      return "Speaks TLS, not plaintext Kafka";
-    case "http":
-      return "Speaks HTTP, not Kafka: this may be an admin, metrics or REST port";
-    case "controller":
-      return "Is a controller listener or another gRPC server, which does not serve Kafka clients";
-    case "silent":
-      return "Accepts connections but does not respond: the broker may be paused or overloaded";
-    case "closed":
-      return "Closes connections without a response: this may be a proxy or port mapping with no broker behind it";
-    case "unknown-protocol":
-      return "Responds in a protocol other than Kafka's";
-    case "no-metadata":
-      return "Speaks Kafka but does not respond to Metadata, as a listener that requires SASL does";
-  }
+  const text = FAILURES[failure.kind];
+  return "cause" in failure ? `${text} (${failure.cause})` : text;
 }
 
 function bootstrapRemedy({ host }: Address, { kind }: ProbeFailure): string {

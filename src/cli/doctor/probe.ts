@@ -3,6 +3,9 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import type { SendRequest } from "../../cluster/live-topic.ts";
+import { authenticate, AuthenticationError } from "../../cluster/sasl-client.ts";
+import type { ConnectionSecurity } from "../../cluster/tcp-client.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
@@ -19,7 +22,7 @@ export interface AdvertisedBroker extends Address {
 }
 
 export interface ProbeOptions {
-  readonly isTls: boolean;
+  readonly security: ConnectionSecurity;
   /** The time limit of each step: resolving, connecting, and each request. */
   readonly timeoutMs: number;
 }
@@ -33,11 +36,14 @@ export interface ReachedBroker {
   readonly brokers: readonly AdvertisedBroker[];
 }
 
-/** The first step that failed. `cause` is the error of the operating system or of TLS. */
+/** The first step that failed. `cause` is the error of the operating system, TLS or SASL. */
 export type ProbeFailure =
-  | { readonly kind: "unresolved" | "unreachable" | "tls-failed"; readonly cause: string }
+  | {
+      readonly kind: "unresolved" | "unreachable" | "tls-failed" | "sasl-failed";
+      readonly cause: string;
+    }
   | { readonly kind: "tls" | "http" | "controller" | "silent" | "closed" | "unknown-protocol" }
-  | { readonly kind: "no-metadata" };
+  | { readonly kind: "no-metadata" | "tls-closed" };
 
 export type ProbeResult = ReachedBroker | ProbeFailure;
 
@@ -55,24 +61,29 @@ export async function probe(address: Address, options: ProbeOptions): Promise<Pr
   } catch (error) {
     return { kind: "unresolved", cause: causeOf(error) };
   }
-  const connection = await openConnection(address, options);
-  if ("kind" in connection) return connection;
+  const socket = await open(address, options);
+  if ("kind" in socket) return socket;
+  const connection = new ProbeConnection(socket, options);
   try {
     const versions = await connection.request(APIS.apiVersions, 0, {});
-    if (versions !== null) return await describeBroker(connection, versions.apiKeys);
-    return await identifyProtocol(address, connection, options);
+    if (versions === null) return await identifyProtocol(address, connection, options);
+    return (
+      (await connection.authenticate()) ?? (await describeBroker(connection, versions.apiKeys))
+    );
   } finally {
     connection.close();
   }
 }
 
-/** Opens a connection for further requests. The caller must close it. */
+/** Opens and authenticates a connection for further requests. The caller must close it. */
 export async function openConnection(
   address: Address,
   options: ProbeOptions,
 ): Promise<ProbeConnection | ProbeFailure> {
   const socket = await open(address, options);
-  return "kind" in socket ? socket : new ProbeConnection(socket, options);
+  if ("kind" in socket) return socket;
+  const connection = new ProbeConnection(socket, options);
+  return (await connection.authenticate()) ?? connection;
 }
 
 /** A connection to a server that may speak any protocol, or none. */
@@ -107,6 +118,23 @@ export class ProbeConnection {
       return codecFor(api.response, version).decode(frame, bodyOffset);
     } catch {
       return null;
+    }
+  }
+
+  /** Runs the SASL exchange, if the options have a login. If it fails, closes the connection. */
+  async authenticate(): Promise<ProbeFailure | null> {
+    const { sasl } = this.#options.security;
+    const send: SendRequest = async (api, version, body) => {
+      const response = await this.request(api, version, body);
+      if (response === null) throw new AuthenticationError(`no response to ${api.name}`);
+      return response;
+    };
+    try {
+      if (sasl !== undefined) await authenticate(send, sasl);
+      return null;
+    } catch (error) {
+      this.close();
+      return { kind: "sasl-failed", cause: causeOf(error) };
     }
   }
 
@@ -165,12 +193,14 @@ async function identifyProtocol(
   if (firstChunk !== null) return { kind: protocolOf(firstChunk) };
   // Many TLS and HTTP servers ignore a request in another protocol, or just disconnect.
   const [isTls, isHttp] = await Promise.all([
-    !options.isTls && speaksTls(address, options),
+    options.security.tls === undefined && speaksTls(address, options),
     speaksHttp(address, options),
   ]);
   if (isTls) return { kind: "tls" };
   if (isHttp) return { kind: "http" };
-  return { kind: isClosed ? "closed" : "silent" };
+  if (!isClosed) return { kind: "silent" };
+  // In TLS 1.3, the handshake ends for the client before the server has checked the client's certificate.
+  return { kind: options.security.tls === undefined ? "closed" : "tls-closed" };
 }
 
 /** Recognizes a protocol by the first bytes that its server sends. */
@@ -215,8 +245,9 @@ async function open(
   { host, port }: Address,
   options: ProbeOptions,
 ): Promise<Socket | ProbeFailure> {
-  const socket = options.isTls
-    ? connectTls({ host, port, servername: isIP(host) === 0 ? host : "" })
+  const { tls } = options.security;
+  const socket = tls
+    ? connectTls({ host, port, servername: isIP(host) === 0 ? host : "", ...tls })
     : connect({ host, port });
   // Each step observes its own errors. This listener keeps a late one from crashing the process.
   socket.on("error", () => undefined);
@@ -224,7 +255,7 @@ async function open(
   try {
     await withTimeout(once(socket, "connect"), options);
     kind = "tls-failed";
-    if (options.isTls) await withTimeout(once(socket, "secureConnect"), options);
+    if (tls) await withTimeout(once(socket, "secureConnect"), options);
     return socket;
   } catch (error) {
     socket.destroy();

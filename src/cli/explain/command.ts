@@ -1,6 +1,7 @@
 import { Command, Option } from "commander";
 import { parseInteger } from "../common/arguments.ts";
 import { parseAddress } from "../doctor/command.ts";
+import { commandConfigOption } from "../doctor/connection-options.ts";
 import type { ExplainOptions } from "./explain.ts";
 
 /** Builds `holdfast explain`. */
@@ -21,6 +22,7 @@ export function explainCommand(): Command {
       new Option("--acks <acks>", "The producer's acks").choices(["all", "1", "0"]).default("all"),
     )
     .option("--tls", "Connect with TLS. NODE_EXTRA_CA_CERTS adds a trusted CA.")
+    .addOption(commandConfigOption())
     .option("--timeout-ms <ms>", "Time limit of each request", parseInteger, 5_000)
     .option("--json", "Print the result as JSON")
     .action(async (topic: string, options: ExplainOptions) => {

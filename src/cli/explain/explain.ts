@@ -2,14 +2,14 @@ import { FAULTS } from "../../lab/matrix/cells.ts";
 import type { FaultExplanation, TopicDurability } from "../../lab/matrix/explain.ts";
 import { explainLiveTopic, type TopicExplanation } from "../../lab/matrix/topic-explanation.ts";
 import { printResult, sections, table, withProgress } from "../common/output.ts";
+import { type ConnectionFlags, connectionSecurityOf } from "../doctor/connection-options.ts";
 import type { Address } from "../doctor/probe.ts";
 import { readTopic } from "./live-topic.ts";
 
 /** The options of `holdfast explain`. */
-export interface ExplainOptions {
+export interface ExplainOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];
   readonly acks: keyof typeof ACKS;
-  readonly tls?: boolean;
   readonly timeoutMs: number;
   readonly json?: boolean;
 }
@@ -23,8 +23,9 @@ const HEADINGS = {
 
 /** Runs `holdfast explain`. */
 export async function explainTopic(topic: string, options: ExplainOptions): Promise<void> {
-  const { bootstrapServer, tls, timeoutMs, json } = options;
-  const reading = readTopic(topic, bootstrapServer, { isTls: tls === true, timeoutMs });
+  const { bootstrapServer, timeoutMs, json } = options;
+  const security = await connectionSecurityOf(options);
+  const reading = readTopic(topic, bootstrapServer, { security, timeoutMs });
   const live = await withProgress("Reading the configuration", reading);
   const result = explainLiveTopic(topic, live, ACKS[options.acks]);
   printResult({ json: result, text: explanationText(result) }, json === true);

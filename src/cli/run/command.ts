@@ -2,6 +2,7 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { SCENARIO_NAMES, type ScenarioName } from "../../cluster/api/scenarios.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
 import { failOnOption, processedOption } from "../common/audit.ts";
+import { addSecurityOptions } from "../common/security.ts";
 import { SHORT_NAMES } from "./plan.ts";
 import type { RunOptions } from "./run.ts";
 
@@ -10,7 +11,7 @@ const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000,
 
 /** Builds `holdfast run`. */
 export function runCommand(): Command {
-  return new Command("run")
+  const runner = new Command("run")
     .summary("Run an application under faults, and report whether it loses data")
     .description(
       "Start a cluster, run a command with KAFKA_BOOTSTRAP_SERVERS set, aim faults at its traffic, " +
@@ -42,11 +43,11 @@ export function runCommand(): Command {
       "Where to write report.html, report.json and junit.xml",
       "holdfast-report",
     )
-    .option("--json", "Print the report as JSON; the command's stdout goes to stderr")
-    .action(async (command: string[], options: RunOptions) => {
-      const { run } = await import("./run.ts");
-      process.exitCode = await run(command, options);
-    });
+    .option("--json", "Print the report as JSON; the command's stdout goes to stderr");
+  return addSecurityOptions(runner).action(async (command: string[], options: RunOptions) => {
+    const { run } = await import("./run.ts");
+    process.exitCode = await run(command, options);
+  });
 }
 
 /** Expands a list of scenarios and short names. */

@@ -1,8 +1,9 @@
 import { writeFile } from "node:fs/promises";
-import { dirname, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import { randomBelow, SystemRandom } from "../../base/random.ts";
+import { propertiesText } from "../../cluster/api/client-config.ts";
 import { ClusterError, errorBodyOf } from "../../cluster/api/errors.ts";
 import type { ScenarioName } from "../../cluster/api/scenarios.ts";
 import type { ClusterSpec, RequestMatch } from "../../cluster/api/types.ts";
@@ -14,7 +15,13 @@ import { formatSummary } from "../../lab/report/summary.ts";
 import { printable } from "../../lab/report/text.ts";
 import { hasColor, readProcessedFile } from "../common/audit.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
-import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
+import { printDiagnostic, printResult, shellQuoted, withProgress } from "../common/output.ts";
+import {
+  environmentOf,
+  type SecurityFlags,
+  securityOf,
+  withFilePaths,
+} from "../common/security.ts";
 import { Application, type ApplicationExit, exitCodeOfSignal } from "./application.ts";
 import { Injection, sleep } from "./injection.ts";
 import { Interruption } from "./interruption.ts";
@@ -30,7 +37,7 @@ const START_TIMEOUT_MS = 120_000;
 const clock = new SystemClock();
 
 /** The options of `holdfast run`. */
-export interface RunOptions extends Pick<ClusterSpec, "profile" | "config"> {
+export interface RunOptions extends Pick<ClusterSpec, "profile" | "config">, SecurityFlags {
   readonly faults: readonly ScenarioName[];
   readonly seed?: number;
   /** In milliseconds. */
@@ -105,6 +112,7 @@ class Run {
   /** Runs the command and the faults. Resolves when the cluster is healthy and the command has ended. */
   async #exercise(): Promise<ApplicationExit> {
     const { faults, duration } = this.#options;
+    const clientEnvironment = await clientEnvironmentOf(this.#cluster);
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, this.#interruption.signal]);
     const injecting = this.#injection.run(planOf(faults, this.#seed)).catch((error: unknown) => {
@@ -113,7 +121,7 @@ class Run {
     });
     // After this round trip to the nodes, the first scenario is certain to see the first request.
     await this.#cluster.status();
-    const application = this.#spawn();
+    const application = this.#spawn(clientEnvironment);
     void application.exited.then(() => ended.abort());
     try {
       if (await this.#waitForFirstWrite(signal)) await sleep(duration, signal);
@@ -131,10 +139,10 @@ class Run {
     return application.exited;
   }
 
-  #spawn(): Application {
+  #spawn(clientEnvironment: Readonly<Record<string, string>>): Application {
     const { processed, json = false } = this.#options;
     const env = {
-      KAFKA_BOOTSTRAP_SERVERS: this.#cluster.bootstrapServers,
+      ...clientEnvironment,
       HOLDFAST_CONTROL_URL: this.#cluster.controlUrl,
       HOLDFAST_PROCESSED_FILE: processed && resolve(processed),
     };
@@ -192,11 +200,12 @@ class Run {
       this.#fail("The command sent records, but the brokers acknowledged none of them.");
       return;
     }
-    this.#fail(
-      (await this.#hasSent({}))
-        ? "The command connected, but neither produced nor consumed a record."
-        : "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.",
-    );
+    const problem = (await this.#hasSent({}))
+      ? "The command connected, but neither produced nor consumed a record."
+      : "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.";
+    const { protocol } = this.#cluster.security;
+    const hint = `The brokers require ${protocol}: use the KAFKA_* variables or HOLDFAST_CLIENT_PROPERTIES.`;
+    this.#fail(protocol === "PLAINTEXT" ? problem : `${problem} ${hint}`);
   }
 
   async #publish(report: AuditReport, exit: ApplicationExit): Promise<void> {
@@ -244,16 +253,32 @@ async function prepareFiles({ report, processed }: RunOptions): Promise<void> {
   }
 }
 
+/** Returns the variables with which the command connects as the first user, and writes the file that one names. */
+async function clientEnvironmentOf(cluster: Cluster): Promise<Record<string, string>> {
+  const { dataDir, security } = cluster;
+  const path = join(dataDir, "client.properties");
+  await writeFile(path, `${propertiesText(cluster.clientConfig("java"))}\n`, { mode: 0o600 });
+  const config = withFilePaths(cluster.clientConfig("librdkafka"), dataDir, security.users[0]);
+  return { HOLDFAST_CLIENT_PROPERTIES: path, ...environmentOf(config) };
+}
+
 /** Starts the cluster. Only its start is interruptible: afterwards, it is needed for the audit. */
 async function startUnlessInterrupted(
-  { profile, config, topic: topics }: RunOptions,
+  { profile, config, topic: topics, ...flags }: RunOptions,
   interrupted: AbortSignal,
 ): Promise<Cluster | null> {
   const starting = new AbortController();
   const abort = (): void => starting.abort();
   interrupted.addEventListener("abort", abort);
   try {
-    const spec = { profile, config, topics, timeoutMs: START_TIMEOUT_MS, signal: starting.signal };
+    const spec = {
+      profile,
+      config,
+      topics,
+      security: securityOf(flags),
+      timeoutMs: START_TIMEOUT_MS,
+      signal: starting.signal,
+    };
     return await withProgress("Starting the cluster", startCluster(spec));
   } catch (error) {
     if (interrupted.aborted) return null;
@@ -261,8 +286,4 @@ async function startUnlessInterrupted(
   } finally {
     interrupted.removeEventListener("abort", abort);
   }
-}
-
-function shellQuoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }

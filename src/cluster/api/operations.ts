@@ -1,6 +1,7 @@
 import type { AuditOptions, AuditReport } from "../../lab/audit/types.ts";
 import type { ClusterErrorBody } from "./errors.ts";
 import type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios.ts";
+import type { Acl, CertificateKind, Credentials } from "./security.ts";
 import type {
   ClusterInfo,
   ClusterSpec,
@@ -21,6 +22,8 @@ import type {
 type NoInput = Readonly<Record<string, never>>;
 /** The nodes that an operation acts on. */
 type Nodes = { readonly nodes: readonly NodeSelector[] };
+/** The brokers that an operation acts on. Default: all. */
+type Brokers = { readonly nodes?: readonly NodeSelector[] | undefined };
 /** A selector that must name exactly one node. */
 type OneNode = { readonly node: NodeSelector };
 type Partition = { readonly topic: string; readonly partition: number };
@@ -37,6 +40,12 @@ export type AffectedNodes = { readonly nodes: readonly NodeInfo[] };
 export interface Operations {
   // Queries and waits. They run concurrently, and never delay a mutation.
   info(input: NoInput): Promise<ClusterInfo>;
+  /** This and `clientConfig` are the only operations that return secrets. */
+  credentials(input: NoInput): Promise<Credentials>;
+  clientConfig(input: {
+    readonly client: "librdkafka" | "java";
+    readonly user?: string | undefined;
+  }): Promise<Record<string, string>>;
   status(input: NoInput): Promise<ClusterStatus>;
   waitUntilHealthy(input: WaitOptions): Promise<ClusterStatus>;
   /** Resolves a selector, and waits for an election if necessary. */
@@ -75,6 +84,14 @@ export interface Operations {
     } & WaitOptions,
   ): Promise<NodeInfo>;
   rebalance(input: { readonly group: string } & WaitOptions): Promise<NoInput>;
+  expireSessions(
+    input: Brokers & { readonly user?: string | undefined },
+  ): Promise<{ readonly count: number }>;
+  rotateCertificate(
+    input: Brokers & { readonly to?: CertificateKind | undefined },
+  ): Promise<AffectedNodes>;
+  grantAcl(input: Acl & WaitOptions): Promise<NoInput>;
+  revokeAcl(input: Acl & WaitOptions): Promise<NoInput>;
   partitionNetwork(input: {
     readonly groups: readonly (readonly NodeSelector[])[];
     readonly oneWay?: boolean | undefined;

@@ -7,49 +7,12 @@ import { auditReport } from "./audit-schemas.ts";
 import { ClusterError } from "./errors.ts";
 import type { InputOf, OperationName, Operations, OutputOf } from "./operations.ts";
 import { SCENARIO_NAMES } from "./scenarios.ts";
+import { input, oneOf, unknownName, variants } from "./schema-builders.ts";
+import { CERTIFICATE_KINDS } from "./security-names.ts";
+import { acl, securityInfo, securityOptions, userCredentials } from "./security-schemas.ts";
 import type { ClusterSpec } from "./types.ts";
 
 // The runtime form of types.ts. It validates every input, and produces the OpenAPI document.
-
-/** An input object. A misspelled property is an error that lists the valid ones. */
-export function input<Shape extends z.ZodRawShape>(shape: Shape) {
-  const names = Object.keys(shape);
-  const hint = names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
-  return z.strictObject(shape, {
-    error: (issue) =>
-      issue.code === "unrecognized_keys"
-        ? `unknown option ${quoted(issue.keys[0])}; ${hint}`
-        : undefined,
-  });
-}
-
-/** One of a list of names. Any other value is an error that lists them. */
-function oneOf<const Name extends string>(what: string, names: readonly Name[]) {
-  return z.enum(names, { error: (issue) => unknownName(what, issue.input, names) });
-}
-
-/** Objects that differ by their property `key`. An unknown value of it is an error that lists the valid ones. */
-function variants<const Options extends readonly [z.ZodObject, ...z.ZodObject[]]>(
-  key: string,
-  names: readonly string[],
-  options: Options,
-) {
-  return z.discriminatedUnion(key, options, {
-    error: ({ input: value }) =>
-      typeof value === "object" && value !== null
-        ? unknownName(key, Reflect.get(value, key), names)
-        : undefined,
-  });
-}
-
-function unknownName(what: string, value: unknown, names: readonly string[]): string {
-  const problem = value === undefined ? `missing ${what}` : `unknown ${what} ${quoted(value)}`;
-  return `${problem}; the choices are ${names.join(", ")}`;
-}
-
-function quoted(value: unknown): string {
-  return JSON.stringify(value);
-}
 
 /** A century. Without a limit, a node's timestamps could exceed the safe integers. */
 const MAX_SKEW_MS = 100 * 365 * 86_400_000;
@@ -103,6 +66,7 @@ const selector = z
   );
 
 const nodes = { nodes: z.array(selector).min(1) };
+const brokers = { nodes: nodes.nodes.optional().describe("Default: all brokers") };
 const node = { node: selector };
 const wait = { timeoutMs: count.optional().describe("Time limit in milliseconds; default 30000") };
 const start = {
@@ -138,6 +102,7 @@ const spec = input({
   config: config.optional(),
   topics: z.record(z.string(), input(topicOptions)).optional(),
   profile: profile.optional(),
+  security: securityOptions.optional(),
   dataDir: name.optional(),
   basePort: port.optional(),
   host: name.optional(),
@@ -333,8 +298,22 @@ export const OPERATIONS: { readonly [Name in OperationName]: OperationSchema<Nam
       controlUrl: z.string(),
       dataDir: z.string(),
       profile,
+      security: securityInfo,
       ...affectedNodes.shape,
     }),
+  },
+  credentials: {
+    summary: "Read the certificate authority, and each user's password and client certificate",
+    input: nothing,
+    output: z.object({ ca: z.string().nullable(), users: z.array(userCredentials) }),
+  },
+  clientConfig: {
+    summary: "Read the properties with which a client connects, including its secrets",
+    input: input({
+      client: oneOf("client", ["librdkafka", "java"]),
+      user: name.optional().describe("Default: the first user"),
+    }),
+    output: z.record(z.string(), z.string()),
   },
   status: {
     summary: "Show the nodes, leaders, in-sync replicas and active faults",
@@ -453,6 +432,26 @@ export const OPERATIONS: { readonly [Name in OperationName]: OperationSchema<Nam
     input: input({ group: name, ...wait }),
     output: nothing,
   },
+  expireSessions: {
+    summary: "Expire SASL sessions, so that their clients must reconnect and authenticate",
+    input: input({ user: name.optional().describe("Default: all users"), ...brokers }),
+    output: z.object({ count }),
+  },
+  rotateCertificate: {
+    summary: "Give brokers a new TLS certificate; open connections are kept",
+    input: input({ to: oneOf("kind of certificate", CERTIFICATE_KINDS).optional(), ...brokers }),
+    output: affectedNodes,
+  },
+  grantAcl: {
+    summary: "Add an ACL and wait until the brokers enforce it",
+    input: acl.safeExtend(wait),
+    output: nothing,
+  },
+  revokeAcl: {
+    summary: "Remove an ACL and wait until the brokers no longer apply it",
+    input: acl.safeExtend(wait),
+    output: nothing,
+  },
   partitionNetwork: {
     summary: "Block traffic between groups of nodes; clients still reach every node",
     input: input({
@@ -556,6 +555,8 @@ export function parse<T>(subject: string, schema: z.ZodType<T>, value: unknown):
 /** Describes an issue. For a union, it prefers the alternative that has the value's type. */
 function describeIssue(issue: z.core.$ZodIssue, parentPath: readonly PropertyKey[]): string[] {
   const path = [...parentPath, ...issue.path];
+  if (issue.code === "invalid_key")
+    return issue.issues.flatMap((each) => describeIssue(each, path));
   const alternatives = issue.code === "invalid_union" ? issue.errors : [];
   const closest = alternatives.find((issues) => issues.every((each) => each.path.length > 0));
   if (closest !== undefined) return closest.flatMap((each) => describeIssue(each, path));

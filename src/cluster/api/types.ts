@@ -1,4 +1,5 @@
 // The data types of the test kit. All are plain JSON, because the control API carries the same values.
+import type { SecurityInfo, SecurityOptions } from "./security.ts";
 
 /** Broker or topic configs by their Kafka names, such as `{ "min.insync.replicas": 2 }`. */
 export type Config = Readonly<Record<string, string | number | boolean>>;
@@ -54,6 +55,11 @@ export interface ClusterSpec {
    * `min.insync.replicas=2` and, unless the profile is `"kafka"`, `log.flush.interval.messages=1`.
    */
   readonly config?: Config | undefined;
+  /**
+   * TLS, SASL and ACLs on the client listener. {@link Cluster.clientConfig} returns what a client then
+   * needs. Default: the security of the cluster in `dataDir`, or else none.
+   */
+  readonly security?: SecurityOptions | undefined;
   /** Topics to create, by name. Topics that already exist in `dataDir` are left as they are. */
   readonly topics?: Readonly<Record<string, TopicOptions>> | undefined;
   /**
@@ -145,6 +151,7 @@ export interface ClusterInfo {
   readonly controlUrl: string;
   readonly dataDir: string;
   readonly profile: ClusterProfile;
+  readonly security: SecurityInfo;
   readonly nodes: readonly NodeInfo[];
 }
 

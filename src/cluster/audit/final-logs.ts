@@ -171,11 +171,11 @@ class BrokerConnection {
   readonly #client: Promise<TcpClient>;
 
   /** Starts to connect. Send a request in the same tick. */
-  constructor({ nodeId, host, port }: BrokerAddress, timeoutMs: number) {
+  constructor({ nodeId, ...endpoint }: BrokerAddress, timeoutMs: number) {
     this.#timeoutMs = timeoutMs;
     this.#nodeId = nodeId;
     const { signal } = this.#closed;
-    this.#client = TcpClient.connect({ host, port, clientId: SUPERVISOR_CLIENT_ID, signal });
+    this.#client = TcpClient.connect({ ...endpoint, clientId: SUPERVISOR_CLIENT_ID, signal });
   }
 
   async request<Req extends Message, Res extends Message>(

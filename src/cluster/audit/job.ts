@@ -1,12 +1,14 @@
 import type { AuditOptions } from "../../lab/audit/types.ts";
 import type { LedgerManifest } from "../../lab/ledger/reader.ts";
 import type { AuditSource } from "../../lab/ledger/source.ts";
+import type { ConnectionSecurity } from "../tcp-client.ts";
 
-/** The address of a broker's client port. */
+/** The address of a broker's client port, and the credentials for it. */
 export interface BrokerAddress {
   readonly nodeId: number;
   readonly host: string;
   readonly port: number;
+  readonly security: ConnectionSecurity;
 }
 
 /** The message from the supervisor to an audit process, which responds with the AuditReport. */

@@ -1,7 +1,15 @@
 import type { AuditOptions, AuditReport } from "../../lab/audit/types.ts";
+import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { ScenarioAim, ScenarioName, ScenarioResult } from "../api/scenarios.ts";
+import type {
+  Acl,
+  CertificateKind,
+  ClientConfigs,
+  Credentials,
+  SecurityInfo,
+} from "../api/security.ts";
 import type {
   ClusterProfile,
   ClusterStatus,
@@ -34,6 +42,22 @@ export interface ScenarioOptions extends ScenarioAim {
   readonly crash?: (() => void | Promise<void>) | undefined;
 }
 
+/** The options of {@link Cluster.expireSessions}. */
+export interface ExpireSessionsOptions {
+  /** Default: all users. */
+  readonly user?: string | undefined;
+  /** Default: all brokers. */
+  readonly nodes?: readonly NodeReference[] | undefined;
+}
+
+/** The options of {@link Cluster.rotateCertificate}. */
+export interface RotateCertificateOptions {
+  /** Default: `"valid"`. */
+  readonly to?: CertificateKind | undefined;
+  /** Default: all brokers. */
+  readonly nodes?: readonly NodeReference[] | undefined;
+}
+
 /**
  * A running cluster of real broker processes, from {@link startCluster} or {@link connectCluster}.
  *
@@ -46,12 +70,18 @@ export class Cluster {
   /** All nodes, in the order of the `nodes` option. */
   readonly nodes: readonly ClusterNode[];
   readonly #connection: Connection;
+  readonly #credentials: Credentials;
   #closing: Promise<void> | null = null;
 
-  /** @internal */
-  constructor(connection: Connection) {
+  private constructor(connection: Connection, credentials: Credentials) {
+    this.#credentials = credentials;
     this.#connection = connection;
     this.nodes = connection.info.nodes.map(({ id }) => new ClusterNode(connection, id));
+  }
+
+  /** @internal */
+  static async open(connection: Connection): Promise<Cluster> {
+    return new Cluster(connection, await connection.call("credentials", {}));
   }
 
   /** The advertised `host:port` of each broker, as kafkajs's `brokers` option takes them. */
@@ -77,6 +107,38 @@ export class Cluster {
   /** The profile with which the cluster was started. */
   get profile(): ClusterProfile {
     return this.#connection.info.profile;
+  }
+
+  /** The cluster's security protocol, SASL mechanism and user names. */
+  get security(): SecurityInfo {
+    return this.#connection.info.security;
+  }
+
+  /** The certificate authority and the users' secrets, for a client that `clientConfig` does not know. */
+  get credentials(): Credentials {
+    return this.#credentials;
+  }
+
+  /**
+   * Returns the config with which a client connects: the brokers and, on a secured cluster, the
+   * certificates and the credentials of `user`, by default the first. Throws `NOT_FOUND`.
+   *
+   * @example const kafka = new Kafka(cluster.clientConfig("kafkajs", { user: "billing" }));
+   */
+  clientConfig<Client extends keyof ClientConfigs>(
+    client: Client,
+    options: { readonly user?: string | undefined } = {},
+  ): ClientConfigs[Client] {
+    const { user, ...others } = checked(options);
+    // A misspelled option would select the first user, who may have more rights.
+    const [unknown] = Object.keys(others);
+    if (unknown !== undefined) {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `clientConfig: unknown option "${unknown}"; the only option is user`,
+      );
+    }
+    return clientConfigOf(this.#connection.info, this.#credentials, { client, user });
   }
 
   /** Returns the node with this id. Throws `NOT_FOUND`. */
@@ -150,6 +212,36 @@ export class Cluster {
     await this.#connection.call("rebalance", { ...checked(options), group });
   }
 
+  /**
+   * Expires SASL sessions, and returns their number. As in Kafka (KIP-368), the broker closes each
+   * connection at its next request, unless that request starts a re-authentication.
+   */
+  async expireSessions(options: ExpireSessionsOptions = {}): Promise<number> {
+    return (await this.#connection.call("expireSessions", withSelectors(options))).count;
+  }
+
+  /**
+   * Gives brokers a new key and certificate without a restart. Open connections are kept.
+   *
+   * @example await cluster.rotateCertificate({ nodes: ["leader:orders/0"], to: "expired" });
+   */
+  async rotateCertificate(options: RotateCertificateOptions = {}): Promise<void> {
+    await this.#connection.call("rotateCertificate", withSelectors(options));
+  }
+
+  /** Adds an ACL, and resolves when all brokers that reach the active controller enforce it. */
+  async grantAcl(acl: Acl & WaitOptions): Promise<void> {
+    await this.#connection.call("grantAcl", acl);
+  }
+
+  /**
+   * Removes an ACL from all brokers that reach the active controller. Open connections lose the right
+   * too. Rejects with `NOT_FOUND` unless the cluster has exactly this ACL.
+   */
+  async revokeAcl(acl: Acl & WaitOptions): Promise<void> {
+    await this.#connection.call("revokeAcl", acl);
+  }
+
   /** Crashes all nodes at once with SIGKILL. Everything that they have written survives. */
   async kill(): Promise<void> {
     checkNoArguments("kill", arguments.length);
@@ -174,9 +266,7 @@ export class Cluster {
    * @example await cluster.partitionNetwork([1], [2, 3]);
    */
   async partitionNetwork(...groups: readonly (readonly NodeReference[])[]): Promise<void> {
-    // Leave a value that is not a list to the supervisor's validation.
-    const selectors = groups.map((group) => (Array.isArray(group) ? group.map(selectorOf) : group));
-    await this.#connection.call("partitionNetwork", { groups: selectors as NodeSelector[][] });
+    await this.#connection.call("partitionNetwork", { groups: groups.map(selectorsOf) });
   }
 
   /** Blocks traffic in one direction only: from one node to another. */
@@ -300,4 +390,14 @@ export class Cluster {
 
 function selectorOf(node: NodeReference): NodeSelector {
   return node instanceof ClusterNode ? node.id : node;
+}
+
+function selectorsOf(nodes: readonly NodeReference[]): readonly NodeSelector[] {
+  // Leave a value that is not a list to the supervisor's validation.
+  return Array.isArray(nodes) ? nodes.map(selectorOf) : (nodes as readonly NodeSelector[]);
+}
+
+function withSelectors<Options extends Pick<ExpireSessionsOptions, "nodes">>(options: Options) {
+  const { nodes, ...others } = checked(options);
+  return { nodes: nodes && selectorsOf(nodes), ...others };
 }

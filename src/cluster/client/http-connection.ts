@@ -8,6 +8,8 @@ import { type Connection, toJson } from "./connection.ts";
 /** The operations that change nothing, and therefore never wait for another call. */
 const QUERIES: readonly OperationName[] = [
   "info",
+  "credentials",
+  "clientConfig",
   "status",
   "waitUntilHealthy",
   "findNode",
@@ -27,6 +29,8 @@ const WAITING_MUTATIONS: readonly OperationName[] = [
   "moveLeader",
   "moveCoordinator",
   "rebalance",
+  "grantAcl",
+  "revokeAcl",
 ];
 
 /** A connection to a cluster through its HTTP control API. */

@@ -49,12 +49,12 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   void supervisor.exited.then(() => signal?.removeEventListener("abort", terminate));
   try {
     await supervisor.start(spec);
+    return await Cluster.open(supervisor);
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.
     if (signal?.aborted === true) await supervisor.waitForExit();
     signal?.throwIfAborted();
   }
-  return new Cluster(supervisor);
 }
 
 /**
@@ -74,7 +74,7 @@ export async function connectCluster(
       "connectCluster: no control URL. Pass one, set HOLDFAST_CONTROL_URL, or use the global set-up holdfast/vitest or holdfast/jest.",
     );
   }
-  return new Cluster(await HttpConnection.open(url, token));
+  return Cluster.open(await HttpConnection.open(url, token));
 }
 
 /** Throws INVALID_ARGUMENT. A missing method would be an uncaught exception at some later log line. */

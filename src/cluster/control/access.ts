@@ -63,13 +63,17 @@ export function checkToken(
   token: string,
 ): void {
   const [, given] = /^Bearer +(.+)$/i.exec(authorization ?? "") ?? [];
-  // Digests have equal lengths, so the comparison time reveals neither the token nor its length.
-  if (given !== undefined && timingSafeEqual(digestOf(given), digestOf(token))) return;
+  if (given !== undefined && isSameSecret(given, token)) return;
   const problem = given === undefined ? "requires a token" : "rejects this token";
   throw new ClusterError(
     "FORBIDDEN",
     `The ${server} ${problem}. Send its token (HOLDFAST_CONTROL_TOKEN) as "Authorization: Bearer TOKEN".`,
   );
+}
+
+/** Compares digests, which have equal lengths, so that the time reveals neither the secret nor its length. */
+export function isSameSecret(given: string, secret: string): boolean {
+  return timingSafeEqual(digestOf(given), digestOf(secret));
 }
 
 function digestOf(text: string): Buffer {

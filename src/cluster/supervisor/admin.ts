@@ -129,6 +129,37 @@ export class Admin {
     );
   }
 
+  /**
+   * Sends an idempotent request to a broker until none of its response's outcomes is an error. Rejects
+   * with INVALID_STATE if an error is not retriable.
+   */
+  call<Req extends Message, Res extends Message>(
+    api: Api<Req, Res>,
+    version: number,
+    body: Encodable<Req>,
+    outcomesOf: (response: Infer<Res>) => readonly Outcome[],
+  ): Promise<Infer<Res>> {
+    return this.#withBroker<Infer<Res>>(`${api.name} to succeed`, async (broker) => {
+      const response = await this.#request(broker, api, version, body);
+      if (response instanceof Pending) return response;
+      const error = errorIn(outcomesOf(response).find(({ errorCode }) => errorCode !== 0));
+      if (error === null) return response;
+      if (error.retriable) return new Pending(error.message);
+      throw new ClusterError("INVALID_STATE", `${api.name} failed: ${error.message}`);
+    });
+  }
+
+  /** Resolves when the brokers that reach the active controller have all metadata that any node has now. */
+  async waitForMetadata(): Promise<void> {
+    let offset: number | undefined;
+    await this.#until("the brokers to apply the latest metadata", (snapshot) => {
+      const controller = snapshot.findController();
+      return controller instanceof Pending
+        ? controller
+        : snapshot.checkApplied((offset ??= snapshot.offset));
+    });
+  }
+
   /** Joins a stable group as a new member, and leaves it. */
   async #visit(coordinator: SupervisedNode, group: Group): Promise<Pending | null> {
     const { groupId } = group;
@@ -241,7 +272,7 @@ export class Admin {
     let client: TcpClient | undefined;
     try {
       client = await TcpClient.connect({
-        ...broker.address,
+        ...broker.endpoint,
         clientId: SUPERVISOR_CLIENT_ID,
         signal,
       });

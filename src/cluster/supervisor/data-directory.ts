@@ -19,7 +19,7 @@ import { ClusterError } from "../api/errors.ts";
 const MANIFEST_FILE = "cluster.json";
 /** Matches the names that a cluster creates in its directory. */
 const CLUSTER_ENTRY =
-  /^(cluster\.json(\.new)?|audit-ledger|node-\d+(\.log|\.requests\.jsonl(\.1)?)?)$/;
+  /^(cluster\.json(\.new)?|audit-ledger|security|node-\d+(\.log|\.requests\.jsonl(\.1)?)?)$/;
 /** Matches the names that a log directory may hold before a broker has formatted it. */
 const UNFORMATTED_ENTRY = /^(\.lock|\.page-cache|\.unlinked|meta\.properties|lost\+found$)/;
 
@@ -34,8 +34,8 @@ const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
- * The directory of one cluster. It holds `cluster.json`, `audit-ledger`, and for each node `node-N`,
- * `node-N.log` and the request log `node-N.requests.jsonl`.
+ * The directory of one cluster. It holds `cluster.json`, `audit-ledger`, `security`, and for each node
+ * `node-N`, `node-N.log` and the request log `node-N.requests.jsonl`.
  */
 export class DataDirectory {
   readonly path: string;

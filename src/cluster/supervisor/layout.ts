@@ -1,6 +1,8 @@
+import { existsSync } from "node:fs";
 import { randomUuid, SystemRandom } from "../../base/random.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { ClusterSpec, NodeOptions, NodeRole } from "../api/types.ts";
+import { securityFilesOf } from "../security/files.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { ClusterLayout, NodeLayout } from "./node-config.ts";
 import type { PortReservations } from "./ports.ts";
@@ -14,8 +16,8 @@ type NodeShape = Pick<NodeLayout, "id" | "roles">;
 
 /**
  * Decides the ids, roles and ports of the nodes, and records them in the data directory. A directory
- * that already holds a cluster supplies the cluster id, the default for `nodes`, and the ports if they
- * are free. Rejects with ClusterError.
+ * that already holds a cluster supplies the cluster id, the defaults for `nodes` and `security`, and the
+ * ports if they are free. Rejects with ClusterError.
  */
 export async function planCluster(
   { directory, ports }: { readonly directory: DataDirectory; readonly ports: PortReservations },
@@ -44,7 +46,24 @@ export async function planCluster(
     nodes: nodes.map((node) => ({ id: node.id, roles: [...node.roles], port: node.ports.client })),
   });
   const { host, profile } = spec;
-  return { clusterId, dataDir: directory.path, profile, host, nodes };
+  return {
+    clusterId,
+    dataDir: directory.path,
+    profile,
+    host,
+    nodes,
+    security: await openSecurity(directory.path, spec),
+  };
+}
+
+async function openSecurity(
+  dataDir: string,
+  { security }: ClusterSpec,
+): Promise<ClusterLayout["security"]> {
+  if (security === undefined && !existsSync(securityFilesOf(dataDir).secrets)) return null;
+  // Imported lazily, so that a plaintext cluster does not load the libraries for certificates and tokens.
+  const { ClusterSecurity } = await import("../security/cluster-security.ts");
+  return ClusterSecurity.open(dataDir, security);
 }
 
 function shapesOf(nodes: number | readonly NodeOptions[]): readonly NodeShape[] {

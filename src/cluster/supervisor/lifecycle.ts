@@ -78,6 +78,8 @@ export class ClusterLifecycle {
       spec,
     );
     this.#supervisor = supervisor;
+    await Promise.all(supervisor.nodes.map((node) => node.renewCertificate()));
+    signal.throwIfAborted();
     for (const node of supervisor.nodes) node.spawn();
     // Load the HTTP server while the nodes are starting.
     const startServer = await this.#host.loadServer();

@@ -5,6 +5,7 @@ import { allKeys, type BrokerConfig, specOf } from "../../server/config/keys.ts"
 import { PROFILE_CONFIGS } from "../../server/config/profiles.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { ClusterProfile, Config, NodeRole } from "../api/types.ts";
+import type { ClusterSecurity } from "../security/cluster-security.ts";
 import { hostAndPort, LOOPBACK, type NodePorts } from "./ports.ts";
 
 /** The properties of a node that are fixed for the life of the cluster. */
@@ -22,6 +23,8 @@ export interface ClusterLayout {
   /** The address to which the client and admin ports are bound. */
   readonly host: string;
   readonly nodes: readonly NodeLayout[];
+  /** Null for a plaintext cluster. */
+  readonly security: ClusterSecurity | null;
 }
 
 /** The node properties that an operation can change. They apply from the node's next start. */
@@ -41,7 +44,7 @@ const OWNED_KEYS: ReadonlyMap<string, string> = new Map([
   ["controller.quorum.bootstrap.servers", "Use the option nodes"],
   ["listeners", "Use the options host and basePort"],
   ["controller.listener.names", "Use the options host and basePort"],
-  ["listener.security.protocol.map", "Use the options host and basePort"],
+  ["listener.security.protocol.map", "Use the option security"],
   ["holdfast.peer.listener", "Use the option basePort"],
   ["holdfast.admin.address", "Use the options host and basePort"],
   ["advertised.listeners", "Use the option advertise"],
@@ -78,7 +81,7 @@ export function checkConfigKeys(config: Config = {}, { allowsDirectories = false
   }
 }
 
-/** Returns all configs to pass to a node's process. */
+/** Returns the configs to pass on a node's command line. Throws INVALID_CONFIG. */
 export function overridesOf(
   cluster: ClusterLayout,
   node: NodeLayout,
@@ -88,6 +91,7 @@ export function overridesOf(
     ...defaultsOf(cluster),
     ...settings.config,
     ...directoriesOf(join(cluster.dataDir, `node-${node.id}`), settings.config),
+    ...securityConfigOf(cluster, node, settings),
     ...addressesOf(cluster, node, settings),
     "node.id": node.id,
     "process.roles": node.roles.join(","),
@@ -153,14 +157,30 @@ function directoriesOf(nodeDirectory: string, config: Config): Config {
   };
 }
 
+function securityConfigOf(
+  { security }: ClusterLayout,
+  { id, roles }: NodeLayout,
+  { config }: NodeSettings,
+): Config {
+  if (security === null) return {};
+  const own = security.publicConfig(roles.includes("broker") ? id : null);
+  const taken = Object.keys({ ...own, ...security.secretConfig }).find((key) => key in config);
+  if (taken === undefined) return own;
+  throw new ClusterError(
+    "INVALID_CONFIG",
+    `The broker config ${taken} is set by the cluster. Use the option security.`,
+  );
+}
+
 function addressesOf(
-  { host, nodes }: ClusterLayout,
+  { host, nodes, security }: ClusterLayout,
   { roles, ports }: NodeLayout,
   { advertisedAddress }: NodeSettings,
 ): Config {
+  const protocol = security?.info.protocol ?? "PLAINTEXT";
   const peerAddress = hostAndPort(LOOPBACK, ports.controller);
   const listeners = {
-    broker: `PLAINTEXT://${hostAndPort(host, ports.client)}`,
+    broker: `${protocol}://${hostAndPort(host, ports.client)}`,
     controller: `CONTROLLER://${peerAddress}`,
   };
   const voters = nodes
@@ -169,11 +189,13 @@ function addressesOf(
   return {
     listeners: roles.map((role) => listeners[role]).join(","),
     "controller.listener.names": "CONTROLLER",
-    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "listener.security.protocol.map": `${protocol}:${protocol},CONTROLLER:PLAINTEXT`,
     // Without a quorum config, a single node does not load gRPC and starts sooner.
     "controller.quorum.voters": nodes.length === 1 ? "" : voters.join(","),
     "holdfast.admin.address": hostAndPort(host, ports.admin),
-    ...(roles.includes("broker") && { "advertised.listeners": `PLAINTEXT://${advertisedAddress}` }),
+    ...(roles.includes("broker") && {
+      "advertised.listeners": `${protocol}://${advertisedAddress}`,
+    }),
     ...(!roles.includes("controller") && { "holdfast.peer.listener": peerAddress }),
   };
 }

@@ -13,7 +13,9 @@ import type {
 } from "../../server/process/parent.ts";
 import { PAGE_CACHE_PREFIX } from "../../storage/disk/page-cache-file.ts";
 import { ClusterError } from "../api/errors.ts";
+import type { CertificateKind } from "../api/security.ts";
 import type { NodeInfo, NodeState } from "../api/types.ts";
+import type { ConnectionSecurity } from "../tcp-client.ts";
 import { checkHasNoForeignFiles, removeEntries } from "./data-directory.ts";
 import {
   type ClusterLayout,
@@ -68,6 +70,7 @@ export class SupervisedNode {
   #exitState: ExitState | null = "stopped";
   #lastExit: { readonly code: number | string; readonly reason: string } | null = null;
   #clockSkewMs = 0;
+  #certificateKind: CertificateKind = "valid";
 
   /** Creates the node without a process. Throws INVALID_CONFIG or START_FAILED. */
   constructor(
@@ -98,6 +101,11 @@ export class SupervisedNode {
   /** The address at which this machine reaches the node's client port. */
   get address(): { readonly host: string; readonly port: number } {
     return { host: reachableHostOf(this.#cluster.host), port: this.#layout.ports.client };
+  }
+
+  /** The node's address, and the supervisor's credentials for it. */
+  get endpoint(): SupervisedNode["address"] & { readonly security: ConnectionSecurity } {
+    return { security: this.#cluster.security?.supervisorConnection ?? {}, ...this.address };
   }
 
   /** The static config of the node's current or next process. */
@@ -161,7 +169,7 @@ export class SupervisedNode {
   /** Returns the config that a change would give, without making the change. Throws INVALID_CONFIG. */
   validate(change: Partial<NodeSettings>): BrokerConfig {
     const overrides = overridesOf(this.#cluster, this.#layout, this.#settingsWith(change));
-    return resolveOverrides(this.id, overrides);
+    return resolveOverrides(this.id, { ...this.#listenerSecurity()?.secretConfig, ...overrides });
   }
 
   /** Changes the settings for all later starts. Throws INVALID_CONFIG. */
@@ -171,11 +179,21 @@ export class SupervisedNode {
     this.#listeners.onChange(this);
   }
 
+  /** Writes a new certificate for the node's current addresses, if it has a TLS listener. */
+  async renewCertificate(kind = this.#certificateKind): Promise<void> {
+    const security = this.#listenerSecurity();
+    if (security?.hasTls !== true) return;
+    this.#certificateKind = kind;
+    const advertisedHost = this.#settings.advertisedAddress.replace(/^\[|\]?:\d+$/g, "");
+    await security.writeKeystore(this.id, [this.address.host, advertisedHost], kind);
+  }
+
   /** Spawns a process, without waiting for it. `program` is the `bin/broker` of another build. */
   spawn(program?: string): void {
     this.#runsOtherBuild = program !== undefined;
     assert(this.#process === null, "the node must not have a process");
     const process = new NodeProcess({
+      file: this.#listenerSecurity()?.files.brokerProperties,
       overrides: overridesOf(this.#cluster, this.#layout, this.#settings),
       program,
       isSupervised: true,
@@ -287,6 +305,11 @@ export class SupervisedNode {
   async skewClock(ms: number): Promise<void> {
     this.#clockSkewMs = ms;
     await this.call("skewClock", { ms });
+  }
+
+  /** A node that is only a controller has no client listener to secure. */
+  #listenerSecurity(): ClusterLayout["security"] {
+    return this.isBroker ? this.#cluster.security : null;
   }
 
   #settingsWith({ config, advertisedAddress }: Partial<NodeSettings>): NodeSettings {

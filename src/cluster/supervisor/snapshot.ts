@@ -55,6 +55,11 @@ export class Snapshot {
     return this.#newest?.partitions ?? [];
   }
 
+  /** The highest metadata offset that a node has applied. */
+  get offset(): number {
+    return this.#newest?.offset ?? -1;
+  }
+
   /** The running node that a majority of the controllers, itself included, take for the active one. */
   get controller(): SupervisedNode | undefined {
     const voters = this.#nodes.filter((node) => node.isController);
@@ -147,6 +152,16 @@ export class Snapshot {
     const offline = leaders.findIndex((id) => !isLed(id));
     if (offline < 0) return this.#disagreement(leadersIn);
     return new Pending(`${nameOf({ topic, partition: offline })} has no running leader.`);
+  }
+
+  /** Returns null if each broker that can catch up has applied the metadata up to `offset`. */
+  checkApplied(offset: number): Pending | null {
+    const behind = this.connectedBrokers.find(
+      (node) => node.acceptsCalls && (this.#views.get(node)?.offset ?? -1) < offset,
+    );
+    return behind === undefined
+      ? null
+      : new Pending(`Node ${behind.id} does not have the latest metadata yet.`);
   }
 
   /** Returns null if the node serves: it is ready, and every broker lists it in its metadata. */

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { LedgerFault } from "../../lab/ledger/source.ts";
+import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { AffectedNodes, InputOf, Operations, OutputOf } from "../api/operations.ts";
@@ -33,6 +34,7 @@ import { checkApi } from "./request-fault.ts";
 import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "./request-gate.ts";
 import { ScenarioQueue } from "./scenario-queue.ts";
+import { SecurityOperations } from "./security.ts";
 import { idsOf, nodeWithId, Selection } from "./selectors.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Deadline, Pending, within } from "./wait.ts";
@@ -61,6 +63,7 @@ interface Launch {
 /** The operations on one cluster. `Cluster` and `ClusterNode` document what they do. */
 export class Supervisor implements Operations {
   readonly nodes: NodeList;
+  readonly security: ClusterLayout["security"];
   /** The URL of the control API. It is empty until that has started. */
   controlUrl = "";
   readonly #host: SupervisorHost;
@@ -74,6 +77,7 @@ export class Supervisor implements Operations {
   });
   readonly #faults = new FaultRegistry(this.#history);
   readonly #requestFaults: RequestFaults;
+  readonly #securityOperations: SecurityOperations;
   readonly #gate: RequestGate;
   readonly #scenarios: ScenarioQueue;
   readonly #mutations = new KeyedMutex();
@@ -83,6 +87,8 @@ export class Supervisor implements Operations {
     this.#host = host;
     this.#dataDir = cluster.dataDir;
     this.#profile = cluster.profile;
+    this.security = cluster.security;
+    this.#securityOperations = new SecurityOperations(cluster.security, this.#history);
     this.#ledger = new ClusterLedger(cluster.dataDir, spec.ledger);
     this.#requestFaults = new RequestFaults({ registry: this.#faults, dataDir: cluster.dataDir });
     const listeners: NodeListeners = {
@@ -132,6 +138,7 @@ export class Supervisor implements Operations {
       controlUrl: this.controlUrl,
       dataDir: this.#dataDir,
       profile: this.#profile,
+      security: this.security?.info ?? { protocol: "PLAINTEXT", mechanism: null, users: [] },
       ...infoOf(this.nodes),
     };
   }
@@ -146,13 +153,14 @@ export class Supervisor implements Operations {
     return this.#history.faults;
   }
 
-  /** Waits for the nodes of a new cluster, creates the topics that are missing, and waits until it is healthy. */
+  /** Waits for the nodes of a new cluster, creates its users and topics, and waits until it is healthy. */
   async bootstrap(topics: ClusterSpec["topics"] = {}, deadline: Deadline): Promise<void> {
     await this.#waitUntilServing(this.nodes, deadline);
     const { partitions } = await this.#snapshot();
     const admin = new Admin(() => this.#snapshotWhileUp(this.nodes), deadline);
     await Promise.all([
       admin.createInternalTopics(),
+      this.#securityOperations.bootstrap(admin),
       ...Object.entries(topics)
         .filter(([name]) => partitions.every(({ topic }) => topic !== name))
         .map(([name, options]) => admin.createTopic(name, options)),
@@ -166,13 +174,24 @@ export class Supervisor implements Operations {
     return Promise.resolve(this.currentInfo);
   }
 
+  credentials(): Promise<OutputOf<"credentials">> {
+    return Promise.resolve(this.security?.credentials ?? { ca: null, users: [] });
+  }
+
+  async clientConfig(input: InputOf<"clientConfig">): Promise<OutputOf<"clientConfig">> {
+    return clientConfigOf(this.currentInfo, await this.credentials(), input);
+  }
+
   async status(): Promise<ClusterStatus> {
     return this.#statusOf(await this.#snapshot());
   }
 
   async waitUntilHealthy(options: WaitOptions): Promise<ClusterStatus> {
     const attempt = async () => ifHealthy(await this.#snapshot());
-    return this.#statusOf(await this.#deadline(options).until("a healthy cluster", attempt));
+    const deadline = this.#deadline(options);
+    const snapshot = await deadline.until("a healthy cluster", attempt);
+    await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
+    return this.#statusOf(snapshot);
   }
 
   async findNode({ node, ...options }: InputOf<"findNode">): Promise<NodeInfo> {
@@ -200,7 +219,7 @@ export class Supervisor implements Operations {
       startMs: this.#ledger.startMs,
       profile: this.#profile,
       nodeIds: this.nodes.map(({ id }) => id),
-      brokers: this.nodes.map(({ id, address }) => ({ nodeId: id, ...address })),
+      brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
       faults,
       timeoutMs: deadline.remainingMs,
       options,
@@ -278,6 +297,7 @@ export class Supervisor implements Operations {
     return this.#forEach(nodes, async (node) => {
       await node.kill();
       node.wipe();
+      this.#securityOperations.onWipe();
       this.#history.add("wipe-disk", `The disk of node ${node.id} was wiped`, [node]);
     });
   }
@@ -301,6 +321,7 @@ export class Supervisor implements Operations {
         .filter(({ node, advertisedAddress }) => node.info.advertisedAddress !== advertisedAddress)
         .flatMap(({ node }) => (node.hasProcess ? node : []));
       for (const { node, advertisedAddress } of changes) node.configure({ advertisedAddress });
+      await Promise.all(changes.map(({ node }) => node.renewCertificate()));
       await this.#respawn(outdated);
       return outdated;
     });
@@ -336,6 +357,36 @@ export class Supervisor implements Operations {
       this.#history.add("rebalance", `Group ${group} was made to rebalance`);
       return admin.rebalance(group);
     });
+    return {};
+  }
+
+  expireSessions({
+    nodes = ["all"],
+    user,
+  }: InputOf<"expireSessions">): Promise<OutputOf<"expireSessions">> {
+    return this.#mutate(nodes, async (selection) => ({
+      count: await this.#securityOperations.expireSessions(this.#brokersIn(selection, nodes), user),
+    }));
+  }
+
+  rotateCertificate({
+    nodes = ["all"],
+    to = "valid",
+  }: InputOf<"rotateCertificate">): Promise<AffectedNodes> {
+    return this.#mutate(nodes, async (selection) => {
+      const brokers = this.#brokersIn(selection, nodes);
+      await this.#securityOperations.rotateCertificate(brokers, to);
+      return infoOf(brokers);
+    });
+  }
+
+  async grantAcl(acl: InputOf<"grantAcl">): Promise<OutputOf<"grantAcl">> {
+    await this.#administer(acl, (admin) => this.#securityOperations.grantAcl(admin, acl));
+    return {};
+  }
+
+  async revokeAcl(acl: InputOf<"revokeAcl">): Promise<OutputOf<"revokeAcl">> {
+    await this.#administer(acl, (admin) => this.#securityOperations.revokeAcl(admin, acl));
     return {};
   }
 
@@ -481,6 +532,9 @@ export class Supervisor implements Operations {
     };
     const nodes = await this.#mutate(selectors, spawn, deadline);
     if (wait) await this.#waitUntilServing(nodes, deadline);
+    if (wait && nodes.some(({ isBroker }) => isBroker)) {
+      await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
+    }
     return infoOf(nodes);
   }
 
@@ -557,6 +611,12 @@ export class Supervisor implements Operations {
   async #checkTopic({ api, topic, partition = 0 }: RequestMatch): Promise<void> {
     if (topic === undefined || api === "CreateTopics" || api === "Metadata") return;
     (await this.#snapshot()).findPartition({ topic, partition });
+  }
+
+  #brokersIn(selection: Selection, selectors: readonly NodeSelector[]): NodeList {
+    return selection
+      .many(selectors, ({ isBroker }) => isBroker)
+      .map(({ id }) => this.#brokerWithId(id));
   }
 
   #brokerWithId(id: number): SupervisedNode {

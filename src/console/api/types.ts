@@ -1,4 +1,5 @@
 // The console's views of a cluster. All are plain JSON. Times are milliseconds since the Unix epoch.
+import type { SecurityInfo } from "../../cluster/api/security.ts";
 import type { ClusterStatus, NodeRole, NodeState } from "../../cluster/api/types.ts";
 import type { LedgerFault } from "../../lab/ledger/source.ts";
 
@@ -8,6 +9,8 @@ export interface Session {
   readonly hasControlApi: boolean;
   /** The `host:port` of each broker through which the server finds the cluster. */
   readonly bootstrapServers: readonly string[];
+  /** Present for a test cluster. */
+  readonly security?: SecurityInfo;
 }
 
 /** The state of the server's connection to the cluster. The server reconnects by itself. */

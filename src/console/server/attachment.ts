@@ -3,6 +3,7 @@ import { type Clock, delay } from "../../base/clock.ts";
 import { ClusterError } from "../../cluster/api/errors.ts";
 import type { SendRequest } from "../../cluster/live-topic.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
+import type { ConnectionSecurity } from "../../cluster/tcp-client.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
 import type { PartitionSummary } from "../api/types.ts";
 import { type Address, KafkaClient } from "./kafka/client.ts";
@@ -14,9 +15,9 @@ import type { Sample, SampledTopic } from "./monitor/sample.ts";
 /** The cluster that a console shows. */
 export interface Target {
   readonly bootstrapServers: readonly Address[];
-  readonly isTls: boolean;
+  readonly security: ConnectionSecurity;
   /** Present for a test cluster. It knows the nodes' processes, their fsynced offsets and the faults. */
-  readonly supervisor?: Pick<Supervisor, "nodes" | "activeFaults" | "faultHistory">;
+  readonly supervisor?: Pick<Supervisor, "nodes" | "currentInfo" | "activeFaults" | "faultHistory">;
 }
 
 const CLIENT_ID = "holdfast-console";
@@ -33,19 +34,19 @@ export class Attachment {
   readonly #clients: Readonly<Record<"read" | "change", KafkaClient>>;
 
   constructor(clock: Clock, target: Target) {
-    const { bootstrapServers, isTls, supervisor } = target;
+    const { bootstrapServers, security, supervisor } = target;
     this.clock = clock;
     this.target = target;
     this.#clients = {
       // In a test cluster, reading must not use up a request fault or count as the application's in an audit.
       read: new KafkaClient(clock, {
         clientId: supervisor === undefined ? CLIENT_ID : SUPERVISOR_CLIENT_ID,
-        isTls,
+        security,
         timeoutMs: READ_TIMEOUT_MS,
       }),
       change: new KafkaClient(clock, {
         clientId: CLIENT_ID,
-        isTls,
+        security,
         timeoutMs: CHANGE_TIMEOUT_MS + READ_TIMEOUT_MS,
       }),
     };

@@ -5,6 +5,7 @@ import { parse } from "../../cluster/api/schemas.ts";
 import type { ControlOptions } from "../../cluster/api/types.ts";
 import { type HttpServer, inputOf, startHttpServer } from "../../cluster/control/http.ts";
 import { startControlServer } from "../../cluster/control/server.ts";
+import { addTokenEndpoint } from "../../cluster/control/token-endpoint.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
 import {
   type ConsoleInput,
@@ -67,16 +68,22 @@ export async function startConsoleServer(
   return closingWith(cluster, server);
 }
 
-/** Serves a test cluster's control API and its console on one port. */
+/** Serves a test cluster's control API, console and token endpoint on one port. */
 export async function startClusterServer(
   supervisor: Supervisor,
   options: ControlOptions,
 ): Promise<HttpServer> {
+  const { security } = supervisor;
   const bootstrapServers = supervisor.nodes.flatMap((node) => (node.isBroker ? node.address : []));
-  const cluster = new Attachment(new SystemClock(), { bootstrapServers, isTls: false, supervisor });
-  const server = await startControlServer(supervisor, options, (app) =>
-    addRoutes(app, cluster, pagesDirectory()),
-  );
+  const cluster = new Attachment(new SystemClock(), {
+    bootstrapServers,
+    security: security?.supervisorConnection ?? {},
+    supervisor,
+  });
+  const server = await startControlServer(supervisor, options, (app) => {
+    addRoutes(app, cluster, pagesDirectory());
+    if (security?.info.mechanism === "oauthbearer") addTokenEndpoint(app, security);
+  });
   return closingWith(cluster, server);
 }
 

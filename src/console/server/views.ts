@@ -29,6 +29,7 @@ export function viewsOf(cluster: Attachment) {
       Promise.resolve({
         hasControlApi: target.supervisor !== undefined,
         bootstrapServers: bootstrapServersOf(cluster),
+        ...(target.supervisor && { security: target.supervisor.currentInfo.security }),
       }),
     activeFaults: () =>
       Promise.resolve(target.supervisor?.activeFaults ?? { links: [], faults: [] }),

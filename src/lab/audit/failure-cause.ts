@@ -16,6 +16,9 @@ export function faultBehindFailure(
   const onConnection = cluster.requestFault(producers.lastFaultIdOn(send.connectionId));
   if (send.error === null && onConnection && DISCONNECTING_FAULTS.has(onConnection.kind))
     return onConnection;
+  if (send.error?.endsWith("AUTHORIZATION_FAILED") === true) {
+    return cluster.lastFault(["revoke-acl", "deny-acl"], -Infinity, send.resultMs);
+  }
   return isRetriable(send) ? cluster.faultBehind(send.nodeId, send.resultMs) : null;
 }
 

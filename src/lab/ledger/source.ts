@@ -83,7 +83,8 @@ export interface LedgerFault {
    * - Of a node: `kill`, `power-off`, `stop`, `pause`, `wipe-disk`, `skew-clock`, and `crash` for an
    *   exit that no operation caused. A request fault that ends a node also adds one of these.
    * - Of the network: `partition-network`, `isolate`, `degrade`.
-   * - Without duration: `move-leader`, `move-coordinator`, `rebalance`.
+   * - Without duration: `move-leader`, `move-coordinator`, `rebalance`, `expire-sessions`,
+   *   `rotate-certificate`, `grant-acl`, `deny-acl`, `revoke-acl`.
    * - `disk-fault`, or the action of a request fault, such as `drop-response`. These are listed only
    *   if they had a hit, and start with the first.
    */

@@ -94,6 +94,10 @@ export interface NodeCalls {
   holdRequests(input: { readonly apis: readonly string[] }): null;
   releaseRequest(input: { readonly holdId: number }): null;
   skewClock(input: { readonly ms: number }): null;
+  /** Expires the SASL sessions of one user, or of all but `exemptUser`. Returns their number. */
+  expireSessions(input: { readonly user: string | null; readonly exemptUser: string }): number;
+  /** Reads the client listeners' key stores again. Returns the reason if that fails. */
+  reloadCertificates(input: null): string | null;
 }
 
 export type NodeCallName = keyof NodeCalls;

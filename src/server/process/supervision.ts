@@ -4,6 +4,7 @@ import { type HostedPartition, replicaOf } from "../../replica/hosted-topic.ts";
 import type { NodeAddress } from "../../rpc/faulty-rpc.ts";
 import { parseFaultRule } from "../../storage/disk/fault-file.ts";
 import type { Broker } from "../broker.ts";
+import { ConfigError } from "../config/error.ts";
 import { NO_LEADER } from "../metadata/image.ts";
 import { DiskFaults } from "./disk-faults.ts";
 import { LedgerWriter } from "./ledger.ts";
@@ -20,6 +21,8 @@ import {
 } from "./parent.ts";
 import { PeerFaults } from "./peer-faults.ts";
 import { RequestFaults } from "./request-faults.ts";
+
+type SecurityCallName = "expireSessions" | "reloadCertificates";
 
 type Handlers = {
   readonly [Name in NodeCallName]: (input: NodeCallInput<Name>) => NodeCallOutput<Name>;
@@ -56,7 +59,7 @@ export class Supervision {
     if (process.env[SUPERVISED_VARIABLE] !== "1" || process.send === undefined) return null;
     const supervision = new Supervision(logger);
     await new Promise<void>((onBegin) => {
-      const handlers = supervision.#handlers(onBegin);
+      const handlers = { ...supervision.#handlers(onBegin), ...supervision.#securityHandlers() };
       // The supervisor is our own program, so its messages need no validation.
       process.on("message", (call) => respond(handlers, call as NodeCall));
     });
@@ -73,7 +76,7 @@ export class Supervision {
     notifyParent({ kind: "ledger-opened" });
   }
 
-  #handlers(onBegin: () => void): Handlers {
+  #handlers(onBegin: () => void): Omit<Handlers, SecurityCallName> {
     return {
       begin: ({ nodes, ledger }) => {
         this.nodes = nodes;
@@ -128,6 +131,24 @@ export class Supervision {
       skewClock: ({ ms }) => {
         this.clock.skewMs = ms;
         return null;
+      },
+    };
+  }
+
+  #securityHandlers(): Pick<Handlers, SecurityCallName> {
+    return {
+      expireSessions: ({ user, exemptUser }) =>
+        this.#broker?.expireSessions(({ name }) =>
+          user === null ? name !== exemptUser : name === user,
+        ) ?? 0,
+      reloadCertificates: () => {
+        try {
+          this.#broker?.tls?.reload();
+          return null;
+        } catch (error) {
+          if (!(error instanceof ConfigError)) throw error;
+          return error.message;
+        }
       },
     };
   }

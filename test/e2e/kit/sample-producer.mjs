@@ -1,5 +1,6 @@
 // An application for the tests of `holdfast run`. It sends records one at a time, and ignores errors.
 import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import kafkajs from "kafkajs";
@@ -20,8 +21,15 @@ for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => (stopSignal
 const child = values.child ? spawn("sleep", ["3600"], { stdio: "inherit" }) : null;
 child?.unref();
 
+const { env } = process;
 const producer = new kafkajs.Kafka({
-  brokers: process.env.KAFKA_BOOTSTRAP_SERVERS.split(","),
+  brokers: env.KAFKA_BOOTSTRAP_SERVERS.split(","),
+  ssl: env.KAFKA_SSL_CA_LOCATION && { ca: readFileSync(env.KAFKA_SSL_CA_LOCATION) },
+  sasl: env.KAFKA_SASL_MECHANISM && {
+    mechanism: env.KAFKA_SASL_MECHANISM,
+    username: env.KAFKA_SASL_USERNAME,
+    password: env.KAFKA_SASL_PASSWORD,
+  },
   logLevel: kafkajs.logLevel.NOTHING,
 }).producer({ retry: { retries: Number(values.retries), maxRetryTime: 500 } });
 await producer.connect();

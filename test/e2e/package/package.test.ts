@@ -91,10 +91,12 @@ describe("the library", () => {
   test("a TypeScript program compiles and runs as an ES module and as CommonJS", async () => {
     const source = `
       import { ClusterError, createBroker, startCluster, type Cluster } from "holdfast";
+      import { Kafka } from "kafkajs";
 
       export async function usesTypes(cluster: Cluster): Promise<number> {
         // @ts-expect-error: the types are not \`any\`.
         await cluster.injectRequestFault({ action: "explode" });
+        new Kafka(cluster.clientConfig("kafkajs"));
         await using own = await startCluster({ topics: { orders: { partitions: 3 } } });
         return (await own.leaderOf("orders", 0)).pid;
       }
@@ -141,8 +143,8 @@ describe("the library", () => {
   });
 
   test.each([
-    ["vitest", ["run"], /Tests +4 passed \(4\)/],
-    ["jest", [], /Tests: +4 passed, 4 total/],
+    ["vitest", ["run"], /Tests +5 passed \(5\)/],
+    ["jest", [], /Tests: +5 passed, 5 total/],
   ])("works in %s: timers, shared cluster, matcher, createBroker", async (runner, args, passed) => {
     expect(await runTests("runners", "npx", ["--no", runner, ...args])).toMatch(passed);
   });
@@ -154,6 +156,7 @@ describe("the examples", () => {
     ["jest", /Tests: +1 passed, 1 total/],
     ["node-test", /pass 1\n/],
     ["exactly-once", /pass 1\n/],
+    ["security", /pass 1\n/],
   ])("%s passes", async (name, passed) => {
     expect(await runTests(await project.copyExample(name), "npm", ["test"])).toMatch(passed);
   });

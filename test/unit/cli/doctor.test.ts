@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { checkAdvertised, checkBootstrap } from "../../../src/cli/doctor/diagnosis.ts";
 import { type Address, probe, type ProbeResult } from "../../../src/cli/doctor/probe.ts";
 
-const PLAINTEXT = { isTls: false, timeoutMs: 60_000 };
+const PLAINTEXT = { security: {}, timeoutMs: 60_000 };
 
 async function addressOf(server: Server): Promise<Address> {
   server.on("connection", (socket: Socket) => socket.on("error", () => undefined));
@@ -42,7 +42,7 @@ describe("probe", () => {
 
   test("gives up on a server that never responds", async () => {
     const address = await addressOf(createServer((socket) => socket.resume()));
-    expect(await probe(address, { isTls: false, timeoutMs: 500 })).toEqual({ kind: "silent" });
+    expect(await probe(address, { security: {}, timeoutMs: 500 })).toEqual({ kind: "silent" });
   });
 
   test("reports a refused connection", async () => {
@@ -55,7 +55,10 @@ describe("probe", () => {
   });
 
   test("verifies the certificate with --tls", async () => {
-    const result = await probe(await addressOf(tlsServer()), { ...PLAINTEXT, isTls: true });
+    const result = await probe(await addressOf(tlsServer()), {
+      ...PLAINTEXT,
+      security: { tls: {} },
+    });
     expect(result).toEqual({ kind: "tls-failed", cause: "UNABLE_TO_VERIFY_LEAF_SIGNATURE" });
   });
 });

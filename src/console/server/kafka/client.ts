@@ -1,7 +1,8 @@
 import { type Clock, schedulePeerTimeout } from "../../../base/clock.ts";
 import { ClusterError } from "../../../cluster/api/errors.ts";
 import type { SendRequest } from "../../../cluster/live-topic.ts";
-import { TcpClient } from "../../../cluster/tcp-client.ts";
+import { AuthenticationError } from "../../../cluster/sasl-client.ts";
+import { type ConnectionSecurity, TcpClient } from "../../../cluster/tcp-client.ts";
 import { type Api, APIS } from "../../../protocol/apis.ts";
 
 /** The address of a broker. */
@@ -18,7 +19,7 @@ export interface Broker {
 
 export interface KafkaClientOptions {
   readonly clientId: string;
-  readonly isTls: boolean;
+  readonly security: ConnectionSecurity;
   /** The time limit of a request, including the time to connect. */
   readonly timeoutMs: number;
 }
@@ -99,7 +100,10 @@ export class KafkaClient {
       const reason = aborter.signal.aborted ? `timed out after ${timeoutMs} ms` : reasonOf(cause);
       aborter.abort();
       if (cause instanceof ClusterError) throw cause;
-      const message = `The broker at ${name} did not respond to ${api.name} (${reason}).`;
+      const message =
+        cause instanceof AuthenticationError
+          ? `Cannot authenticate to the broker at ${name} (${reason}).`
+          : `The broker at ${name} did not respond to ${api.name} (${reason}).`;
       throw new ClusterError("TIMEOUT", message, { cause });
     } finally {
       timer.cancel();
@@ -108,8 +112,14 @@ export class KafkaClient {
   }
 
   async #connect({ host, port }: Address, aborter: AbortController): Promise<Connection> {
-    const { clientId, isTls } = this.#options;
-    const client = await TcpClient.connect({ host, port, clientId, isTls, signal: aborter.signal });
+    const { clientId, security } = this.#options;
+    const client = await TcpClient.connect({
+      host,
+      port,
+      clientId,
+      security,
+      signal: aborter.signal,
+    });
     const { apiKeys } = await client.request(APIS.apiVersions, 0, {});
     const maxVersions = new Map(apiKeys.map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
     return { client, maxVersions, aborter };

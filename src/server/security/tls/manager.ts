@@ -13,7 +13,7 @@ import { isSingleNodeCluster, tlsListenerOf } from "../../config/quorum.ts";
 import { listenerPrefixOf, type TlsConfig, tlsConfigOf } from "../../config/tls.ts";
 import { versionsAndCiphersOf } from "./cipher-suites.ts";
 import { parseMappingRules, type PrincipalMapper } from "./principal-mapper.ts";
-import { type Keystore, loadKeystore, loadTruststore } from "./stores.ts";
+import { loadKeystore, loadTruststore, pemOf } from "./stores.ts";
 import { subjectOf } from "./subject.ts";
 
 /** The loaded TLS config of one client listener. */
@@ -178,11 +178,6 @@ function peerTlsOf(brokerConfig: BrokerConfig): RpcTls | null {
     createSecureContext({ key, cert });
     return { authorities, certificateChain: cert, privateKey: key };
   });
-}
-
-function pemOf({ privateKey, certificate, issuers }: Keystore): { key: string; cert: string } {
-  const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
-  return { key, cert: [certificate, ...issuers].join("") };
 }
 
 /** What `openssl x509 -addtrust clientAuth` appends to a certificate. */

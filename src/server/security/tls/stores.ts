@@ -2,6 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import forge from "node-forge";
 import { must } from "../../../base/assert.ts";
 import { ConfigError } from "../../config/error.ts";
+import type { TLS_STORE_KEYS } from "../../config/keys-tls.ts";
 import { readStoreFile, type TlsConfig } from "../../config/tls.ts";
 
 // Loads keystores and truststores: PEM, inline or in a file (KIP-651), and PKCS12. The content
@@ -15,6 +16,9 @@ export interface Keystore {
   readonly issuers: readonly X509Certificate[];
 }
 
+/** The configs that locate and unlock the stores of a listener or a client. */
+type StoreConfig = Pick<TlsConfig, Exclude<keyof typeof TLS_STORE_KEYS, `${string}.type`>>;
+
 interface StoreEntries {
   readonly keys: readonly KeyObject[];
   readonly certificates: readonly X509Certificate[];
@@ -26,7 +30,7 @@ const DER_SEQUENCE = 0x30;
 const PEM_BLOCK = /-----BEGIN ([A-Z ]+)-----([A-Za-z0-9+/=\s]*)-----END \1-----/g;
 
 /** Loads the first key that has a certificate. Throws ConfigError. */
-export function loadKeystore(config: TlsConfig): Keystore {
+export function loadKeystore(config: StoreConfig): Keystore {
   const { keys, certificates } = keystoreEntries(config);
   for (const privateKey of keys) {
     const certificate = certificates.find((each) => each.checkPrivateKey(privateKey));
@@ -40,7 +44,7 @@ export function loadKeystore(config: TlsConfig): Keystore {
 }
 
 /** Loads the trusted certificates, of which there is at least one. Throws ConfigError. */
-export function loadTruststore(config: TlsConfig): readonly X509Certificate[] {
+export function loadTruststore(config: StoreConfig): readonly X509Certificate[] {
   const { keys, certificates } = truststoreEntries(config);
   // If a keystore doubles as the truststore, Java does not trust the issuers in a key's chain unless
   // they are also entries of their own. The issuer might be a public CA.
@@ -52,7 +56,16 @@ export function loadTruststore(config: TlsConfig): readonly X509Certificate[] {
   return trusted;
 }
 
-function keystoreEntries(config: TlsConfig): StoreEntries {
+/** Returns the key and the certificate chain as Node's TLS options take them. */
+export function pemOf({ privateKey, certificate, issuers }: Keystore): {
+  key: string;
+  cert: string;
+} {
+  const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+  return { key, cert: [certificate, ...issuers].join("") };
+}
+
+function keystoreEntries(config: StoreConfig): StoreEntries {
   const path = config["ssl.keystore.location"];
   const key = config["ssl.keystore.key"];
   const chain = config["ssl.keystore.certificate.chain"];
@@ -70,7 +83,7 @@ function keystoreEntries(config: TlsConfig): StoreEntries {
   );
 }
 
-function truststoreEntries(config: TlsConfig): StoreEntries {
+function truststoreEntries(config: StoreConfig): StoreEntries {
   const path = config["ssl.truststore.location"];
   const inline = config["ssl.truststore.certificates"];
   const fromPem = (text: string): StoreEntries => ({

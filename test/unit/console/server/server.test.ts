@@ -37,7 +37,7 @@ beforeAll(async () => {
   await writeFile(join(folder, "secret"), "secret");
   await once(webServer.listen(0, "127.0.0.1"), "listening");
   const { port } = webServer.address() as AddressInfo;
-  const target = { bootstrapServers: [{ host: "127.0.0.1", port }], isTls: false };
+  const target = { bootstrapServers: [{ host: "127.0.0.1", port }], security: {} };
   server = await startConsoleServer(target, { token: TOKEN }, folder);
 });
 

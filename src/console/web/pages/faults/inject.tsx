@@ -1,6 +1,7 @@
 import { Card } from "../../components/card.tsx";
 import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Facts } from "../../components/facts.tsx";
+import { useCluster } from "../../data/cluster.ts";
 import { DISK_FAULT } from "./disk-fault.tsx";
 import type { FaultForm } from "./fault-form.ts";
 import {
@@ -16,8 +17,11 @@ import {
   WIPE_DISK,
 } from "./forms.tsx";
 import { REQUEST_FAULT } from "./request-fault.tsx";
+import { securityFormsOf } from "./security.tsx";
 
 export function InjectCard() {
+  const { security } = useCluster();
+  const securityForms = security === undefined ? [] : securityFormsOf(security);
   return (
     <Card title="Inject">
       <div class="inject">
@@ -25,6 +29,7 @@ export function InjectCard() {
           facts={{
             Network: <Buttons forms={[PARTITION_NETWORK, DEGRADE]} />,
             Clients: <Buttons forms={[REQUEST_FAULT, REBALANCE, ADVERTISE]} />,
+            ...(securityForms.length > 0 && { Security: <Buttons forms={securityForms} /> }),
             Leaders: <Buttons forms={[MOVE_LEADER, MOVE_COORDINATOR]} />,
             Disks: <Buttons forms={[DISK_FAULT, WIPE_DISK]} />,
             Nodes: <Buttons forms={[SKEW_CLOCK, RECONFIGURE, CLOSE]} />,

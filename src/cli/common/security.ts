@@ -1,0 +1,88 @@
+// The options that secure a new cluster, and the ways to hand its credentials to an application.
+import { readFileSync } from "node:fs";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { SASL_MECHANISMS } from "../../cluster/api/security-names.ts";
+import type { SaslMechanism, SecurityInfo, SecurityOptions } from "../../cluster/api/security.ts";
+import { securityFilesOf } from "../../cluster/security/files.ts";
+
+/** The values of the options that `addSecurityOptions` adds. */
+export interface SecurityFlags {
+  readonly tls?: boolean;
+  readonly mutualTls?: boolean;
+  readonly sasl?: SaslMechanism;
+  readonly security?: SecurityOptions;
+}
+
+type Properties = Readonly<Record<string, string>>;
+
+/** Adds the security options. None takes a password, because `ps` and the report show the command line. */
+export function addSecurityOptions(command: Command): Command {
+  return command
+    .option("--tls", "Require TLS, with generated certificates")
+    .option("--mutual-tls", "Require TLS and a client certificate")
+    .addOption(
+      new Option("--sasl <mechanism>", "Require SASL authentication").choices(SASL_MECHANISMS),
+    )
+    .option("--security <file>", "A JSON file with tls, sasl, users and acls", readSecurityFile);
+}
+
+/** Returns the option `security` of `startCluster`. The flags override the file. */
+export function securityOf({
+  tls,
+  mutualTls,
+  sasl,
+  security,
+}: SecurityFlags): SecurityOptions | undefined {
+  if ((tls ?? mutualTls ?? sasl) === undefined) return security;
+  return {
+    ...security,
+    tls: mutualTls === true ? "mutual" : (tls ?? security?.tls),
+    sasl: sasl ?? security?.sasl,
+  };
+}
+
+/** Returns a text such as "SASL_SSL, SCRAM-SHA-512, users: app". */
+export function securityText({ protocol, mechanism, users }: SecurityInfo): string {
+  const names = users.length === 0 ? [] : `users: ${users.join(" ")}`;
+  return [protocol, mechanism?.toUpperCase() ?? [], names].flat().join(", ");
+}
+
+/** Replaces the PEM texts in a user's librdkafka config by paths, so that each value fits on a line. */
+export function withFilePaths(config: Properties, dataDir: string, user = ""): Properties {
+  const files = securityFilesOf(dataDir);
+  const paths: Properties = {
+    "ssl.ca.pem": files.ca,
+    "ssl.certificate.pem": files.certificate(user),
+    "ssl.key.pem": files.key(user),
+  };
+  return Object.fromEntries(
+    Object.entries(config).map(([key, value]) => [
+      key.replace(/\.pem$/, ".location"),
+      paths[key] ?? value,
+    ]),
+  );
+}
+
+/** Turns a config into environment variables: `sasl.username` becomes `KAFKA_SASL_USERNAME`. */
+export function environmentOf(config: Properties): Properties {
+  return Object.fromEntries(
+    Object.entries(config).map(([key, value]) => [
+      `KAFKA_${key.toUpperCase().replaceAll(".", "_")}`,
+      value,
+    ]),
+  );
+}
+
+/** Checks only the syntax. The cluster checks the rest. */
+function readSecurityFile(path: string): object {
+  let value: unknown;
+  try {
+    value = JSON.parse(readFileSync(path, "utf8"));
+  } catch (error) {
+    // The message of a syntax error quotes the file, which may hold passwords.
+    if (!(error instanceof SyntaxError))
+      throw new InvalidArgumentError(`Cannot read it (${String(error)}).`);
+  }
+  if (typeof value === "object" && value !== null) return value;
+  throw new InvalidArgumentError('Expected a file with a JSON object, such as {"tls": true}.');
+}

@@ -1,0 +1,42 @@
+// Builders of schemas whose errors list the valid choices.
+import * as z from "zod";
+
+/** An input object. A misspelled property is an error that lists the valid ones. */
+export function input<Shape extends z.ZodRawShape>(shape: Shape) {
+  const names = Object.keys(shape);
+  const hint = names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
+  return z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === "unrecognized_keys"
+        ? `unknown option ${quoted(issue.keys[0])}; ${hint}`
+        : undefined,
+  });
+}
+
+/** One of a list of names. Any other value is an error that lists them. */
+export function oneOf<const Name extends string>(what: string, names: readonly Name[]) {
+  return z.enum(names, { error: (issue) => unknownName(what, issue.input, names) });
+}
+
+/** Objects that differ by their property `key`. An unknown value of it is an error that lists the valid ones. */
+export function variants<const Options extends readonly [z.ZodObject, ...z.ZodObject[]]>(
+  key: string,
+  names: readonly string[],
+  options: Options,
+) {
+  return z.discriminatedUnion(key, options, {
+    error: ({ input: value }) =>
+      typeof value === "object" && value !== null
+        ? unknownName(key, Reflect.get(value, key), names)
+        : undefined,
+  });
+}
+
+export function unknownName(what: string, value: unknown, names: readonly string[]): string {
+  const problem = value === undefined ? `missing ${what}` : `unknown ${what} ${quoted(value)}`;
+  return `${problem}; the choices are ${names.join(", ")}`;
+}
+
+function quoted(value: unknown): string {
+  return JSON.stringify(value);
+}

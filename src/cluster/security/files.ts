@@ -1,0 +1,20 @@
+import { join } from "node:path";
+
+/** The paths in the folder `security` of a cluster's data directory, which only its owner can read. */
+export function securityFilesOf(dataDir: string) {
+  const folder = join(dataDir, "security");
+  return {
+    folder,
+    /** The options and all secrets, from which a later cluster starts. */
+    secrets: join(folder, "secrets.json"),
+    /** The broker configs with passwords. On a command line, every user of the machine could read them. */
+    brokerProperties: join(folder, "broker.properties"),
+    ca: join(folder, "ca.pem"),
+    jwks: join(folder, "jwks.json"),
+    keystore: (nodeId: number) => join(folder, `node-${nodeId}.pem`),
+    certificate: (user: string) => join(folder, `user-${user}.pem`),
+    key: (user: string) => join(folder, `user-${user}.key`),
+  };
+}
+
+export type SecurityFiles = ReturnType<typeof securityFilesOf>;
