@@ -15,6 +15,8 @@ export const FEATURES = {
   ],
   admin: ["Admin", "Creates, describes and deletes topics"],
   failover: ["Failover", "Loses and duplicates no record when one of three nodes is killed"],
+  tls: ["TLS", "Produces and consumes over TLS and mutual TLS, through a leader kill"],
+  sasl: ["SASL", "Does so with PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER"],
 } as const;
 
 export type Feature = keyof typeof FEATURES;
