@@ -37,7 +37,7 @@ interface Handshake {
 export class TlsAcceptor {
   readonly #tls: ListenTls;
   readonly #clock: Clock;
-  /** One server per context, so that no session is resumed after the truststore has changed. */
+  /** One server per context. A reload creates a new context. */
   readonly #servers = new WeakMap<TlsContext, Server>();
   /** The handshakes in progress, by `addressKeyOf`. */
   readonly #handshakes = new Map<string, Handshake>();
@@ -74,10 +74,13 @@ export class TlsAcceptor {
   }
 
   #createServer({ clientAuth, ...options }: TlsContext): Server {
+    // A resumed session skips certificate verification and gets a new ticket, so a client could keep
+    // its principal forever after its certificate has expired. Without tickets, Node resumes nothing.
+    const noResumption = clientAuth === "none" ? 0 : constants.SSL_OP_NO_TICKET;
     return createServer({
       requestCert: clientAuth !== "none",
       rejectUnauthorized: clientAuth === "required",
-      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION | noResumption,
       dhparam: "auto",
       ...options,
     })

@@ -138,11 +138,12 @@ describe.each(["TLSv1.2", "TLSv1.3"] as const)("client certificates with %s", (m
     await untilOpen(0);
   });
 
-  test("a resumed session keeps its principal, until its CA is no longer trusted", async () => {
+  test("every new connection must present a valid one, even if it offers an earlier session", async () => {
     const { port, tls } = await serve({ "ssl.client.auth": "required" });
     const first = tlsClient(port, { maxVersion, ...CLIENT }).resume();
     const [session] = (await once(first, "session")) as [Buffer];
-    expect(await principalOf(tlsClient(port, { maxVersion, session }))).toBe("CN=Alice");
+    expect(await principalOf(tlsClient(port, { maxVersion, session }))).toBeNull();
+    expect(await principalOf(tlsClient(port, { maxVersion, session, ...CLIENT }))).toBe("CN=Alice");
     const { cert } = await createAuthority();
     tls.update(new Map([["listener.name.ssl.ssl.truststore.certificates", cert]]));
     expect(await principalOf(tlsClient(port, { maxVersion, session, ...CLIENT }))).toBeNull();
