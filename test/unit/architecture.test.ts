@@ -91,8 +91,12 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
     module: /^(node:)?child_process$/,
     files: /^src\/(cluster\/|cli\/)/,
   },
-  { module: /^(node:)?http$/, files: /^src\/(server\/http\/limited-server\.ts|cluster\/)/ },
-  { module: /^(node:)?(worker_threads|cluster|dgram|https|http2)$/, files: /^$/ },
+  {
+    module: /^(node:)?http$/,
+    files: /^src\/(server\/(http\/limited-server|security\/sasl\/jwks)\.ts|cluster\/)/,
+  },
+  { module: /^(node:)?https$/, files: /^src\/server\/security\/sasl\/jwks\.ts$/ },
+  { module: /^(node:)?(worker_threads|cluster|dgram|http2)$/, files: /^$/ },
   { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },
   { module: /^protobufjs/, files: /^src\/rpc\/protobuf\.ts$/ },
 ];

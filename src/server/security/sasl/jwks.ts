@@ -1,13 +1,17 @@
-import { readFile } from "node:fs/promises";
+import { createReadStream } from "node:fs";
+import { get as httpGet, type IncomingMessage } from "node:http";
+import { get as httpsGet } from "node:https";
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
-import type { Clock, Timer } from "../../../base/clock.ts";
+import { type Clock, delay, type Timer } from "../../../base/clock.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { ConfigError } from "../../config/error.ts";
 import type { JwksConfig } from "../../config/sasl.ts";
 
 /** Min interval between reloads. Any client can cause one, by naming an unknown key. */
 export const MIN_RELOAD_INTERVAL_MS = 1_000;
-const FETCH_TIMEOUT_MS = 5_000;
+const LOAD_TIMEOUT_MS = 5_000;
+/** Max size of a key set. A key with its certificate chain has a few KiB. */
+const MAX_JWKS_BYTES = 1024 * 1024;
 
 export interface JwksDependencies {
   readonly clock: Clock;
@@ -24,6 +28,7 @@ export class Jwks {
   readonly #config: JwksConfig;
   #keys: JWTVerifyGetKey;
   #reloading = Promise.resolve();
+  #reloadAborter: AbortController | null = null;
   /** The earliest time of the next reload. Infinity while one is in progress. */
   #nextReloadMs = -Infinity;
   #timer: Timer | null = null;
@@ -41,14 +46,14 @@ export class Jwks {
     const deadlineMs = clock.nowMs() + config.maxRetryBackoffMs;
     for (let backoffMs = Math.max(1, config.retryBackoffMs); ; backoffMs *= 2) {
       try {
-        return new Jwks(dependencies, config, await loadKeys(config.url));
+        return new Jwks(dependencies, config, await loadKeys(config.url, clock));
       } catch (error) {
         if (config.url.protocol === "file:" || clock.nowMs() + backoffMs > deadlineMs) {
           const problem = describeFailure(config.url, error);
           throw new ConfigError(`${problem}. Check sasl.oauthbearer.jwks.endpoint.url.`);
         }
       }
-      await new Promise<void>((resolve) => void clock.after(backoffMs, resolve));
+      await delay(clock, backoffMs);
     }
   }
 
@@ -65,6 +70,7 @@ export class Jwks {
 
   async close(): Promise<void> {
     this.#timer?.cancel();
+    this.#reloadAborter?.abort("the broker is shutting down");
     await this.#reloading;
   }
 
@@ -86,8 +92,9 @@ export class Jwks {
     const { clock, logger } = this.#dependencies;
     const { url } = this.#config;
     this.#nextReloadMs = Infinity;
+    this.#reloadAborter = new AbortController();
     try {
-      this.#keys = await loadKeys(url);
+      this.#keys = await loadKeys(url, clock, this.#reloadAborter);
     } catch (error) {
       logger.warn({}, `${describeFailure(url, error)}; keeping the previous keys`);
     }
@@ -95,25 +102,56 @@ export class Jwks {
   }
 }
 
-async function loadKeys(url: URL): Promise<JWTVerifyGetKey> {
-  const text = url.protocol === "file:" ? await readFile(url, "utf8") : await download(url);
-  // Safe: createLocalJWKSet validates the shape.
-  return createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
+async function loadKeys(
+  url: URL,
+  clock: Clock,
+  aborter = new AbortController(),
+): Promise<JWTVerifyGetKey> {
+  const { signal } = aborter;
+  const timer = clock.after(LOAD_TIMEOUT_MS, () =>
+    aborter.abort(`timed out after ${LOAD_TIMEOUT_MS} ms`),
+  );
+  try {
+    const stream =
+      url.protocol === "file:" ? createReadStream(url, { signal }) : await download(url, signal);
+    // Safe: createLocalJWKSet validates the shape.
+    return createLocalJWKSet(JSON.parse(await readText(stream)) as JSONWebKeySet);
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error;
+  } finally {
+    timer.cancel();
+  }
 }
 
-async function download(url: URL): Promise<string> {
-  // A redirect is not followed, because it could lead from HTTPS to HTTP.
-  const options = { redirect: "manual", signal: AbortSignal.timeout(FETCH_TIMEOUT_MS) } as const;
-  // oxlint-disable-next-line no-restricted-globals -- The simulator never runs OAUTHBEARER.
-  const response = await fetch(url, options);
-  const text = await response.text();
-  if (!response.ok) throw new Error(`HTTP status ${response.status}`);
-  return text;
+/** Returns the body of a URL. A redirect is not followed, because it could lead from HTTPS to HTTP. */
+async function download(url: URL, signal: AbortSignal): Promise<IncomingMessage> {
+  const get = url.protocol === "https:" ? httpsGet : httpGet;
+  const options = { signal, agent: false, headers: { "user-agent": "holdfast" } };
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    // Without the "upgrade" listener, status 101 would raise no event that settles the promise.
+    get(url, options, resolve).on("upgrade", resolve).on("error", reject);
+  });
+  if (response.statusCode === 200) return response;
+  response.destroy();
+  throw new Error(`HTTP status ${response.statusCode}`);
+}
+
+async function readText(stream: AsyncIterable<Buffer>): Promise<string> {
+  const chunks = [];
+  let byteCount = 0;
+  for await (const chunk of stream) {
+    byteCount += chunk.length;
+    if (byteCount > MAX_JWKS_BYTES) throw new Error(`it is larger than ${MAX_JWKS_BYTES} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
 }
 
 /** Omits the URL's query, and the content that a SyntaxError quotes. Either may hold a secret. */
 function describeFailure({ protocol, host, pathname }: URL, error: unknown): string {
-  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+  // If a host has several addresses, Node reports their errors in one that has no message.
+  const cause = error instanceof AggregateError ? error.errors : error;
   const reason = cause instanceof SyntaxError ? "it is not JSON" : String(cause);
   return `Cannot load the JWKS from ${protocol}//${host}${pathname} (${reason})`;
 }

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Jwks, MIN_RELOAD_INTERVAL_MS } from "../../../../../src/server/security/sasl/jwks.ts";
 import { oauthBearerMechanism } from "../../../../../src/server/security/sasl/oauthbearer.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
@@ -13,10 +13,12 @@ const REFRESH_MS = 60_000;
 const [oldKey, newKey] = [new TokenIssuer("old"), new TokenIssuer("new")];
 
 async function setUp() {
-  const endpoint = { status: 200, body: oldKey.jwks, requestCount: 0 };
+  const endpoint = { status: 200, body: oldKey.jwks, stalls: false, requestCount: 0 };
   const server = createServer((_request, response) => {
     endpoint.requestCount += 1;
-    response.writeHead(endpoint.status, { connection: "close", location: "/" }).end(endpoint.body);
+    response.writeHead(endpoint.status, { connection: "close", location: "/" });
+    if (endpoint.stalls) response.write(endpoint.body);
+    else response.end(endpoint.body);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
@@ -24,17 +26,19 @@ async function setUp() {
     `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys?key=${SECRET}`,
   );
   const [clock, logger] = [new ManualClock(), new RecordingLogger()];
+  const opened: Jwks[] = [];
   const open = async (maxRetryBackoffMs = 0) => {
     const config = { url, refreshMs: REFRESH_MS, retryBackoffMs: 100, maxRetryBackoffMs };
-    const { keyFor } = await Jwks.open({ clock, logger }, config);
+    const jwks = await Jwks.open({ clock, logger }, config);
+    opened.push(jwks);
     const jwt = { audiences: [], issuer: null, subjectClaim: "client", clockSkewSeconds: 0 };
-    const exchange = oauthBearerMechanism(jwt, { clock, keyFor });
+    const exchange = oauthBearerMechanism(jwt, { clock, keyFor: jwks.keyFor });
     return async (issuer: TokenIssuer, aud?: string) => {
       const step = await exchange(bearerMessage(issuer.token({ client: "app", aud })));
       return step.kind === "success" && step.user === "app";
     };
   };
-  return { endpoint, clock, logger, open };
+  return { endpoint, clock, logger, open, opened };
 }
 
 test("an unknown key causes a reload, at a limited rate", async () => {
@@ -60,11 +64,30 @@ test("keeps the keys through an outage, and then drops a withdrawn one", async (
   await until(async () => !(await accepts(oldKey)), "the old key is rejected");
 });
 
+test.each(["timed out", "shutting down"])("abandons a stalled reload: %s", async (reason) => {
+  const { endpoint, clock, logger, open, opened } = await setUp();
+  const accepts = await open();
+  endpoint.stalls = true;
+  const waiting = accepts(newKey);
+  await until(() => endpoint.requestCount === 2, "the reload has started");
+  expect(await accepts(oldKey)).toBe(true);
+  await (reason === "timed out" ? clock.advance(5_000) : opened[0]!.close());
+  expect(await waiting).toBe(false);
+  expect(logger.lines[0]?.message).toContain(reason);
+});
+
+test("stops reading an endless response", async () => {
+  const { endpoint, open } = await setUp();
+  Object.assign(endpoint, { stalls: true, body: " ".repeat(2 * 1024 * 1024) });
+  await expect(open()).rejects.toThrow("larger than 1048576 bytes");
+});
+
 test("retries at startup", async () => {
   const { endpoint, clock, open } = await setUp();
   endpoint.status = 503;
+  const after = vi.spyOn(clock, "after");
   const opening = open(1_000);
-  await until(() => clock.pendingCount > 0, "the first attempt has failed");
+  await until(() => after.mock.calls.some(([ms]) => ms === 100), "the first attempt has failed");
   endpoint.status = 200;
   await clock.advance(100);
   expect(await (await opening)(oldKey)).toBe(true);
