@@ -9,13 +9,6 @@ import { RequestMeter } from "./request-meter.ts";
 /** The longest throttle time that fits the protocol's int32. */
 const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
-/** The requests that precede authentication, when the client's user is not known yet. */
-const EXEMPT_APIS: ReadonlySet<number> = new Set([
-  APIS.apiVersions.key,
-  APIS.saslHandshake.key,
-  APIS.saslAuthenticate.key,
-]);
-
 /** Enforces the client quotas on one broker (KIP-13, KIP-124). */
 export class ClientQuotas {
   readonly produce: QuotaManager;
@@ -58,8 +51,9 @@ export class ClientQuotas {
     requestBytes: number,
     connection: ConnectionInfo,
   ): RequestMeter | undefined {
-    if (this.#quotas.size === 0) return undefined;
-    if (EXEMPT_APIS.has(apiKey) || clientId === this.#exemptClientId) return undefined;
+    if (this.#quotas.size === 0 || clientId === this.#exemptClientId) return undefined;
+    // A client that has not authenticated must not use up the quota of the client id that it claims.
+    if (connection.sasl?.isAuthenticated === false) return undefined;
     const bucketOf = (manager: QuotaManager) =>
       manager.bucketOf(connection.principal.name, clientId ?? "");
     const produce = apiKey === APIS.produce.key ? bucketOf(this.produce) : null;

@@ -237,6 +237,17 @@ test("a throttled client gets its response at once, and is muted until the throt
   expect(await run(produce(client))).toMatchObject({ throttleTimeMs: 0 });
 });
 
+test("ApiVersions does not escape the request quota", async () => {
+  const { run, connect, clock, broker } = await startBroker("request_percentage", {
+    "quota.window.num": "1",
+  });
+  const [first, second] = await run(Promise.all([connect(), connect()]));
+  slowDownProduce({ broker, clock });
+  await run(produce(first));
+  const { throttleTimeMs } = await run(second.request(APIS.apiVersions, 2, {}));
+  expect(throttleTimeMs).toBeGreaterThan(0);
+});
+
 test("a response without a throttle time field is sent unchanged", async () => {
   const { run, connect, clock, broker } = await startBroker("request_percentage", {
     "quota.window.num": "1",
