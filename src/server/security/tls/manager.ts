@@ -43,7 +43,9 @@ export class TlsManager {
   static open(config: BrokerConfig, logger: Logger): TlsManager {
     const names = clientListenerNames(config, usesTls);
     const listeners = new Map(names.map((name) => [name, load(config, name, listenerTlsOf)]));
-    return new TlsManager(config, logger, listeners, peerTlsOf(config));
+    const peer = peerTlsOf(config);
+    if (peer !== null) warnAboutSharedAuthorities(config, listeners, logger);
+    return new TlsManager(config, logger, listeners, peer);
   }
 
   private constructor(
@@ -178,6 +180,28 @@ function peerTlsOf(brokerConfig: BrokerConfig): RpcTls | null {
     createSecureContext({ key, cert });
     return { authorities, certificateChain: cert, privateKey: key };
   });
+}
+
+/**
+ * Kafka authorizes requests between nodes with ACLs, so its configs often have one truststore for all
+ * listeners. Holdfast accepts every certificate that the controller listener trusts as a node's.
+ */
+function warnAboutSharedAuthorities(
+  config: BrokerConfig,
+  listeners: ReadonlyMap<string, ListenerTls>,
+  logger: Logger,
+): void {
+  const peerName = must(tlsListenerOf(config), "the controller listener must use TLS");
+  const peerAnchors = load(config, peerName, loadTruststore).map(trustAnchorOf);
+  for (const [listenerName, { context }] of listeners) {
+    if (!context.ca.some((anchor) => peerAnchors.includes(anchor))) continue;
+    logger.warn(
+      { listenerName },
+      `Listeners ${listenerName} and ${peerName} trust the same CA, so a client that can reach the peer port ` +
+        "can use its certificate to act as a node and bypass all ACLs. Give the nodes a CA of their own " +
+        `in ${listenerPrefixOf(peerName)}ssl.truststore.location.`,
+    );
+  }
 }
 
 /** What `openssl x509 -addtrust clientAuth` appends to a certificate. */

@@ -8,6 +8,7 @@ import { LayeredConfig } from "../../../../../src/server/config/layers.ts";
 import { overriddenConfigNotice } from "../../../../../src/server/config/notices.ts";
 import { TlsManager } from "../../../../../src/server/security/tls/manager.ts";
 import { loadKeystore, loadTruststore } from "../../../../../src/server/security/tls/stores.ts";
+import { RecordingLogger } from "../../support/recording-logger.ts";
 import { AUTHORITY, CLIENT, INLINE_STORES, type Properties, resolve, SERVER } from "./fixtures.ts";
 
 const pathOf = (name: string) => join(import.meta.dirname, "testdata", name);
@@ -153,6 +154,20 @@ describe("TLS between nodes", () => {
     expect(open(plaintext).peer).toBeNull();
     expect(resolve(plaintext).notices[0]?.message).toContain("neither encrypted nor authenticated");
     expect(resolve(secured).notices).toEqual([]);
+  });
+
+  test("warns if the certificate of a client would be accepted as a node's", () => {
+    const logOf = (properties: Properties) => {
+      const logger = new RecordingLogger();
+      TlsManager.open(resolve({ ...secured, ...properties }).config, logger);
+      return logger.lines.map(({ message }) => message).join("");
+    };
+    const mutual = { "ssl.client.auth": "required" };
+    expect(logOf(mutual)).toContain("SSL and CONTROLLER trust the same CA");
+    expect(logOf({})).toBe("");
+    expect(
+      logOf({ ...mutual, "listener.name.controller.ssl.truststore.certificates": SERVER.cert }),
+    ).toBe("");
   });
 
   test("uses the same stores as client listeners, unless the controller listener has its own", () => {
