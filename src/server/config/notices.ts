@@ -58,6 +58,10 @@ export function overriddenConfigNotice(layers: LayeredConfig): string | null {
 /** Returns the warning for an unknown key, with a suggestion if it looks like a typo. */
 function unknownKeyMessage({ key, where }: Setting): string {
   const nearest = nearestKey(key);
+  // Without its backslashes, each line of a PEM private key is parsed as the name of a config.
+  if (nearest === null && !key.includes(".")) {
+    return `Ignoring unknown config (${where}). If a value spans lines, end all but the last with a backslash.`;
+  }
   const hint = nearest === null ? "" : `; did you mean ${nearest}?`;
   return `Ignoring unknown config ${key} (${where})${hint}`;
 }

@@ -219,6 +219,11 @@ describe("config from environment variables", () => {
     expect(loadedBy(without).config["num.partitions"]).toBe(2);
   });
 
+  test("does not log a name that may be a line of a private key", () => {
+    const { notices } = loadedBy(readCommandLine(["--override", "MIGHAgEAMBMGByqGSM49=="], {}));
+    expect(notices[0]?.message).toContain("Ignoring unknown config (--override)");
+  });
+
   test("names the variable in errors and warnings", () => {
     expect(readCommandLine([], { KAFKA_NUM_PARTITIONS: "x" })).toEqual({
       kind: "exit",
