@@ -5,6 +5,7 @@ import type { BrokerConfig, BrokerValues } from "./keys.ts";
 import { SASL_KEYS } from "./keys-sasl.ts";
 import { clientListenerNames, usesSasl } from "./listeners.ts";
 import { SCRAM_MECHANISMS, type ScramMechanism } from "./scram.ts";
+import { listenerPrefixOf } from "./tls.ts";
 import { ConfigValueError } from "./types.ts";
 
 /** The validated SASL config of one listener. */
@@ -83,7 +84,7 @@ class ScopedConfig {
   constructor(config: BrokerConfig, listenerName: string, mechanism?: string) {
     this.listenerName = listenerName;
     this.#config = config;
-    const prefix = `listener.name.${listenerName.toLowerCase()}.`;
+    const prefix = listenerPrefixOf(listenerName);
     this.#prefixes =
       mechanism === undefined ? [prefix] : [`${prefix}${mechanism.toLowerCase()}.`, prefix];
   }
@@ -139,7 +140,7 @@ function passwordsOf(
     .filter(([option]) => option.startsWith("user_"))
     .map(([option, password]) => [option.slice("user_".length), password] as const);
   if (users.length > 0) return new Map(users);
-  const key = `listener.name.${listenerName.toLowerCase()}.plain.sasl.jaas.config`;
+  const key = `${listenerPrefixOf(listenerName)}plain.sasl.jaas.config`;
   throw new ConfigError(
     `Listener ${listenerName} enables PLAIN but has no users; JAAS files are not read. ` +
       `Set ${key} (${environmentVariableOf(key)}) to: ` +
