@@ -106,7 +106,7 @@ export const LISTENER_KEYS = {
   "listener.security.protocol.map": perBroker(
     string(
       "SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT",
-      "The security protocol of each listener, as NAME:PROTOCOL. Client listeners must use PLAINTEXT; the controller listener may also use SSL. If not set, and no listener is named SSL, SASL_SSL or SASL_PLAINTEXT, controller listeners use PLAINTEXT.",
+      "The security protocol of each listener, as NAME:PROTOCOL. A controller listener must use PLAINTEXT or SSL. If not set, and no listener is named SSL, SASL_SSL or SASL_PLAINTEXT, controller listeners use PLAINTEXT.",
     ),
   ),
   "inter.broker.listener.name": optionalString(
