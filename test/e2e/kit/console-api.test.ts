@@ -32,6 +32,7 @@ describe("the console of a test cluster", () => {
   test("shows the nodes and the quorum", async () => {
     expect(await api.call("session", {})).toEqual({
       hasControlApi: true,
+      security: { protocol: "PLAINTEXT", mechanism: null, users: [] },
       bootstrapServers: cluster.brokers,
     });
     await api.until("overview", {}, (overview) => {
