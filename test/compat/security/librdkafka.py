@@ -21,7 +21,9 @@ class Driver:
                 raise KafkaException(errors[0])
 
     def open(self, config):
-        config = {**json.loads(config), "reconnect.backoff.max.ms": 200}
+        # With sparse connections, a librdkafka 2.16 producer that has only a retry queued sometimes learns of
+        # the new leader but does not connect to it for minutes.
+        config = {**json.loads(config), "reconnect.backoff.max.ms": 200, "enable.sparse.connections": False}
         self.values = []
         self.producer = Producer({**config, "enable.idempotence": True})
         self.consumer = Consumer({**config, "group.id": NAME, "auto.offset.reset": "earliest"})
