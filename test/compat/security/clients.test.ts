@@ -19,6 +19,8 @@ import { readMetrics } from "../../support/metrics.ts";
 import { until } from "../../support/until.ts";
 import { type ConfigSource, type SecuredClient, startClients } from "./clients.ts";
 
+// The clients kafkajs, librdkafka, java and franz-go share one three-node cluster per security mode.
+
 /** It needs escaping in JAAS, in properties files and in HTTP Basic authentication. */
 const users = { shop: 'p\\a"s s:w,o=r+d;%41é' };
 
@@ -41,7 +43,7 @@ let cluster: Cluster;
 beforeAll(() => void (clients = startClients()));
 afterAll(() => Promise.all(clients.map(async (client) => client.exit?.())));
 
-describe.each(modes)("%s", (mode, security, feature) => {
+describe.each(modes)("%s", (_mode, security, feature) => {
   beforeAll(async () => {
     cluster = await startCluster({
       security,
@@ -60,7 +62,7 @@ describe.each(modes)("%s", (mode, security, feature) => {
     });
   }
 
-  test(`produces and consumes with ${mode} through a leader kill`, async () => {
+  test("produces and consumes through a leader kill", async () => {
     const sent: string[] = [];
     const echo = async (): Promise<void> => {
       const value = `record-${sent.length}`;
