@@ -13,6 +13,7 @@ import { isOnlyVoter } from "./config/quorum.ts";
 import { listenersOf } from "./config/config.ts";
 import type { GroupCoordinatorOptions } from "./group/coordinator.ts";
 import type { ConfigValidationContext } from "./controller/alter-configs.ts";
+import { consumerProtocolOptionsOf } from "./group/shard/consumer-options.ts";
 import type { BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import type { MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
 import type { NodeMetadataOptions, QuorumOptions } from "./node-metadata.ts";
@@ -65,6 +66,7 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
 
 export function groupOptionsOf(config: BrokerConfig): GroupCoordinatorOptions {
   return {
+    consumer: consumerProtocolOptionsOf(config),
     minSessionTimeoutMs: config["group.min.session.timeout.ms"],
     maxSessionTimeoutMs: config["group.max.session.timeout.ms"],
     maxSize: config["group.max.size"],

@@ -307,6 +307,7 @@ class NodeBroker implements Broker {
         logger,
         offload,
         partitionCount: () => partitionCountOf(metadata.image, GROUP_METADATA_TOPIC),
+        image: () => metadata.image,
       },
       groupOptionsOf(this.#config),
     );

@@ -20,6 +20,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < faults, metrics < http < ledger < . < process",
   "src/server/security": ". < acl, sasl, tls",
   "src/server/api": ". < handlers",
+  "src/server/group": "shard < assignors, classic < consumer < .",
   "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",
   "src/sim": "runtime < clients < cluster < workloads",

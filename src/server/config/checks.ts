@@ -20,6 +20,7 @@ const RETENTION_TIMES = [
 export function validateValues(values: BrokerValues): BrokerValues {
   checkNotGreater(values, "group.min.session.timeout.ms", "group.max.session.timeout.ms");
   checkNotGreater(values, "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms");
+  checkConsumerProtocol(values);
   const key = RETENTION_TIMES.find((each) => values[each] !== null);
   if (key !== undefined && numberOf(values[key]) === 0) {
     throw new ConfigError(`${key}=0: must be at least 1, or negative to retain records forever`);
@@ -38,6 +39,23 @@ export function checkDirectoriesNotEmpty(given: ReadonlyMap<string, Setting>): v
   throw new ConfigError(
     `${setting.key} (${setting.where}) is empty. Set it to a data directory, or remove it to use the default.`,
   );
+}
+
+function checkConsumerProtocol(values: BrokerValues): void {
+  for (const name of ["heartbeat.interval", "session.timeout", "assignment.interval"] as const) {
+    checkNotGreater(values, `group.consumer.min.${name}.ms`, `group.consumer.${name}.ms`);
+    checkNotGreater(values, `group.consumer.${name}.ms`, `group.consumer.max.${name}.ms`);
+  }
+  const intervalMs = values["group.consumer.heartbeat.interval.ms"];
+  const timeoutMs = values["group.consumer.session.timeout.ms"];
+  if (intervalMs >= timeoutMs) {
+    throw new ConfigError(
+      `group.consumer.heartbeat.interval.ms=${intervalMs} must be less than group.consumer.session.timeout.ms=${timeoutMs}`,
+    );
+  }
+  if (values["group.consumer.assignors"].length === 0) {
+    throw new ConfigError("group.consumer.assignors is empty. List uniform, range or both.");
+  }
 }
 
 function checkNotGreater(values: BrokerValues, lower: ConfigKey, upper: ConfigKey): void {

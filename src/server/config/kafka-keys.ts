@@ -130,33 +130,6 @@ const TRANSACTIONS = {
   }),
 };
 
-const CONSUMER_GROUPS = keys("the KIP-848 consumer group protocol is not supported yet", {
-  "group.consumer.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
-  "group.consumer.assignors": list("uniform,range"),
-  "group.consumer.heartbeat.interval.ms": int(5000, { min: 1 }),
-  "group.consumer.max.assignment.interval.ms": int(15000, { min: 0 }),
-  "group.consumer.max.heartbeat.interval.ms": int(15000, { min: 1 }),
-  "group.consumer.max.session.timeout.ms": int(60000, { min: 1 }),
-  "group.consumer.max.size": int(2147483647, { min: 1 }),
-  "group.consumer.migration.policy": anyCase("bidirectional", [
-    "DISABLED",
-    "DOWNGRADE",
-    "UPGRADE",
-    "BIDIRECTIONAL",
-  ]),
-  "group.consumer.min.assignment.interval.ms": int(0, { min: 0 }),
-  "group.consumer.min.heartbeat.interval.ms": int(5000, { min: 1 }),
-  "group.consumer.min.session.timeout.ms": int(45000, { min: 1 }),
-  "group.consumer.regex.refresh.interval.ms": internal(int(600000, { min: 10000 })),
-  "group.consumer.session.timeout.ms": int(45000, { min: 1 }),
-  "group.coordinator.rebalance.protocols": list("classic,consumer,streams", "", [
-    "consumer",
-    "classic",
-    "share",
-    "streams",
-  ]),
-});
-
 const STREAMS_GROUPS = keys("streams groups are not supported yet", {
   "group.streams.assignment.interval.ms": clusterWide(int(1000, { min: 0 })),
   "group.streams.heartbeat.interval.ms": int(5000, { min: 1 }),
@@ -362,7 +335,6 @@ export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> 
   ...METRICS,
   ...QUOTAS,
   ...TRANSACTIONS,
-  ...CONSUMER_GROUPS,
   ...STREAMS_GROUPS,
   ...SHARE_GROUPS,
   ...TLS,

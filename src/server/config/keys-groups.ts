@@ -1,4 +1,4 @@
-import { int, long, short } from "./spec.ts";
+import { anyCase, clusterWide, int, internal, list, long, short } from "./spec.ts";
 
 // Configs for consumer groups and their committed offsets.
 
@@ -21,7 +21,82 @@ export const GROUP_KEYS = {
   "group.max.size": int(
     2147483647,
     { min: 1 },
-    "The maximum number of members in a consumer group.",
+    "The maximum number of members in a classic group.",
+  ),
+  "group.coordinator.rebalance.protocols": list(
+    "classic,consumer,streams",
+    "The enabled group protocols. Omit consumer to disable KIP-848. The other entries have no effect.",
+    ["consumer", "classic", "share", "streams"],
+  ),
+  "group.consumer.heartbeat.interval.ms": int(
+    5000,
+    { min: 1 },
+    "The heartbeat interval that the coordinator gives to members of KIP-848 groups.",
+  ),
+  "group.consumer.min.heartbeat.interval.ms": int(
+    5000,
+    { min: 1 },
+    "The minimum for group.consumer.heartbeat.interval.ms and for a group's override of it.",
+  ),
+  "group.consumer.max.heartbeat.interval.ms": int(
+    15000,
+    { min: 1 },
+    "The maximum for group.consumer.heartbeat.interval.ms and for a group's override of it.",
+  ),
+  "group.consumer.session.timeout.ms": int(
+    45000,
+    { min: 1 },
+    "How long a member of a KIP-848 group may go without a heartbeat before it is removed.",
+  ),
+  "group.consumer.min.session.timeout.ms": int(
+    45000,
+    { min: 1 },
+    "The minimum for group.consumer.session.timeout.ms and for a group's override of it.",
+  ),
+  "group.consumer.max.session.timeout.ms": int(
+    60000,
+    { min: 1 },
+    "The maximum for group.consumer.session.timeout.ms and for a group's override of it.",
+  ),
+  "group.consumer.assignment.interval.ms": clusterWide(
+    int(1000, { min: 0 }, "The minimum time between two target assignments of a KIP-848 group."),
+  ),
+  "group.consumer.min.assignment.interval.ms": int(
+    0,
+    { min: 0 },
+    "The minimum for group.consumer.assignment.interval.ms and for a group's override of it.",
+  ),
+  "group.consumer.max.assignment.interval.ms": int(
+    15000,
+    { min: 0 },
+    "The maximum for group.consumer.assignment.interval.ms and for a group's override of it.",
+  ),
+  "group.consumer.assignors": list(
+    "uniform,range",
+    "The assignors that members of KIP-848 groups may request. The first is the default. Custom assignors are not supported.",
+    [
+      "uniform",
+      "range",
+      "org.apache.kafka.coordinator.group.assignor.UniformAssignor",
+      "org.apache.kafka.coordinator.group.assignor.RangeAssignor",
+    ],
+  ),
+  "group.consumer.max.size": int(
+    2147483647,
+    { min: 1 },
+    "The maximum number of members in a KIP-848 group.",
+  ),
+  "group.consumer.migration.policy": anyCase(
+    "bidirectional",
+    ["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"],
+    "Whether a group with members may change from the classic protocol to KIP-848 (upgrade) and back (downgrade).",
+  ),
+  "group.consumer.regex.refresh.interval.ms": internal(
+    int(
+      600000,
+      { min: 10000 },
+      "How often regular expression subscriptions are matched again to pick up ACL changes.",
+    ),
   ),
   "offset.metadata.max.bytes": int(
     4096,

@@ -17,6 +17,7 @@ import {
   type FeatureRange,
   LOST_DIRECTORY,
   type MetadataImage,
+  GROUP_VERSION_FEATURE,
   TRANSACTION_VERSION_FEATURE,
   UNASSIGNED_DIRECTORY,
 } from "../metadata/image.ts";
@@ -62,6 +63,7 @@ export function bootstrapCluster(
     { name: "metadata.version", featureLevel: METADATA_VERSION },
     { name: "eligible.leader.replicas.version", featureLevel: 1 },
     { name: TRANSACTION_VERSION_FEATURE, featureLevel: transactionVersion },
+    { name: GROUP_VERSION_FEATURE, featureLevel: 1 },
   ]
     .filter(({ featureLevel }) => featureLevel > 0)
     .map((feature) => metadataRecord("featureLevel", feature));

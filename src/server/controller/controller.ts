@@ -70,6 +70,7 @@ export const SUPPORTED_FEATURES = [
   { name: "kraft.version", minVersion: 0, maxVersion: KRAFT_VERSION },
   { name: "eligible.leader.replicas.version", minVersion: 0, maxVersion: 1 },
   { name: "transaction.version", minVersion: 0, maxVersion: 2 },
+  { name: "group.version", minVersion: 0, maxVersion: 1 },
 ] as const;
 
 /** Encodes a metadata record in the version that METADATA_VERSION requires. */

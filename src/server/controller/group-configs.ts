@@ -43,8 +43,8 @@ const AUTO_OFFSET_RESET: ConfigType<string> = {
 };
 
 /**
- * All group-level config keys of Kafka 4.3. They are stored and described, but the group protocols
- * that use them are not implemented yet.
+ * All group-level config keys of Kafka 4.3. Those of share and streams groups are stored and
+ * described, but have no effect.
  */
 export const GROUP_CONFIGS: Readonly<Record<string, GroupConfigSpec>> = {
   "consumer.assignment.interval.ms": bounded("consumer", "assignment.interval.ms", 0),
@@ -154,7 +154,10 @@ function bounded(protocol: string, rest: string, min: number): GroupConfigSpec {
     defaultText: null,
     min: `group.${protocol}.min.${rest}`,
     max: `group.${protocol}.max.${rest}`,
-    doc: `No effect: the ${protocol} group protocol is not implemented yet.`,
+    doc:
+      protocol === "consumer"
+        ? `Overrides group.consumer.${rest} for this group.`
+        : `No effect: the ${protocol} group protocol is not implemented yet.`,
   };
 }
 

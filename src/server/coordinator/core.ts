@@ -25,6 +25,8 @@ export type TimerChange<Command> =
       readonly kind: "schedule";
       readonly key: string;
       readonly delayMs: number;
+      /** Whether a running timer with this key is kept instead of restarted. Default: false. */
+      readonly keepsExisting?: boolean;
       readonly command: Command;
     }
   | { readonly kind: "cancel"; readonly key: string };

@@ -43,8 +43,11 @@ export class ShardTimers<Command> {
 
   apply(changes: readonly TimerChange<Command>[]): void {
     for (const change of changes) {
-      if (change.kind === "schedule") this.#schedule(change.key, change.delayMs, change.command);
-      else this.#cancel(change.key);
+      if (change.kind !== "schedule") {
+        this.#cancel(change.key);
+      } else if (change.keepsExisting !== true || !this.#timers.has(change.key)) {
+        this.#schedule(change.key, change.delayMs, change.command);
+      }
     }
   }
 

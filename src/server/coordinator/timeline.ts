@@ -174,3 +174,55 @@ export class TimelineMap<K, V> {
     if (this.#before.get(key)?.length === 0) this.#before.delete(key);
   }
 }
+
+/** A single immutable value with the same guarantees as a TimelineMap (Kafka's TimelineObject). */
+export class TimelineValue<V> {
+  readonly #map: TimelineMap<null, V>;
+  readonly #initial: V;
+
+  constructor(timeline: Timeline, initial: V) {
+    this.#map = new TimelineMap(timeline);
+    this.#initial = initial;
+  }
+
+  get(): V {
+    return this.#map.get(null) ?? this.#initial;
+  }
+
+  getCommitted(): V {
+    return this.#map.getCommitted(null) ?? this.#initial;
+  }
+
+  set(value: V): void {
+    this.#map.set(null, value);
+  }
+}
+
+/** The union of several sets, kept as reference counts that can be rolled back. */
+export class TimelineCounts<K> {
+  readonly #counts: TimelineMap<K, number>;
+
+  constructor(timeline: Timeline) {
+    this.#counts = new TimelineMap(timeline);
+  }
+
+  has(key: K): boolean {
+    return this.#counts.has(key);
+  }
+
+  keys(): IterableIterator<K> {
+    return this.#counts.keys();
+  }
+
+  /** Replaces one of the sets. An omitted set is empty. */
+  replace(before: ReadonlySet<K> = new Set(), after: ReadonlySet<K> = new Set()): void {
+    for (const key of before) if (!after.has(key)) this.#add(key, -1);
+    for (const key of after) if (!before.has(key)) this.#add(key, 1);
+  }
+
+  #add(key: K, by: 1 | -1): void {
+    const count = (this.#counts.get(key) ?? 0) + by;
+    if (count === 0) this.#counts.delete(key);
+    else this.#counts.set(key, count);
+  }
+}

@@ -57,6 +57,8 @@ export const SERVED_APIS: readonly Api[] = [
   APIS.unregisterBroker,
   APIS.describeTransactions,
   APIS.listTransactions,
+  APIS.consumerGroupHeartbeat,
+  APIS.consumerGroupDescribe,
   APIS.listConfigResources,
   APIS.describeTopicPartitions,
   APIS.addRaftVoter,

@@ -1,7 +1,7 @@
-import type { GroupRecord } from "./records.ts";
-import type { GroupsState } from "./state.ts";
-import type { GroupCommandContext } from "./command-context.ts";
-import { writeGroupRecord } from "./replay.ts";
+import type { GroupRecord } from "./shard/records.ts";
+import type { GroupsState } from "./shard/state.ts";
+import type { GroupCommandContext } from "./shard/command-context.ts";
+import { writeGroupRecord } from "./shard/replay.ts";
 
 /**
  * The budget of one cleanup command: max groups and offsets scanned, and approximate max bytes

@@ -4,17 +4,28 @@ import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { type Random, randomHyphenatedUuid } from "../../base/random.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
+import {
+  errorCode,
+  errorMessage,
+  type ErrorName,
+  KafkaError,
+} from "../../protocol/errors/kafka-error.ts";
 import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
 import type { HeartbeatRequest, HeartbeatResponse } from "../../protocol/messages/12-heartbeat.ts";
 import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
+import type { ConsumerGroupHeartbeatRequest } from "../../protocol/messages/68-consumer-group-heartbeat.ts";
 import { clientErrorName } from "../coordinator/errors.ts";
 import type { CoordinatorLog } from "../coordinator/log.ts";
+import { GROUP_VERSION_FEATURE, type MetadataImage } from "../metadata/image.ts";
 import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
 import type { TransactionMarker, VerifyWrite } from "../transaction/contract.ts";
+import { type ConsumerGroupDescription, describeConsumerGroup } from "./consumer/describe.ts";
+import { validateHeartbeat } from "./consumer/heartbeat-validation.ts";
+import { RegexResolver } from "./regex-resolver.ts";
 import type {
   Caller,
   CommitCommand,
+  ConsumerHeartbeatResult,
   GroupCommand,
   GroupResponses,
   LeaveCommand,
@@ -23,7 +34,7 @@ import type {
   TopicOffsets,
   TopicPartition,
   TransactionalCommitCommand,
-} from "./commands.ts";
+} from "./shard/commands.ts";
 import { GroupCore } from "./core.ts";
 import {
   describeGroup,
@@ -34,13 +45,14 @@ import {
   listGroups,
   listProgress,
 } from "./listing.ts";
-import type { GroupRecord } from "./records.ts";
-import type { GroupsState } from "./state.ts";
-import { type GroupOptions, joinError, syncError } from "./command-context.ts";
+import type { GroupRecord } from "./shard/records.ts";
+import type { GroupsState } from "./shard/state.ts";
+import { type GroupOptions, joinError, syncError } from "./shard/command-context.ts";
 import { findOffsets } from "./offsets.ts";
 import { coordinatorPartition } from "../coordinator/partition-for-key.ts";
 import { CoordinatorRuntime } from "../coordinator/runtime.ts";
 import type { ShardOptions } from "../coordinator/shard.ts";
+import { TopicCatalog } from "./shard/topic-catalog.ts";
 
 export interface GroupCoordinatorDependencies {
   readonly clock: Clock;
@@ -49,6 +61,7 @@ export interface GroupCoordinatorDependencies {
   readonly offload: Offload;
   /** Returns the partition count of __consumer_offsets, or null if the topic does not exist yet. */
   readonly partitionCount: () => number | null;
+  readonly image: () => MetadataImage;
 }
 
 export type GroupCoordinatorOptions = GroupOptions & ShardOptions;
@@ -64,7 +77,13 @@ export interface TransactionalCommitRequest extends Omit<TransactionalCommitComm
 /** The result of a group coordinator call: a value, or a Kafka error name. */
 export type GroupResult<T> =
   | { readonly error: null; readonly value: T }
-  | { readonly error: ErrorName };
+  | { readonly error: ErrorName; readonly message?: string };
+
+const CONSUMER_PROTOCOL_DISABLED = {
+  error: "UNSUPPORTED_VERSION",
+  message:
+    "The consumer group protocol is disabled. It needs the feature group.version=1, and consumer in group.coordinator.rebalance.protocols.",
+} as const;
 
 /** The errors with which a shard reports that it cannot run commands now. */
 const SHARD_UNAVAILABLE: ReadonlySet<ErrorName> = new Set([
@@ -83,6 +102,8 @@ export class GroupCoordinator {
   readonly #random: Random;
   readonly #options: GroupCoordinatorOptions;
   readonly #partitionCount: () => number | null;
+  readonly #image: () => MetadataImage;
+  readonly #regexes: RegexResolver;
   readonly #runtime: CoordinatorRuntime<GroupsState, GroupCommand, GroupRecord, GroupResponses>;
 
   constructor(dependencies: GroupCoordinatorDependencies, options: GroupCoordinatorOptions) {
@@ -90,9 +111,14 @@ export class GroupCoordinator {
     this.#random = dependencies.random;
     this.#partitionCount = dependencies.partitionCount;
     this.#options = options;
+    this.#image = dependencies.image;
+    this.#regexes = new RegexResolver({
+      ...dependencies,
+      store: (command) => this.#submit(command.groupId, command),
+    });
     this.#runtime = new CoordinatorRuntime(
       { ...dependencies, logger: dependencies.logger.child({ component: "group-coordinator" }) },
-      new GroupCore(options),
+      new GroupCore(options, new TopicCatalog(dependencies.image)),
       options,
     );
   }
@@ -173,6 +199,35 @@ export class GroupCoordinator {
     // only after loading.
     const isLoading = result.error === "COORDINATOR_LOAD_IN_PROGRESS";
     return heartbeatError(isLoading ? "NONE" : result.error);
+  }
+
+  /**
+   * Handles ConsumerGroupHeartbeat. A regular expression is resolved in the background, to the topics
+   * for which `mayDescribe` holds, and a later heartbeat delivers their partitions.
+   */
+  async consumerGroupHeartbeat(
+    request: ConsumerGroupHeartbeatRequest,
+    caller: Caller,
+    mayDescribe: (topic: string) => boolean,
+  ): Promise<GroupResult<ConsumerHeartbeatResult["response"]>> {
+    if (!this.#servesConsumerProtocol()) return CONSUMER_PROTOCOL_DISABLED;
+    const { groupId, memberEpoch, subscribedTopicRegex } = request;
+    try {
+      validateHeartbeat(request, caller.apiVersion, this.#options.consumer.assignors);
+      if (subscribedTopicRegex && memberEpoch >= 0) this.#regexes.validate(subscribedTopicRegex);
+    } catch (error) {
+      return failureOf(error);
+    }
+    const memberId = request.memberId || randomHyphenatedUuid(this.#random);
+    const result = await this.#submit(groupId, {
+      kind: "consumerHeartbeat",
+      request: { ...request, memberId },
+      caller,
+    });
+    if (result.error !== null) return result;
+    const { response, regexToResolve } = result.value;
+    if (regexToResolve !== null) this.#regexes.resolve(groupId, regexToResolve, mayDescribe);
+    return { error: null, value: response };
   }
 
   /** Handles LeaveGroup. Returns one result per member, in order. */
@@ -277,16 +332,26 @@ export class GroupCoordinator {
    * Handles DescribeGroups using the committed state. Returns one result per group, in order, with
    * null for a group that does not exist. As in Kafka, the empty group id is valid.
    */
-  async describeGroups(
+  describeGroups(
     groupIds: readonly string[],
   ): Promise<readonly GroupResult<GroupDescription | null>[]> {
-    const found: GroupResult<GroupDescription | null>[] = [];
-    const slice = new TimeSlice(this.#clock);
-    for (const groupId of groupIds) {
-      if (slice.isOver) await slice.next();
-      found.push(this.#read(groupId, (state) => describeGroup(state, groupId)));
-    }
-    return found;
+    return this.#mapInSlices(groupIds, (groupId) =>
+      this.#read(groupId, (state) => describeGroup(state, groupId)),
+    );
+  }
+
+  /** Handles ConsumerGroupDescribe using the committed state. Returns one result per group, in order. */
+  describeConsumerGroups(
+    groupIds: readonly string[],
+  ): Promise<readonly GroupResult<ConsumerGroupDescription>[]> {
+    const { assignors } = this.#options.consumer;
+    return this.#mapInSlices(groupIds, (groupId) => {
+      if (!this.#servesConsumerProtocol()) return CONSUMER_PROTOCOL_DISABLED;
+      if (groupId === "") return { error: "INVALID_GROUP_ID" };
+      return this.#read(groupId, (state) =>
+        describeConsumerGroup(state, groupId, this.#image(), assignors),
+      );
+    });
   }
 
   /**
@@ -317,7 +382,24 @@ export class GroupCoordinator {
 
   /** Closes the coordinator, failing all waiting requests with NOT_COORDINATOR. Idempotent. */
   close(): Promise<void> {
+    this.#regexes.close();
     return this.#runtime.close();
+  }
+
+  /** The feature stays at level 0 while a node runs a version that cannot load consumer groups. */
+  #servesConsumerProtocol(): boolean {
+    const level = this.#image().features.get(GROUP_VERSION_FEATURE) ?? 0;
+    return level >= 1 && this.#options.consumer.isEnabled;
+  }
+
+  async #mapInSlices<T>(groupIds: readonly string[], map: (groupId: string) => T): Promise<T[]> {
+    const results: T[] = [];
+    const slice = new TimeSlice(this.#clock);
+    for (const groupId of groupIds) {
+      if (slice.isOver) await slice.next();
+      results.push(map(groupId));
+    }
+    return results;
   }
 
   async #submit<Kind extends keyof GroupResponses>(
@@ -329,7 +411,7 @@ export class GroupCoordinator {
     try {
       return { error: null, value: await this.#runtime.submit<Kind>(partitionIndex, command) };
     } catch (error) {
-      return { error: clientErrorName(error) };
+      return failureOf(error);
     }
   }
 
@@ -339,9 +421,19 @@ export class GroupCoordinator {
     try {
       return { error: null, value: this.#runtime.read(partitionIndex, query) };
     } catch (error) {
-      return { error: clientErrorName(error) };
+      return failureOf(error);
     }
   }
+}
+
+/** Converts a KafkaError to a result, with its message if that explains a rejected request. */
+function failureOf(caught: unknown): GroupResult<never> {
+  const error = clientErrorName(caught);
+  const isRejection =
+    caught instanceof KafkaError && caught.errorName === error && !SHARD_UNAVAILABLE.has(error);
+  return isRejection && caught.message !== errorMessage(error)
+    ? { error, message: caught.message }
+    : { error };
 }
 
 function heartbeatError(error: ErrorName): HeartbeatResponse {

@@ -1,37 +1,52 @@
 import { unreachable } from "../../base/assert.ts";
-import { GroupDraft } from "./classic-group.ts";
+import { handleClassicRequest } from "./consumer/classic-members.ts";
+import { removeMembers } from "./consumer/downgrade.ts";
+import { GroupUpdate } from "./consumer/group-update.ts";
+import { consumerGroupHeartbeat } from "./consumer/heartbeat.ts";
+import { startMemberTimers } from "./consumer/members.ts";
+import { storeResolvedRegex } from "./consumer/subscriptions.ts";
+import { GroupDraft } from "./shard/classic-group.ts";
 import type { CoordinatorCore, HandleContext, CoordinatorResult } from "../coordinator/core.ts";
 import { deleteTopics, expireOffsets, scheduleExpiry } from "./expiry.ts";
-import type { GroupCommand, InternalCommand } from "./commands.ts";
+import type {
+  ClassicCommand,
+  ConsumerHeartbeatCommand,
+  GroupCommand,
+  InternalCommand,
+  RegexResolvedCommand,
+} from "./shard/commands.ts";
 import { deleteGroup, deleteOffsets } from "./deletion.ts";
-import { decodeGroupRecord, encodeGroupRecord, type GroupRecord } from "./records.ts";
-import { GroupsState } from "./state.ts";
-import { type GroupOptions, GroupCommandContext } from "./command-context.ts";
-import { joinGroup } from "./join-group.ts";
-import { expireMember, heartbeat, leaveGroup } from "./membership.ts";
+import { decodeGroupRecord, encodeGroupRecord, type GroupRecord } from "./shard/records.ts";
+import { GroupsState } from "./shard/state.ts";
+import { type GroupOptions, GroupCommandContext } from "./shard/command-context.ts";
+import { joinGroup } from "./classic/join-group.ts";
+import { expireMember, heartbeat, leaveGroup } from "./classic/membership.ts";
 import {
   commitOffsets,
   commitTransactionalOffsets,
   completeTransaction,
   findOffsets,
 } from "./offsets.ts";
-import { completeInitialJoin, completeJoin, prepareRebalance } from "./rebalance.ts";
-import { replayGroupRecord } from "./replay.ts";
+import { completeInitialJoin, completeJoin, prepareRebalance } from "./classic/rebalance.ts";
+import { replayGroupRecord } from "./shard/replay.ts";
 import type { Timeline } from "../coordinator/timeline.ts";
-import { expirePendingSync, failSync, syncGroup } from "./sync-group.ts";
+import { expirePendingSync, failSync, syncGroup } from "./classic/sync-group.ts";
+import type { TopicCatalog } from "./shard/topic-catalog.ts";
 
 type GroupCommandResult = CoordinatorResult<GroupCommand, GroupRecord>;
 type DraftCommand = Exclude<InternalCommand, { kind: "expireOffsets" | "deleteTopics" }>;
 
 /**
- * The group coordinator's state machine: the classic group protocol and committed offsets, with no
+ * The group coordinator's state machine: both group protocols and committed offsets, with no
  * I/O (Kafka's GroupCoordinatorShard).
  */
 export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, GroupRecord> {
   readonly #options: GroupOptions;
+  readonly #topics: TopicCatalog;
 
-  constructor(options: GroupOptions) {
+  constructor(options: GroupOptions, topics: TopicCatalog) {
     this.#options = options;
+    this.#topics = topics;
   }
 
   readonly createState = (timeline: Timeline): GroupsState => new GroupsState(timeline);
@@ -46,20 +61,8 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
     command: GroupCommand,
     handleContext: HandleContext,
   ): GroupCommandResult {
-    const context = new GroupCommandContext(this.#options, handleContext);
+    const context = new GroupCommandContext(this.#options, this.#topics, handleContext);
     switch (command.kind) {
-      case "join":
-        joinGroup(state, command, context);
-        break;
-      case "sync":
-        syncGroup(state, command, context);
-        break;
-      case "heartbeat":
-        heartbeat(state, command, context);
-        break;
-      case "leave":
-        leaveGroup(state, command, context);
-        break;
       case "commit":
         commitOffsets(state, command, context);
         break;
@@ -78,15 +81,21 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
       case "deleteOffsets":
         deleteOffsets(state, command, context);
         break;
+      case "expireOffsets":
+        expireOffsets(state, command.round, context);
+        break;
+      case "deleteTopics":
+        deleteTopics(state, command, context);
+        break;
       default:
-        handleInternalCommand(state, command, context);
+        handleMembershipCommand(state, command, context);
     }
     return context.result();
   }
 
   /** Starts a session timer for every loaded member, and schedules offset expiration. */
   onLoaded(state: GroupsState, handleContext: HandleContext): GroupCommandResult {
-    const context = new GroupCommandContext(this.#options, handleContext);
+    const context = new GroupCommandContext(this.#options, this.#topics, handleContext);
     for (const [groupId, group] of [...state.groups.entries()]) {
       for (const { memberId, sessionTimeoutMs } of group.members.values()) {
         context.renewSession(groupId, memberId, sessionTimeoutMs);
@@ -99,19 +108,52 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
         state.groups.set(groupId, draft);
       }
     }
+    for (const [, group] of state.consumerGroups.entries()) {
+      startMemberTimers(new GroupUpdate(state, context, group));
+    }
     scheduleExpiry(context);
     return context.result();
   }
 }
 
-function handleInternalCommand(
+function handleMembershipCommand(
   state: GroupsState,
-  command: InternalCommand,
+  command: ClassicCommand | ConsumerHeartbeatCommand | RegexResolvedCommand | DraftCommand,
   context: GroupCommandContext,
 ): void {
-  if (command.kind === "expireOffsets") expireOffsets(state, command.round, context);
-  else if (command.kind === "deleteTopics") deleteTopics(state, command, context);
-  else handleDraftCommand(state, command, context);
+  switch (command.kind) {
+    case "join":
+    case "sync":
+    case "heartbeat":
+    case "leave":
+      handleClassicCommand(state, command, context);
+      break;
+    case "consumerHeartbeat":
+      consumerGroupHeartbeat(state, command, context);
+      break;
+    case "regexResolved": {
+      const update = GroupUpdate.find(state, context, command.groupId);
+      if (update !== null) storeResolvedRegex(update, command);
+      context.reply(null);
+      break;
+    }
+    default:
+      handleDraftCommand(state, command, context);
+  }
+}
+
+function handleClassicCommand(
+  state: GroupsState,
+  command: ClassicCommand,
+  context: GroupCommandContext,
+): void {
+  const { groupId } = command.kind === "leave" ? command : command.request;
+  const update = GroupUpdate.find(state, context, groupId);
+  if (update !== null) handleClassicRequest(update, command);
+  else if (command.kind === "join") joinGroup(state, command, context);
+  else if (command.kind === "sync") syncGroup(state, command, context);
+  else if (command.kind === "heartbeat") heartbeat(state, command, context);
+  else leaveGroup(state, command, context);
 }
 
 /**
@@ -123,6 +165,11 @@ function handleDraftCommand(
   command: DraftCommand,
   context: GroupCommandContext,
 ): void {
+  const update = GroupUpdate.find(state, context, command.groupId);
+  if (command.kind === "expireMember" && update?.group.members.has(command.memberId) === true) {
+    removeMembers(update, [command.memberId]);
+    return;
+  }
   const existing = state.groups.get(command.groupId);
   if (existing === undefined) return;
   const group = GroupDraft.of(existing);

@@ -1,9 +1,11 @@
 import { errorCode, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { isEmptyGroup, isSubscribedTo, usesConsumerProtocol } from "./classic-group.ts";
-import type { DeleteGroupCommand, DeleteOffsetsCommand } from "./commands.ts";
-import type { GroupsState } from "./state.ts";
-import { type GroupCommandContext, timerKey } from "./command-context.ts";
-import { writeGroupRecord } from "./replay.ts";
+import { consumesTopic, isEmpty, pendingMembersOf, tombstonesOf } from "./any-group.ts";
+import { usesConsumerProtocol } from "./shard/classic-group.ts";
+import type { DeleteGroupCommand, DeleteOffsetsCommand } from "./shard/commands.ts";
+import { ConsumerGroup } from "./shard/consumer-group.ts";
+import type { GroupsState } from "./shard/state.ts";
+import { type GroupCommandContext, timerKey } from "./shard/command-context.ts";
+import { writeGroupRecord } from "./shard/replay.ts";
 import { CleanupSlice } from "./cleanup-slice.ts";
 
 /**
@@ -21,9 +23,9 @@ export function deleteGroup(
   { groupId }: DeleteGroupCommand,
   context: GroupCommandContext,
 ): void {
-  const group = state.groups.get(groupId);
+  const group = state.findGroup(groupId);
   if (group === undefined) throw new KafkaError("GROUP_ID_NOT_FOUND");
-  if (!isEmptyGroup(group)) throw new KafkaError("NON_EMPTY_GROUP");
+  if (!isEmpty(group)) throw new KafkaError("NON_EMPTY_GROUP");
   const slice = new CleanupSlice(state, context, DELETION_BYTES);
   for (const topic of state.topicsOf(groupId)) {
     for (const partitionIndex of state.partitionsOf(groupId, topic)) {
@@ -34,9 +36,9 @@ export function deleteGroup(
       slice.removeOffset(groupId, topic, partitionIndex);
     }
   }
-  for (const memberId of group.pendingMembers)
+  for (const memberId of pendingMembersOf(group))
     context.cancel(timerKey("session", groupId, memberId));
-  slice.write({ kind: "group", groupId, value: null });
+  for (const tombstone of tombstonesOf(group)) slice.write(tombstone);
   context.reply(true);
 }
 
@@ -49,12 +51,13 @@ export function deleteOffsets(
   { groupId, partitions }: DeleteOffsetsCommand,
   context: GroupCommandContext,
 ): void {
-  const group = state.groups.get(groupId);
+  const group = state.findGroup(groupId);
   if (group === undefined) throw new KafkaError("GROUP_ID_NOT_FOUND");
   // Only the consumer protocol tells us which topics the members use.
-  if (!isEmptyGroup(group) && !usesConsumerProtocol(group)) throw new KafkaError("NON_EMPTY_GROUP");
+  const hasKnownTopics = group instanceof ConsumerGroup || usesConsumerProtocol(group);
+  if (!isEmpty(group) && !hasKnownTopics) throw new KafkaError("NON_EMPTY_GROUP");
   const codes = partitions.map(({ topic, partitionIndex }) => {
-    if (isSubscribedTo(group, topic)) return errorCode("GROUP_SUBSCRIBED_TO_TOPIC");
+    if (consumesTopic(group, topic)) return errorCode("GROUP_SUBSCRIBED_TO_TOPIC");
     if (state.storedOffsets({ groupId, topic, partitionIndex }).length > 0) {
       writeGroupRecord(state, context, {
         kind: "offset",

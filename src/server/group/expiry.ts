@@ -1,13 +1,16 @@
 import {
-  type ClassicGroup,
-  isEmptyGroup,
-  isSubscribedTo,
-  usesConsumerProtocol,
-} from "./classic-group.ts";
-import type { GroupCommand, SweepRound } from "./commands.ts";
-import type { CommittedOffset } from "./records.ts";
-import type { GroupsState } from "./state.ts";
-import type { GroupCommandContext } from "./command-context.ts";
+  type AnyGroup,
+  consumesTopic,
+  isEmpty,
+  pendingMembersOf,
+  tombstonesOf,
+} from "./any-group.ts";
+import { isEmptyGroup, usesConsumerProtocol } from "./shard/classic-group.ts";
+import type { GroupCommand, SweepRound } from "./shard/commands.ts";
+import { ConsumerGroup } from "./shard/consumer-group.ts";
+import type { CommittedOffset } from "./shard/records.ts";
+import type { GroupsState } from "./shard/state.ts";
+import type { GroupCommandContext } from "./shard/command-context.ts";
 import { isOtherTopic } from "./offsets.ts";
 import { CleanupSlice } from "./cleanup-slice.ts";
 
@@ -33,10 +36,9 @@ export function expireOffsets(
   const slice = new CleanupSlice(state, context);
   const rest = sweep(state, round, slice, (group) => {
     const isComplete = expireOffsetsOf(state, group, slice);
-    if (isComplete && isEmptyGroup(group) && group.pendingMembers.size === 0) {
-      if (!state.hasOffsets(group.groupId)) {
-        slice.write({ kind: "group", groupId: group.groupId, value: null });
-      }
+    const isUnused = isEmpty(group) && pendingMembersOf(group).size === 0;
+    if (isComplete && isUnused && !state.hasOffsets(group.groupId)) {
+      for (const tombstone of tombstonesOf(group)) slice.write(tombstone);
     }
     return isComplete;
   });
@@ -79,13 +81,16 @@ function sweep(
   state: GroupsState,
   round: SweepRound | null,
   slice: CleanupSlice,
-  visit: (group: ClassicGroup) => boolean,
+  visit: (group: AnyGroup) => boolean,
 ): SweepRound | null {
-  const { groupIds, next } = round ?? { groupIds: [...state.groups.keys()], next: 0 };
+  const { groupIds, next } = round ?? {
+    groupIds: [...state.groups.keys(), ...state.consumerGroups.keys()],
+    next: 0,
+  };
   for (let index = next; index < groupIds.length; index += 1) {
     if (slice.isDone) return { groupIds, next: index };
     slice.countScanned();
-    const group = state.groups.get(groupIds[index] ?? "");
+    const group = state.findGroup(groupIds[index] ?? "");
     if (group !== undefined && !visit(group)) return { groupIds, next: index };
   }
   return null;
@@ -95,12 +100,12 @@ function sweep(
  * Deletes a group's expired offsets. Returns false if the slice filled up before all of them were
  * checked.
  */
-function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: CleanupSlice): boolean {
+function expireOffsetsOf(state: GroupsState, group: AnyGroup, slice: CleanupSlice): boolean {
   const retentionStartMs = retentionStart(group);
   const topics = state.offsets.get(group.groupId);
   if (retentionStartMs === null || topics === undefined) return true;
   for (const [topic, partitions] of [...topics.entries()]) {
-    if (isSubscribedTo(group, topic)) continue;
+    if (consumesTopic(group, topic)) continue;
     for (const [partitionIndex, value] of [...partitions.entries()]) {
       // A tombstone would also delete the offset of an open transaction.
       const isPending = state.pending({ groupId: group.groupId, topic, partitionIndex }).length > 0;
@@ -119,12 +124,13 @@ function expireOffsetsOf(state: GroupsState, group: ClassicGroup, slice: Cleanup
  * Returns a function that gives the start of an offset's retention period (KIP-211), or null if
  * none of the group's offsets can expire now.
  *
- * - Empty group: when it became empty, or the commit time if that is later.
- * - Simple group, or a topic that a stable consumer group no longer subscribes to: the commit time.
+ * - Empty classic group: when it became empty, or the commit time if that is later.
+ * - Simple group, or a topic that a stable classic group no longer subscribes to: the commit time.
+ * - Consumer group: the commit time, as in Kafka. Its records do not say when it became empty.
  */
-function retentionStart(group: ClassicGroup): ((value: CommittedOffset) => number) | null {
+function retentionStart(group: AnyGroup): ((value: CommittedOffset) => number) | null {
   const sinceCommit = (value: CommittedOffset): number => value.commitTimestampMs;
-  if (group.protocolType === null) return sinceCommit;
+  if (group instanceof ConsumerGroup || group.protocolType === null) return sinceCommit;
   if (isEmptyGroup(group)) {
     return (value) => Math.max(group.stateTimestampMs ?? 0, value.commitTimestampMs);
   }

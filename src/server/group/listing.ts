@@ -1,16 +1,12 @@
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { type ConsumerGroupState, consumerGroupState } from "./consumer/describe.ts";
 import {
   type ClassicGroup,
   EMPTY_ASSIGNMENT,
   type GroupState,
   metadataOf,
-} from "./classic-group.ts";
-import type { GroupsState } from "./state.ts";
-
-/**
- * Kafka's group type for the classic protocol. The other types are "consumer", "share" and
- * "streams".
- */
-const GROUP_TYPE = "classic";
+} from "./shard/classic-group.ts";
+import type { GroupsState } from "./shard/state.ts";
 
 /**
  * The state and type filters of a ListGroups request. Matching is case-insensitive, and an empty
@@ -25,8 +21,8 @@ export interface GroupListing {
   readonly groupId: string;
   /** The group's protocol type, or the empty string for a simple group. */
   readonly protocolType: string;
-  readonly groupState: GroupState;
-  readonly groupType: string;
+  readonly groupState: GroupState | ConsumerGroupState;
+  readonly groupType: "classic" | "consumer";
 }
 
 export interface GroupDescription {
@@ -63,23 +59,26 @@ export interface GroupProgress {
 export function listGroups(state: GroupsState, filter: GroupFilter): readonly GroupListing[] {
   const states = new Set(filter.states.map((name) => name.trim().toLowerCase()));
   const types = new Set(filter.types.map((name) => name.trim().toLowerCase()));
-  if (types.size > 0 && !types.has(GROUP_TYPE)) return [];
-  const found: GroupListing[] = [];
+  const all: GroupListing[] = [];
   for (const [groupId, group] of state.groups.committedEntries()) {
-    if (states.size > 0 && !states.has(group.state.toLowerCase())) continue;
-    found.push({
-      groupId,
-      protocolType: group.protocolType ?? "",
-      groupState: group.state,
-      groupType: GROUP_TYPE,
-    });
+    const protocolType = group.protocolType ?? "";
+    all.push({ groupId, protocolType, groupState: group.state, groupType: "classic" });
   }
-  return found;
+  for (const [groupId, group] of state.consumerGroups.committedEntries()) {
+    const groupState = consumerGroupState(group);
+    all.push({ groupId, protocolType: "consumer", groupState, groupType: "consumer" });
+  }
+  return all.filter(
+    ({ groupState, groupType }) =>
+      (states.size === 0 || states.has(groupState.toLowerCase())) &&
+      (types.size === 0 || types.has(groupType)),
+  );
 }
 
 /** Lists the groups of one shard with their offsets, using the committed state. */
 export function listProgress(state: GroupsState): readonly GroupProgress[] {
-  return Array.from(state.groups.committedEntries(), ([groupId, group]) => ({
+  const groups = [...state.groups.committedEntries(), ...state.consumerGroups.committedEntries()];
+  return groups.map(([groupId, group]) => ({
     groupId,
     memberCount: group.members.size,
     topics: Array.from(
@@ -97,9 +96,12 @@ export function listProgress(state: GroupsState): readonly GroupProgress[] {
 
 /**
  * Describes one group as of the high watermark of its `__consumer_offsets` partition. Returns null
- * if the group does not exist.
+ * if the group does not exist. Throws KafkaError GROUP_ID_NOT_FOUND for a consumer group.
  */
 export function describeGroup(state: GroupsState, groupId: string): GroupDescription | null {
+  if (state.consumerGroups.getCommitted(groupId) !== undefined) {
+    throw new KafkaError("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a classic group.`);
+  }
   const group = state.groups.getCommitted(groupId);
   if (group === undefined) return null;
   const isStable = group.state === "Stable";

@@ -1,6 +1,7 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { type ClassicGroup, validateMember } from "./classic-group.ts";
+import { validateConsumerCommit, validateConsumerFetch } from "./consumer/offset-validation.ts";
+import { type ClassicGroup, validateMember } from "./shard/classic-group.ts";
 import type {
   CommitCommand,
   CompleteTransactionCommand,
@@ -10,11 +11,12 @@ import type {
   PartitionOffset,
   TopicOffsets,
   TransactionalCommitCommand,
-} from "./commands.ts";
-import type { CommittedOffset, GroupRecord } from "./records.ts";
-import type { GroupsState } from "./state.ts";
-import type { GroupCommandContext } from "./command-context.ts";
-import { writeGroupRecord } from "./replay.ts";
+} from "./shard/commands.ts";
+import { ConsumerGroup } from "./shard/consumer-group.ts";
+import type { CommittedOffset, GroupRecord } from "./shard/records.ts";
+import type { GroupsState } from "./shard/state.ts";
+import type { GroupCommandContext } from "./shard/command-context.ts";
+import { writeGroupRecord } from "./shard/replay.ts";
 
 type AnyCommitCommand = CommitCommand | TransactionalCommitCommand;
 
@@ -29,13 +31,11 @@ export function commitOffsets(
   command: CommitCommand,
   context: GroupCommandContext,
 ): void {
-  const group = state.groups.get(command.groupId);
-  const error =
-    group === undefined ? unknownGroupError(command) : validateOffsetCommit(group, command);
+  const error = validateOffsetCommit(state.findGroup(command.groupId), command);
   if (error !== null) throw new KafkaError(error);
-  const member = group?.members.get(command.memberId);
+  const member = state.groups.get(command.groupId)?.members.get(command.memberId);
   if (member !== undefined) {
-    // A commit also counts as a heartbeat.
+    // In a classic group, a commit also counts as a heartbeat.
     context.renewSession(command.groupId, member.memberId, member.sessionTimeoutMs);
   }
   context.reply(writeOffsets(state, command, context));
@@ -51,7 +51,7 @@ export function commitTransactionalOffsets(
   command: TransactionalCommitCommand,
   context: GroupCommandContext,
 ): void {
-  const error = validateTransactionalCommit(state.groups.get(command.groupId), command);
+  const error = validateTransactionalCommit(state.findGroup(command.groupId), command);
   if (error !== null) throw new KafkaError(error);
   const { producerId, producerEpoch } = command;
   context.transaction = { kind: "records", producerId, producerEpoch };
@@ -85,7 +85,12 @@ function unknownGroupError({ kind, generationId, apiVersion }: AnyCommitCommand)
  * Validates the member and generation of a commit, as Kafka's validateOffsetCommit does. Returns
  * the error, or null.
  */
-function validateOffsetCommit(group: ClassicGroup, command: CommitCommand): ErrorName | null {
+function validateOffsetCommit(
+  group: ClassicGroup | ConsumerGroup | undefined,
+  command: CommitCommand,
+): ErrorName | null {
+  if (group === undefined) return unknownGroupError(command);
+  if (group instanceof ConsumerGroup) return validateConsumerCommit(group, command);
   if (command.generationId < 0 && group.state === "Empty") return null;
   if (isAnonymous(command)) return "UNKNOWN_MEMBER_ID";
   const error = validateGeneration(group, command);
@@ -99,12 +104,14 @@ function validateOffsetCommit(group: ClassicGroup, command: CommitCommand): Erro
  * without a member, because producers older than KIP-447 cannot name one.
  */
 function validateTransactionalCommit(
-  group: ClassicGroup | undefined,
+  group: ClassicGroup | ConsumerGroup | undefined,
   command: TransactionalCommitCommand,
 ): ErrorName | null {
   if (group === undefined) return unknownGroupError(command);
+  if (isAnonymous(command)) return null;
+  if (group instanceof ConsumerGroup) return validateConsumerCommit(group, command);
   if (command.generationId < 0 && group.state === "Empty") return null;
-  return isAnonymous(command) ? null : validateGeneration(group, command);
+  return validateGeneration(group, command);
 }
 
 /** Whether a commit names neither a member nor a generation. */
@@ -162,13 +169,15 @@ function expireTimestampMs(retentionMs: bigint | null, nowMs: number): bigint | 
  * The "stable" view includes them, and is for responses that wait for the commit. It withholds each
  * offset that an open transaction may change, so that the partition's next owner does not process
  * that transaction's input again (invariant `pending-offsets-unstable`). An unknown group has no
- * offsets, which is not an error.
+ * offsets, which is not an error. Throws KafkaError for a stale member of a consumer group.
  */
 export function findOffsets(
   state: GroupsState,
   query: OffsetQuery,
   view: "committed" | "stable",
 ): readonly TopicOffsets[] {
+  const error = validateConsumerFetch(state, query, view);
+  if (error !== null) throw new KafkaError(error);
   const isCommitted = view === "committed";
   const topics = isCommitted
     ? state.offsets.getCommitted(query.groupId)

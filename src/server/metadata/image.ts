@@ -13,6 +13,9 @@ export const LOST_DIRECTORY = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 /** The feature whose level selects the transaction protocol (KIP-890). */
 export const TRANSACTION_VERSION_FEATURE = "transaction.version";
 
+/** The feature whose level 1 enables the consumer group protocol (KIP-848). */
+export const GROUP_VERSION_FEATURE = "group.version";
+
 /** The state of one partition in the cluster metadata (Kafka's PartitionRegistration). */
 export interface PartitionImage {
   readonly partitionIndex: number;

@@ -6,7 +6,7 @@ import type {
   OffsetFetchRequest,
   OffsetFetchResponse,
 } from "../../../protocol/messages/09-offset-fetch.ts";
-import type { TopicOffsets, TopicQuery } from "../../group/commands.ts";
+import type { TopicOffsets, TopicQuery } from "../../group/shard/commands.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
 import type { TopicLookup } from "../../metadata/image-queries.ts";
 import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
@@ -73,7 +73,7 @@ async function fetchGroup(
   }
   const wanted = group.topics?.map((topic) => queryOf(deps.topics, topic, usesIds, access)) ?? null;
   const topics = wanted?.filter((query) => typeof query !== "string") ?? null;
-  const result = await deps.coordinator.fetchOffsets({ groupId, topics }, requireStable);
+  const result = await deps.coordinator.fetchOffsets({ ...group, topics }, requireStable);
   if (result.error !== null) {
     return { groupId, topics: [], errorCode: errorCode(result.error) };
   }

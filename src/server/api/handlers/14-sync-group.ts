@@ -1,6 +1,6 @@
 import { APIS } from "../../../protocol/apis.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
-import { syncError } from "../../group/command-context.ts";
+import { syncError } from "../../group/shard/command-context.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 /**

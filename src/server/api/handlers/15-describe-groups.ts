@@ -54,8 +54,10 @@ function describe(
     members: [],
     authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
   };
-  if (result.error !== null) return { ...empty, errorCode: errorCode(result.error) };
-  if (result.value !== null) {
+  if (result.error !== null && result.error !== "GROUP_ID_NOT_FOUND") {
+    return { ...empty, errorCode: errorCode(result.error) };
+  }
+  if (result.error === null && result.value !== null) {
     return { ...empty, ...result.value, members: [...result.value.members] };
   }
   if (apiVersion < 6) return { ...empty, groupState: DEAD };
@@ -63,6 +65,6 @@ function describe(
     ...empty,
     groupState: DEAD,
     errorCode: errorCode("GROUP_ID_NOT_FOUND"),
-    errorMessage: `Group ${groupId} not found.`,
+    errorMessage: result.error === null ? `Group ${groupId} not found.` : (result.message ?? null),
   };
 }

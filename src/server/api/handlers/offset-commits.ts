@@ -4,7 +4,7 @@ import type {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from "../../../protocol/messages/08-offset-commit.ts";
-import type { OffsetToCommit } from "../../group/commands.ts";
+import type { OffsetToCommit } from "../../group/shard/commands.ts";
 import type { GroupResult } from "../../group/coordinator.ts";
 import type { TopicLookup } from "../../metadata/image-queries.ts";
 import type { Access } from "../../security/acl/access.ts";

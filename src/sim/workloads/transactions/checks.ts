@@ -2,7 +2,7 @@ import { must } from "../../../base/assert.ts";
 import { batchProducerEpoch, batchProducerId } from "../../../protocol/records/batch.ts";
 import type { Replica } from "../../../replica/hosted-topic.ts";
 import { Partition } from "../../../replica/partition/partition.ts";
-import { decodeGroupRecord } from "../../../server/group/records.ts";
+import { decodeGroupRecord } from "../../../server/group/shard/records.ts";
 import {
   GROUP_METADATA_TOPIC,
   TRANSACTION_STATE_TOPIC,

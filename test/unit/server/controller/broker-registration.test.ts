@@ -62,6 +62,7 @@ describe("bootstrapCluster", () => {
       ["metadata.version", 30],
       ["eligible.leader.replicas.version", 1],
       ["transaction.version", 2],
+      ["group.version", 1],
     ]);
     expect(bootstrapCluster(image).records).toEqual([]);
   });

@@ -29,12 +29,13 @@ function run(...updates: FeatureUpdate[]) {
   return { error: response, levels: finalizedLevels(apply(IMAGE, records)) };
 }
 
-test("a new cluster finalizes metadata.version, ELR, transaction.version and kraft.version", () => {
+test("a new cluster finalizes metadata.version, ELR, transaction.version, group.version and kraft.version", () => {
   expect(finalizedLevels(IMAGE)).toEqual(
     new Map([
       ["metadata.version", 30],
       [ELR, 1],
       ["transaction.version", 2],
+      ["group.version", 1],
       ["kraft.version", 1],
     ]),
   );
@@ -125,7 +126,7 @@ describe("UpdateFeatures", () => {
     [to(ELR, -1), "A feature version cannot be less than 0."],
     [to(ELR, 2), "Local controller 1 only supports versions 0-1"],
     [to("metadata.version", 29, "safe downgrade"), "Local controller 1 only supports versions 30"],
-    [to("group.version", 1), "Local controller 1 does not support this feature."],
+    [to("share.version", 1), "Local controller 1 does not support this feature."],
     [to("kraft.version", 0, "unsafe downgrade"), "Can't downgrade the version of this feature."],
     [to(ELR, 1, "unknown"), "The controller does not support the given upgrade type."],
   ])("rejects %j with Kafka's message", (update, reason) => {

@@ -4,7 +4,7 @@ import type { Uuid } from "../../../../src/base/ids.ts";
 import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { batchCompression, stampBatch } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch, encodeBatch } from "../../../../src/protocol/records/batch-builder.ts";
-import type { OffsetToCommit } from "../../../../src/server/group/commands.ts";
+import type { OffsetToCommit } from "../../../../src/server/group/shard/commands.ts";
 import { OTHER_TOPIC_ID, TOPIC_ID } from "../../replica/support.ts";
 import { GroupWorld, joinErrorOf, member, offsetOf, syncErrorOf } from "./support/group-world.ts";
 import { MemoryLog } from "./support/memory-log.ts";

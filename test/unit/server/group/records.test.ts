@@ -8,8 +8,8 @@ import {
   decodeGroupRecord,
   encodeGroupRecord,
   type GroupRecord,
-} from "../../../../src/server/group/records.ts";
-import { subscribedTopicsOf } from "../../../../src/server/group/rebalance.ts";
+} from "../../../../src/server/group/shard/records.ts";
+import { subscribedTopicsOf } from "../../../../src/server/group/shard/classic-group.ts";
 
 interface Vector {
   readonly name: string;
@@ -142,7 +142,7 @@ describe("__consumer_offsets records", () => {
   });
 
   test("ignores keys of other types and rejects malformed ones", () => {
-    expect(decodeGroupRecord(Buffer.from([0, 3, 0, 0]), null)).toBeNull();
+    expect(decodeGroupRecord(Buffer.from([0, 11, 0, 0]), null)).toBeNull();
     expect(decodeGroupRecord(Buffer.alloc(0), null)).toBeNull();
     expect(() => decodeGroupRecord(Buffer.from([0, 2, 0, 9]), null)).toThrow(KafkaError);
   });

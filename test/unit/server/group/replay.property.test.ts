@@ -1,12 +1,14 @@
+import { TopicCatalog } from "../../../../src/server/group/shard/topic-catalog.ts";
+import { EMPTY_IMAGE } from "../../../../src/server/metadata/image.ts";
 import { fc } from "../../../support/fast-check.ts";
 import { expect, test } from "vitest";
 import { ZERO_UUID } from "../../../../src/base/ids.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
-import { type ClassicGroup, metadataOf } from "../../../../src/server/group/classic-group.ts";
-import type { GroupCommand } from "../../../../src/server/group/commands.ts";
+import { type ClassicGroup, metadataOf } from "../../../../src/server/group/shard/classic-group.ts";
+import type { GroupCommand } from "../../../../src/server/group/shard/commands.ts";
 import { GroupCore } from "../../../../src/server/group/core.ts";
-import type { GroupsState } from "../../../../src/server/group/state.ts";
-import { timerKey } from "../../../../src/server/group/command-context.ts";
+import type { GroupsState } from "../../../../src/server/group/shard/state.ts";
+import { timerKey } from "../../../../src/server/group/shard/command-context.ts";
 import { Timeline } from "../../../../src/server/coordinator/timeline.ts";
 import { TOPIC_ID } from "../../replica/support.ts";
 import { OPTIONS } from "../coordinator/support/group-world.ts";
@@ -64,7 +66,10 @@ const REQUEST_KINDS = new Set([
 
 /** Drives GroupCore one step at a time, tracking its tickets, timers and records. */
 class Driver {
-  readonly core = new GroupCore({ ...OPTIONS, maxSize: 4, offsetsRetentionMs: 7_200_000 });
+  readonly core = new GroupCore(
+    { ...OPTIONS, maxSize: 4, offsetsRetentionMs: 7_200_000 },
+    new TopicCatalog(() => EMPTY_IMAGE),
+  );
   readonly timeline = new Timeline();
   readonly state: GroupsState = this.core.createState(this.timeline);
   /** The state rebuilt from the written records alone, as after a failover. */

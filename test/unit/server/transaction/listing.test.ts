@@ -65,8 +65,8 @@ test("reports an unknown state, which matches nothing", async () => {
 
 test.each([
   ["is malformed", "a)(b"],
-  ["is too long", "a".repeat(1_001)],
-  ["backtracks exponentially", "(a+)+b"],
+  ["is too long", "a".repeat(10_001)],
+  ["expands to a huge program", "(abcdefghijklmnop){1000}"],
 ])("rejects a pattern that %s", async (_name, transactionalIdPattern) => {
   const { errorCode } = await list(await openWorld(), { transactionalIdPattern });
   expect(errorName(errorCode)).toBe("INVALID_REGULAR_EXPRESSION");
@@ -92,4 +92,9 @@ test("lists nothing while a shard is loading", async () => {
   world.log.gate = new Promise(() => undefined);
   const { errorCode } = await list(await world.load(), {});
   expect(errorName(errorCode)).toBe("COORDINATOR_LOAD_IN_PROGRESS");
+});
+
+test("evaluates a pattern that would backtrack exponentially", async () => {
+  const { errorCode } = await list(await openWorld(), { transactionalIdPattern: "(a+)+b" });
+  expect(errorName(errorCode)).toBe("NONE");
 });

@@ -13,19 +13,26 @@ import type { JoinGroupRequest } from "../../../../../src/protocol/messages/11-j
 import type { JoinGroupResponse } from "../../../../../src/protocol/messages/11-join-group.ts";
 import type { HeartbeatResponse } from "../../../../../src/protocol/messages/12-heartbeat.ts";
 import type { SyncGroupResponse } from "../../../../../src/protocol/messages/14-sync-group.ts";
-import type { LeavingMember } from "../../../../../src/server/group/commands.ts";
+import type { LeavingMember } from "../../../../../src/server/group/shard/commands.ts";
 import {
   type CommitRequest,
   GroupCoordinator,
   type GroupCoordinatorOptions,
   type TransactionalCommitRequest,
 } from "../../../../../src/server/group/coordinator.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../../../../../src/server/metadata/image.ts";
 import type {
   TransactionMarker,
   VerifyWrite,
 } from "../../../../../src/server/transaction/contract.ts";
 import { MemoryLog } from "./memory-log.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
+
+const CONSUMER_TIMING = {
+  "heartbeat.interval.ms": 5_000,
+  "session.timeout.ms": 45_000,
+  "assignment.interval.ms": 0,
+};
 
 export const OPTIONS: GroupCoordinatorOptions = {
   minSessionTimeoutMs: 6_000,
@@ -38,6 +45,16 @@ export const OPTIONS: GroupCoordinatorOptions = {
   maxBatchBytes: 1_000_000,
   compression: "none",
   writeTimeoutMs: 5_000,
+  consumer: {
+    isEnabled: true,
+    profile: "durable",
+    assignors: ["uniform", "range"],
+    maxSize: 2 ** 31 - 1,
+    allowsUpgrade: true,
+    allowsDowngrade: true,
+    regexRefreshIntervalMs: 600_000,
+    timingMs: (name) => CONSUMER_TIMING[name],
+  },
 };
 
 /**
@@ -94,6 +111,7 @@ export class GroupWorld {
   readonly log: MemoryLog;
   readonly coordinator: GroupCoordinator;
   partitionCount: number | null = 1;
+  image: MetadataImage = EMPTY_IMAGE;
   /** Verifies transactional commits. By default it accepts all of them. */
   verifyWrite: VerifyWrite = () => Promise.resolve(() => {});
 
@@ -106,6 +124,7 @@ export class GroupWorld {
         logger: SILENT_LOGGER,
         offload: OFFLOAD,
         partitionCount: () => this.partitionCount,
+        image: () => this.image,
       },
       { ...OPTIONS, ...options },
     );

@@ -1,9 +1,14 @@
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import type { GroupMetadataValue } from "../../protocol/messages/internal/group-metadata.ts";
-import { type ClassicGroup, GroupDraft } from "./classic-group.ts";
+import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import type { GroupMetadataValue } from "../../../protocol/messages/internal/group-metadata.ts";
+import {
+  type ClassicGroup,
+  computeSubscribedTopics,
+  GroupDraft,
+  groupMetadataOf,
+} from "./classic-group.ts";
+import type { ConsumerGroupRecord } from "./consumer-records.ts";
 import type { GroupRecord } from "./records.ts";
 import type { GroupsState } from "./state.ts";
-import { computeSubscribedTopics, groupMetadataOf } from "./rebalance.ts";
 
 /**
  * Adds a record to a command's output and applies it to the state immediately, so that later
@@ -28,22 +33,52 @@ export function replayGroupRecord(
   record: GroupRecord,
   producerId: number | null,
 ): void {
-  const { groupId } = record;
   if (record.kind === "group") {
-    if (record.value === null) state.groups.delete(groupId);
-    else state.groups.set(groupId, groupOf(groupId, record.value));
-    return;
-  }
-  const { value } = record;
-  if (value === null) {
+    replayClassicGroup(state, record.groupId, record.value);
+  } else if (record.kind !== "offset") {
+    replayConsumerGroup(state, record);
+  } else if (record.value === null) {
     state.deleteOffset(record);
+  } else {
+    // A consumer with manually assigned partitions commits without joining.
+    ensureGroup(state, record.groupId);
+    if (producerId === null) state.setOffset(record, record.value);
+    else state.addPendingOffset(record, record.value, producerId);
+  }
+}
+
+function replayClassicGroup(
+  state: GroupsState,
+  groupId: string,
+  value: GroupMetadataValue | null,
+): void {
+  if (value === null) {
+    state.groups.delete(groupId);
     return;
   }
-  // A consumer with manually assigned partitions commits without joining. Create a simple group for
-  // its offsets.
-  if (!state.groups.has(groupId)) state.groups.set(groupId, GroupDraft.create(groupId, null));
-  if (producerId === null) state.setOffset(record, value);
-  else state.addPendingOffset(record, value, producerId);
+  // Compaction may have removed the tombstone of the consumer group that this group replaced.
+  state.consumerGroups.delete(groupId);
+  state.groups.set(groupId, groupOf(groupId, value));
+}
+
+function replayConsumerGroup(state: GroupsState, record: ConsumerGroupRecord): void {
+  const { groupId } = record;
+  if (record.value !== null) {
+    state.ensureConsumerGroup(groupId).apply(record);
+  } else if (record.kind === "consumerGroup") {
+    state.consumerGroups.delete(groupId);
+    // The classic group that inherits the offsets may have no record until its first rebalance.
+    if (state.hasOffsets(groupId)) ensureGroup(state, groupId);
+  } else {
+    state.consumerGroups.get(groupId)?.apply(record);
+  }
+}
+
+/** Creates a simple group for offsets that have no group, so that they are listed and expire. */
+function ensureGroup(state: GroupsState, groupId: string): void {
+  if (state.findGroup(groupId) === undefined) {
+    state.groups.set(groupId, GroupDraft.create(groupId, null));
+  }
 }
 
 /**

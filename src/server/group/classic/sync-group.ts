@@ -1,17 +1,18 @@
-import type { KafkaError, ErrorName } from "../../protocol/errors/kafka-error.ts";
-import type { SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
+import type { KafkaError, ErrorName } from "../../../protocol/errors/kafka-error.ts";
+import type { SyncGroupResponse } from "../../../protocol/messages/14-sync-group.ts";
 import {
   type ClassicGroup,
   EMPTY_ASSIGNMENT,
   GroupDraft,
+  groupMetadataOf,
   isEmptyGroup,
   validateMember,
-} from "./classic-group.ts";
-import { coordinatorErrorName } from "../coordinator/errors.ts";
-import type { SyncCommand } from "./commands.ts";
-import type { GroupsState } from "./state.ts";
-import { type GroupCommandContext, syncError, timerKey } from "./command-context.ts";
-import { groupMetadataOf, prepareRebalance, resetAssignments, writeGroup } from "./rebalance.ts";
+} from "../shard/classic-group.ts";
+import { coordinatorErrorName } from "../../coordinator/errors.ts";
+import type { SyncCommand } from "../shard/commands.ts";
+import type { GroupsState } from "../shard/state.ts";
+import { type GroupCommandContext, syncError, timerKey } from "../shard/command-context.ts";
+import { prepareRebalance, resetAssignments, writeGroup } from "./rebalance.ts";
 
 /**
  * Handles SyncGroup: the leader supplies all assignments, and each member receives its own

@@ -1,6 +1,10 @@
-import { type KafkaError, type ErrorName, errorCode } from "../../protocol/errors/kafka-error.ts";
-import type { JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
-import type { SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
+import {
+  type KafkaError,
+  type ErrorName,
+  errorCode,
+} from "../../../protocol/errors/kafka-error.ts";
+import type { JoinGroupResponse } from "../../../protocol/messages/11-join-group.ts";
+import type { SyncGroupResponse } from "../../../protocol/messages/14-sync-group.ts";
 import { EMPTY_ASSIGNMENT, type GroupDraft } from "./classic-group.ts";
 import type {
   HandleContext,
@@ -8,9 +12,11 @@ import type {
   Reply,
   TimerChange,
   TransactionalAppend,
-} from "../coordinator/core.ts";
+} from "../../coordinator/core.ts";
 import type { GroupCommand, GroupResponses } from "./commands.ts";
+import type { ConsumerProtocolOptions } from "./consumer-options.ts";
 import type { GroupRecord } from "./records.ts";
+import type { TopicCatalog } from "./topic-catalog.ts";
 
 /** The broker configs that govern consumer groups. */
 export interface GroupOptions {
@@ -30,9 +36,10 @@ export interface GroupOptions {
   readonly offsetsRetentionMs: number;
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number;
+  readonly consumer: ConsumerProtocolOptions;
 }
 
-type TimerKind = "session" | "join" | "sync";
+type TimerKind = "session" | "join" | "sync" | "rebalance";
 
 /**
  * The context of one group command. It provides the config and current time, and collects the
@@ -40,6 +47,7 @@ type TimerKind = "session" | "join" | "sync";
  */
 export class GroupCommandContext {
   readonly options: GroupOptions;
+  readonly topics: TopicCatalog;
   readonly nowMs: number;
   readonly ticket: number | null;
   readonly records: GroupRecord[] = [];
@@ -48,8 +56,9 @@ export class GroupCommandContext {
   transaction: TransactionalAppend | undefined;
   onRejected: ((error: KafkaError) => GroupCommand) | null = null;
 
-  constructor(options: GroupOptions, handleContext: HandleContext) {
+  constructor(options: GroupOptions, topics: TopicCatalog, handleContext: HandleContext) {
     this.options = options;
+    this.topics = topics;
     this.nowMs = handleContext.nowMs;
     this.ticket = handleContext.ticket;
   }
@@ -76,6 +85,11 @@ export class GroupCommandContext {
 
   schedule(key: string, delayMs: number, command: GroupCommand): void {
     this.#timers.push({ kind: "schedule", key, delayMs, command });
+  }
+
+  /** Starts a timer, unless one with this key is running. */
+  scheduleIfAbsent(key: string, delayMs: number, command: GroupCommand): void {
+    this.#timers.push({ kind: "schedule", key, delayMs, command, keepsExisting: true });
   }
 
   cancel(key: string): void {

@@ -1,23 +1,28 @@
-import type { Uuid } from "../../base/ids.ts";
-import type { WideInt64 } from "../../base/int64.ts";
-import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
+import type { Uuid } from "../../../base/ids.ts";
+import type { WideInt64 } from "../../../base/int64.ts";
+import { KafkaError, ProtocolError } from "../../../protocol/errors/kafka-error.ts";
 import {
   groupMetadataKey,
   type GroupMetadataValue,
   groupMetadataValue,
-} from "../../protocol/messages/internal/group-metadata.ts";
+} from "../../../protocol/messages/internal/group-metadata.ts";
 import {
   offsetCommitKey,
   offsetCommitValue,
-} from "../../protocol/messages/internal/group-offsets.ts";
-import type { KeyValue } from "../coordinator/core.ts";
+} from "../../../protocol/messages/internal/group-offsets.ts";
+import type { KeyValue } from "../../coordinator/core.ts";
 import {
   decodeKey,
   decodeValue,
   encodeKey,
   encodeValue,
   keyTypeOf,
-} from "../coordinator/versioned-record.ts";
+} from "../../coordinator/versioned-record.ts";
+import {
+  type ConsumerGroupRecord,
+  decodeConsumerGroupRecord,
+  encodeConsumerGroupRecord,
+} from "./consumer-records.ts";
 
 /** A committed offset and its metadata, as stored in __consumer_offsets. */
 export interface CommittedOffset {
@@ -37,6 +42,7 @@ export interface CommittedOffset {
 
 /** A record of __consumer_offsets. A null value is a tombstone. */
 export type GroupRecord =
+  | ConsumerGroupRecord
   | {
       readonly kind: "offset";
       readonly groupId: string;
@@ -69,6 +75,7 @@ export function encodeGroupRecord(record: GroupRecord): KeyValue {
           : encodeValue(GROUP_VALUE_VERSION, groupMetadataValue, record.value),
     };
   }
+  if (record.kind !== "offset") return encodeConsumerGroupRecord(record);
   const { groupId: group, topic, partitionIndex: partition, value } = record;
   return {
     key: encodeKey(OFFSET_KEY_VERSION, offsetCommitKey, { group, topic, partition }),
@@ -77,8 +84,8 @@ export function encodeGroupRecord(record: GroupRecord): KeyValue {
 }
 
 /**
- * Decodes a __consumer_offsets record. Returns null for unsupported key types, such as those of the
- * newer group protocols. Throws KafkaError CORRUPT_MESSAGE if the record is malformed.
+ * Decodes a __consumer_offsets record. Returns null for unsupported key types, such as those of
+ * share and streams groups. Throws KafkaError CORRUPT_MESSAGE if the record is malformed.
  */
 export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecord | null {
   try {
@@ -93,7 +100,7 @@ export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecor
           value: value === null ? null : decodeValue(groupMetadataValue, value),
         };
       default:
-        return null;
+        return decodeConsumerGroupRecord({ key, value });
     }
   } catch (cause) {
     if (!(cause instanceof ProtocolError)) throw cause;

@@ -3,17 +3,22 @@ import {
   EMPTY_ASSIGNMENT,
   GroupDraft,
   type GroupMember,
+  groupMetadataOf,
   hasSameProtocols,
   validateMember,
   type MemberProtocol,
   selectProtocol,
   supportsProtocols,
-} from "./classic-group.ts";
-import type { JoinCommand } from "./commands.ts";
-import type { GroupsState } from "./state.ts";
-import { type GroupCommandContext, joinError, syncError, timerKey } from "./command-context.ts";
+} from "../shard/classic-group.ts";
+import type { JoinCommand } from "../shard/commands.ts";
+import type { GroupsState } from "../shard/state.ts";
 import {
-  groupMetadataOf,
+  type GroupCommandContext,
+  joinError,
+  syncError,
+  timerKey,
+} from "../shard/command-context.ts";
+import {
   joinedResponse,
   maybeCompleteJoin,
   prepareRebalance,
@@ -275,11 +280,11 @@ function persistStaticMemberId(
 }
 
 /** Returns the request's rebalance timeout. JoinGroup v0 has none and uses the session timeout. */
-function rebalanceTimeoutMsOf({ request, caller }: JoinCommand): number {
+export function rebalanceTimeoutMsOf({ request, caller }: JoinCommand): number {
   return caller.apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs;
 }
 
-function uniqueProtocols({ request }: JoinCommand): readonly MemberProtocol[] {
+export function uniqueProtocols({ request }: JoinCommand): readonly MemberProtocol[] {
   const byName = new Map<string, MemberProtocol>();
   for (const { name, metadata } of request.protocols) {
     if (!byName.has(name)) byName.set(name, { name, metadata: Buffer.from(metadata) });

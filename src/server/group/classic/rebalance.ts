@@ -1,17 +1,18 @@
-import type { JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
-import type { GroupMetadataValue } from "../../protocol/messages/internal/group-metadata.ts";
-import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
+import type { JoinGroupResponse } from "../../../protocol/messages/11-join-group.ts";
+import type { GroupMetadataValue } from "../../../protocol/messages/internal/group-metadata.ts";
+import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import {
   type ClassicGroup,
+  computeSubscribedTopics,
   EMPTY_ASSIGNMENT,
   type GroupDraft,
+  groupMetadataOf,
   groupRebalanceTimeoutMs,
   hasAllMembersJoined,
   metadataOf,
   selectProtocol,
-  usesConsumerProtocol,
-} from "./classic-group.ts";
-import { type GroupCommandContext, syncError, timerKey } from "./command-context.ts";
+} from "../shard/classic-group.ts";
+import { type GroupCommandContext, syncError, timerKey } from "../shard/command-context.ts";
 
 /**
  * Starts a rebalance or, if the group is already in the join phase, completes that phase if all
@@ -165,46 +166,6 @@ export function writeGroup(
 }
 
 /**
- * Converts a group, including its members and their assignments, to the value of a group metadata
- * record.
- */
-export function groupMetadataOf(group: ClassicGroup): GroupMetadataValue {
-  return {
-    protocolType: group.protocolType ?? "",
-    generation: group.generationId,
-    protocol: group.protocolName,
-    leader: group.leaderId,
-    currentStateTimestamp: group.stateTimestampMs ?? -1,
-    members: [...group.members.values()].map((member) => ({
-      memberId: member.memberId,
-      groupInstanceId: member.groupInstanceId,
-      clientId: member.clientId,
-      clientHost: member.clientHost,
-      rebalanceTimeout: member.rebalanceTimeoutMs,
-      sessionTimeout: member.sessionTimeoutMs,
-      subscription: metadataOf(member, group.protocolName),
-      assignment: member.assignment,
-    })),
-  };
-}
-
-/**
- * Returns the union of the members' subscribed topics, or null if the group is not a consumer group
- * or a subscription cannot be parsed.
- */
-export function computeSubscribedTopics(group: ClassicGroup): ReadonlySet<string> | null {
-  if (!usesConsumerProtocol(group)) return null;
-  const all = new Set<string>();
-  if (group.members.size > 0 && group.protocolName === null) return null;
-  for (const member of group.members.values()) {
-    const topics = subscribedTopicsOf(metadataOf(member, group.protocolName));
-    if (topics === null) return null;
-    for (const topic of topics) all.add(topic);
-  }
-  return all;
-}
-
-/**
  * Ensures that the group leader is a member that has rejoined, choosing a new one if needed.
  * Returns false if no member has rejoined.
  */
@@ -236,25 +197,4 @@ function scheduleInitialJoin(
     delayMs,
     remainingMs,
   });
-}
-
-/**
- * Parses the topic list from a consumer's protocol metadata (ConsumerProtocolSubscription). Every
- * version starts with the same fields as version 0, so the rest is ignored. Returns null if the
- * metadata is malformed.
- */
-export function subscribedTopicsOf(metadata: Buffer): readonly string[] | null {
-  if (metadata.length < 6 || metadata.readInt16BE(0) < 0) return null;
-  const count = metadata.readInt32BE(2);
-  const topics: string[] = [];
-  let position = 6;
-  for (let i = 0; i < count; i += 1) {
-    if (position + 2 > metadata.length) return null;
-    const length = metadata.readInt16BE(position);
-    position += 2;
-    if (length < 0 || position + length > metadata.length) return null;
-    topics.push(metadata.toString("utf8", position, position + length));
-    position += length;
-  }
-  return count < 0 ? null : topics;
 }

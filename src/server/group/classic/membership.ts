@@ -1,15 +1,20 @@
-import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import type { HeartbeatResponse } from "../../protocol/messages/12-heartbeat.ts";
+import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import type { HeartbeatResponse } from "../../../protocol/messages/12-heartbeat.ts";
 import {
   type ClassicGroup,
   GroupDraft,
   type GroupMember,
   hasAllMembersJoined,
   validateMember,
-} from "./classic-group.ts";
-import type { HeartbeatCommand, LeaveCommand, LeaveResult, LeavingMember } from "./commands.ts";
-import type { GroupsState } from "./state.ts";
-import type { GroupCommandContext } from "./command-context.ts";
+} from "../shard/classic-group.ts";
+import type {
+  HeartbeatCommand,
+  LeaveCommand,
+  LeaveResult,
+  LeavingMember,
+} from "../shard/commands.ts";
+import type { GroupsState } from "../shard/state.ts";
+import type { GroupCommandContext } from "../shard/command-context.ts";
 import { completeJoin, maybeCompleteJoin, prepareRebalance } from "./rebalance.ts";
 
 /**

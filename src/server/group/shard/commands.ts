@@ -1,10 +1,23 @@
-import type { Uuid } from "../../base/ids.ts";
-import type { WideInt64 } from "../../base/int64.ts";
-import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import type { HeartbeatRequest, HeartbeatResponse } from "../../protocol/messages/12-heartbeat.ts";
-import type { JoinGroupRequest, JoinGroupResponse } from "../../protocol/messages/11-join-group.ts";
-import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
-import type { TransactionMarker } from "../transaction/contract.ts";
+import type { Uuid } from "../../../base/ids.ts";
+import type { WideInt64 } from "../../../base/int64.ts";
+import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
+import type {
+  HeartbeatRequest,
+  HeartbeatResponse,
+} from "../../../protocol/messages/12-heartbeat.ts";
+import type {
+  JoinGroupRequest,
+  JoinGroupResponse,
+} from "../../../protocol/messages/11-join-group.ts";
+import type {
+  SyncGroupRequest,
+  SyncGroupResponse,
+} from "../../../protocol/messages/14-sync-group.ts";
+import type {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from "../../../protocol/messages/68-consumer-group-heartbeat.ts";
+import type { TransactionMarker } from "../../transaction/contract.ts";
 
 /** The API version, client id and host of the client that sent a group request. */
 export interface Caller {
@@ -30,6 +43,35 @@ export interface HeartbeatCommand {
   readonly kind: "heartbeat";
   readonly request: HeartbeatRequest;
 }
+
+/** A valid ConsumerGroupHeartbeat request. Its member id is never empty. */
+export interface ConsumerHeartbeatCommand {
+  readonly kind: "consumerHeartbeat";
+  readonly request: ConsumerGroupHeartbeatRequest;
+  readonly caller: Caller;
+}
+
+export interface ConsumerHeartbeatResult {
+  readonly response: Omit<
+    ConsumerGroupHeartbeatResponse,
+    "throttleTimeMs" | "errorCode" | "errorMessage"
+  >;
+  /** The member's regular expression if it should be matched against the topics now, or null. */
+  readonly regexToResolve: string | null;
+}
+
+/** Stores the topics that a consumer group's regular expression matches. */
+export interface RegexResolvedCommand {
+  readonly kind: "regexResolved";
+  readonly groupId: string;
+  readonly regex: string;
+  readonly topics: ReadonlySet<string>;
+  /** The offset of the cluster metadata that was searched. */
+  readonly version: number;
+}
+
+/** A membership request of the classic protocol. Groups of both types serve these. */
+export type ClassicCommand = JoinCommand | SyncCommand | HeartbeatCommand | LeaveCommand;
 
 export interface LeavingMember {
   readonly memberId: string;
@@ -118,6 +160,9 @@ export interface OffsetQuery {
   readonly groupId: string;
   /** The topics and partitions to fetch, or null for all of the group's offsets. */
   readonly topics: readonly TopicQuery[] | null;
+  /** The sender, if it is a member that uses the consumer protocol. */
+  readonly memberId?: string | null;
+  readonly memberEpoch?: number;
 }
 
 export interface TopicQuery {
@@ -185,10 +230,9 @@ export interface SweepRound {
 }
 
 export type GroupCommand =
-  | JoinCommand
-  | SyncCommand
-  | HeartbeatCommand
-  | LeaveCommand
+  | ClassicCommand
+  | ConsumerHeartbeatCommand
+  | RegexResolvedCommand
   | CommitCommand
   | TransactionalCommitCommand
   | CompleteTransactionCommand
@@ -203,6 +247,8 @@ export interface GroupResponses {
   readonly sync: SyncGroupResponse;
   readonly heartbeat: HeartbeatResponse;
   readonly leave: readonly LeaveResult[];
+  readonly consumerHeartbeat: ConsumerHeartbeatResult;
+  readonly regexResolved: null;
   /** One error code per offset, in order. */
   readonly commit: readonly number[];
   /** One error code per offset, in order. */

@@ -1,6 +1,7 @@
 import type { ClassicGroup } from "./classic-group.ts";
+import { ConsumerGroup } from "./consumer-group.ts";
 import type { CommittedOffset } from "./records.ts";
-import { TimelineMap, type Timeline } from "../coordinator/timeline.ts";
+import { TimelineMap, type Timeline } from "../../coordinator/timeline.ts";
 
 /** Identifies a group's offset for one partition. It is the key of the offset's records. */
 export interface OffsetKey {
@@ -32,7 +33,9 @@ const NO_PENDING_OFFSETS: readonly PendingOffset[] = [];
  */
 export class GroupsState {
   readonly #timeline: Timeline;
+  /** The classic groups. A group id is never in both this table and `consumerGroups`. */
   readonly groups: TimelineMap<string, ClassicGroup>;
+  readonly consumerGroups: TimelineMap<string, ConsumerGroup>;
   readonly offsets: OffsetTable<CommittedOffset>;
   /** The pending offsets of each key in log order, at most one per producer. Never an empty list. */
   readonly pendingOffsets: OffsetTable<readonly PendingOffset[]>;
@@ -42,9 +45,26 @@ export class GroupsState {
   constructor(timeline: Timeline) {
     this.#timeline = timeline;
     this.groups = new TimelineMap(timeline);
+    this.consumerGroups = new TimelineMap(timeline);
     this.offsets = new TimelineMap(timeline);
     this.pendingOffsets = new TimelineMap(timeline);
     this.#keysByProducer = new TimelineMap(timeline);
+  }
+
+  /** Returns the group with this id, of either type. */
+  findGroup(groupId: string): ClassicGroup | ConsumerGroup | undefined {
+    return this.groups.get(groupId) ?? this.consumerGroups.get(groupId);
+  }
+
+  /** Returns a consumer group. If necessary it is created, in place of any classic group. */
+  ensureConsumerGroup(groupId: string): ConsumerGroup {
+    let group = this.consumerGroups.get(groupId);
+    if (group === undefined) {
+      group = new ConsumerGroup(groupId, this.#timeline);
+      this.consumerGroups.set(groupId, group);
+      this.groups.delete(groupId);
+    }
+    return group;
   }
 
   pending({ groupId, topic, partitionIndex }: OffsetKey): readonly PendingOffset[] {

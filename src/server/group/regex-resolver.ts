@@ -1,0 +1,94 @@
+import type { Clock } from "../../base/clock.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { compilePattern, PatternBudget } from "../coordinator/client-patterns.ts";
+import type { MetadataImage } from "../metadata/image.ts";
+import type { RegexResolvedCommand } from "./shard/commands.ts";
+
+/** Max resolutions in progress. A member whose resolution is skipped retries with its next heartbeat. */
+const MAX_RESOLUTIONS = 100;
+const FIELD = "SubscribedTopicRegex";
+
+export interface RegexResolverDependencies {
+  readonly clock: Clock;
+  readonly image: () => MetadataImage;
+  /** Stores a result. It must not reject. */
+  readonly store: (command: RegexResolvedCommand) => Promise<unknown>;
+}
+
+/** Matches the regular expressions of consumer groups against the topic names, in the background. */
+export class RegexResolver {
+  readonly #dependencies: RegexResolverDependencies;
+  readonly #compileBudget: PatternBudget;
+  /** The resolutions that are matching or being stored, at most one per group, by group id. */
+  readonly #inProgress = new Set<string>();
+  /** The resolutions that are matching. They run round-robin, so a slow one cannot block others. */
+  readonly #queue: Generator<void, RegexResolvedCommand>[] = [];
+  #isClosed = false;
+
+  constructor(dependencies: RegexResolverDependencies) {
+    this.#dependencies = dependencies;
+    this.#compileBudget = new PatternBudget(dependencies.clock);
+  }
+
+  /** Throws KafkaError if a regular expression is invalid, or cannot be checked right now. */
+  validate(regex: string): void {
+    this.#compileBudget.spend(() => compilePattern(FIELD, regex));
+  }
+
+  /**
+   * Starts finding the topics that match `regex` and that the subscriber may describe. Does nothing
+   * while the resolver is overloaded: the next heartbeat tries again.
+   */
+  resolve(groupId: string, regex: string, mayDescribe: (topic: string) => boolean): void {
+    if (this.#inProgress.has(groupId) || this.#inProgress.size >= MAX_RESOLUTIONS) return;
+    let matches: (topic: string) => boolean;
+    try {
+      matches = this.#compileBudget.spend(() => compilePattern(FIELD, regex));
+    } catch (error) {
+      if (error instanceof KafkaError) return;
+      throw error;
+    }
+    this.#inProgress.add(groupId);
+    this.#queue.push(this.#match(groupId, regex, (topic) => matches(topic) && mayDescribe(topic)));
+    if (this.#queue.length === 1) this.#scheduleSlice();
+  }
+
+  /** Abandons the resolutions that are still matching. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  *#match(
+    groupId: string,
+    regex: string,
+    isIncluded: (topic: string) => boolean,
+  ): Generator<void, RegexResolvedCommand> {
+    const { topicsByName, offset } = this.#dependencies.image();
+    const topics = new Set<string>();
+    for (const name of topicsByName.keys()) {
+      if (isIncluded(name)) topics.add(name);
+      yield;
+    }
+    return { kind: "regexResolved", groupId, regex, topics, version: offset };
+  }
+
+  /** Runs the first resolution of the queue for one time slice in the next event loop tick. */
+  #scheduleSlice(): void {
+    const { clock, store } = this.#dependencies;
+    clock.afterPoll(() => {
+      const resolution = this.#queue.shift();
+      if (resolution === undefined || this.#isClosed) return;
+      const slice = new TimeSlice(clock);
+      let step = resolution.next();
+      while (step.done !== true && !slice.isOver) step = resolution.next();
+      if (step.done === true) {
+        const { groupId } = step.value;
+        void store(step.value).then(() => this.#inProgress.delete(groupId));
+      } else {
+        this.#queue.push(resolution);
+      }
+      if (this.#queue.length > 0) this.#scheduleSlice();
+    });
+  }
+}
