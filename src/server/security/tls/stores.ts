@@ -1,4 +1,4 @@
-import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { createHash, createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import forge from "node-forge";
 import { must } from "../../../base/assert.ts";
 import { ConfigError } from "../../config/error.ts";
@@ -28,6 +28,13 @@ interface StoreEntries {
 const JAVA_STORE_MAGICS = ["feedfeed", "cececece"];
 const DER_SEQUENCE = 0x30;
 const PEM_BLOCK = /-----BEGIN ([A-Z ]+)-----([A-Za-z0-9+/=\s]*)-----END \1-----/g;
+
+/**
+ * The PKCS12 stores decoded recently, by a hash of content and password. Deriving a store's keys blocks
+ * the event loop for tenths of a second, and a reload reads a store to validate it and to apply it.
+ */
+const decodedStores = new Map<string, StoreEntries>();
+const MAX_DECODED_STORES = 8;
 
 /** Loads the first key that has a certificate. Throws ConfigError. */
 export function loadKeystore(config: StoreConfig): Keystore {
@@ -119,7 +126,7 @@ function readStore(
   if (bytes.includes("-----BEGIN ")) return fromPem(bytes.toString("latin1"));
   if (bytes[0] !== DER_SEQUENCE) throw new ConfigError(`${key}=${path} is neither PKCS12 nor PEM.`);
   try {
-    return pkcs12Entries(bytes, password ?? "");
+    return cachedPkcs12Entries(bytes, password ?? "");
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new ConfigError(
@@ -127,6 +134,16 @@ function readStore(
       { cause: error },
     );
   }
+}
+
+function cachedPkcs12Entries(bytes: Buffer, password: string): StoreEntries {
+  const hash = createHash("sha256").update(JSON.stringify(password)).update(bytes).digest("hex");
+  const cached = decodedStores.get(hash);
+  if (cached !== undefined) return cached;
+  const entries = pkcs12Entries(bytes, password);
+  if (decodedStores.size === MAX_DECODED_STORES) decodedStores.clear();
+  decodedStores.set(hash, entries);
+  return entries;
 }
 
 /** node-forge parses RSA keys and certificates, and leaves those of other algorithms as ASN.1. */
