@@ -1,16 +1,21 @@
 import { setTimeout as pause } from "node:timers/promises";
-import kafkajs, { type Consumer, type Kafka } from "kafkajs";
+import kafkajs, { type Consumer, type Kafka, type KafkaConfig } from "kafkajs";
 import { retryUntilSuccess } from "./until.ts";
 
 process.env["KAFKAJS_NO_PARTITIONER_WARNING"] = "1";
 
 /** Creates a kafkajs client that keeps retrying while a broker is down. */
 export function kafkaClient(...bootstrap: readonly string[]): Kafka {
+  return kafkaClientWith({ brokers: [...bootstrap] });
+}
+
+/** Like `kafkaClient`, with further options such as `ssl`. */
+export function kafkaClientWith(config: KafkaConfig): Kafka {
   return new kafkajs.Kafka({
     clientId: "test",
-    brokers: [...bootstrap],
     logLevel: kafkajs.logLevel.NOTHING,
     retry: { initialRetryTime: 50, maxRetryTime: 200, factor: 0.2, retries: 200 },
+    ...config,
   });
 }
 

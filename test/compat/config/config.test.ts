@@ -37,7 +37,6 @@ const LOWER_CASE: Difference = {
 
 const ONLY_KAFKA_ACCEPTS: readonly Difference[] = [
   LOWER_CASE,
-  { row: "TLS and SASL on client listeners", message: /not supported for clients yet/ },
   { row: "TLS between nodes", message: /^Controller listener \w+ uses SASL/ },
   {
     row: "`broker.heartbeat.interval.ms` is not below the session timeout",
