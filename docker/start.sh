@@ -19,6 +19,21 @@ if [ -z "${KAFKA_LISTENERS-}" ] && [ -n "${KAFKA_ADVERTISED_LISTENERS-}" ]; then
   export KAFKA_LISTENERS
 fi
 
+# As in Kafka's image, KAFKA_SSL_*_FILENAME names a store in /etc/kafka/secrets, and KAFKA_SSL_*_CREDENTIALS a file there
+# that holds its password.
+for prefix in KAFKA_SSL_KEYSTORE KAFKA_SSL_KEY KAFKA_SSL_TRUSTSTORE; do
+  store=$(printenv "${prefix}_FILENAME" || true)
+  credentials=$(printenv "${prefix}_CREDENTIALS" || true)
+  unset "${prefix}_FILENAME" "${prefix}_CREDENTIALS"
+  [ -z "$store" ] || export "${prefix}_LOCATION=/etc/kafka/secrets/$store"
+  [ -n "$credentials" ] || continue
+  password=$(cat "/etc/kafka/secrets/$credentials") || {
+    echo "${prefix}_CREDENTIALS must name a readable file in /etc/kafka/secrets" >&2
+    exit 78
+  }
+  export "${prefix}_PASSWORD=$password"
+done
+
 case ${1-} in
   --help-config | [!-]*) ;; # The user wants help or has named a config file.
   *)

@@ -1,5 +1,9 @@
-import { expect, inject, test } from "vitest";
-import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
+import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, inject, onTestFinished, test } from "vitest";
+import { createAuthority, issueCertificate } from "../../../src/cluster/security/certificates.ts";
+import { kafkaClientWith, readTopic } from "../../support/kafkajs-log.ts";
 import { freePorts } from "../../support/ports.ts";
 import { outputOf } from "../../support/programs.ts";
 import { retryUntilSuccess, until } from "../../support/until.ts";
@@ -12,14 +16,18 @@ test.skipIf(inject("dockerProblem") !== "").each([
   { example: "single-node", brokerIds: [1] },
   { example: "combined", brokerIds: [1, 2, 3] },
   { example: "isolated", brokerIds: [4, 5, 6] },
+  { example: "single-node-ssl", brokerIds: [1] },
+  { example: "combined-ssl", brokerIds: [1, 2, 3] },
 ])(
   "runs Apache Kafka's $example compose example with only the image changed",
   async ({ example, brokerIds }) => {
     const count = brokerIds.length;
     const ports = await freePorts(count);
+    const secrets = example.endsWith("-ssl") ? await generateSecrets() : null;
     const compose = (...args: readonly string[]) =>
       outputOf("env", [
         `IMAGE=${IMAGE}`,
+        `SECRETS=${secrets?.folder ?? ""}`,
         ...ports.map((port, n) => `PORT_${n + 1}=${port}`),
         ...["docker", "compose", "-p", `kafka-${example}`],
         ...["-f", `test/e2e/deploy/kafka-${example}.yaml`, ...args],
@@ -27,8 +35,11 @@ test.skipIf(inject("dockerProblem") !== "").each([
     try {
       // --wait returns when every container, controllers included, passes the image's health check.
       await compose("up", "--wait");
-      await Promise.all(ports.map(untilServing));
-      const kafka = kafkaClient(...ports.map((port) => `localhost:${port}`));
+      if (secrets === null) await Promise.all(ports.map(untilServing));
+      const kafka = kafkaClientWith({
+        brokers: ports.map((port) => `localhost:${port}`),
+        ssl: secrets?.client ?? false,
+      });
       const admin = kafka.admin();
       await admin.connect();
       // A node serves once it is unfenced; the others learn of that slightly later.
@@ -55,3 +66,31 @@ test.skipIf(inject("dockerProblem") !== "").each([
     }
   },
 );
+
+/** Generates the files of the examples' `fixtures/secrets`, whose `.jks` files are PKCS12 too. */
+async function generateSecrets() {
+  const folder = await mkdtemp(join(tmpdir(), "holdfast-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  await chmod(folder, 0o755);
+  const authority = await createAuthority();
+  const broker = await issueCertificate(authority, { subject: "CN=broker", hosts: ["localhost"] });
+  const writeStore = async (name: string, pem: string, ...options: string[]) => {
+    const [input, output] = [join(folder, "input.pem"), join(folder, name)];
+    await writeFile(input, pem);
+    await outputOf("openssl", [
+      "pkcs12",
+      "-export",
+      "-passout",
+      "pass:secret",
+      ...["-in", input, "-out", output, ...options],
+    ]);
+    await chmod(output, 0o644);
+  };
+  await writeStore("kafka01.keystore.jks", broker.key + broker.cert);
+  await writeStore("kafka.truststore.jks", authority.cert, "-nokeys");
+  for (const name of ["keystore", "ssl_key", "truststore"]) {
+    await writeFile(join(folder, `kafka_${name}_creds`), "secret\n");
+  }
+  const client = await issueCertificate(authority, { subject: "CN=client" });
+  return { folder, client: { ca: authority.cert, ...client } };
+}
