@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Benchmarks Holdfast against Apache Kafka, alternating between them with the same clients on the same machine.
 #
-#   npm run bench -- [PART...]      startup throughput tail latency synced flush acks memory recovery partitions
+#   npm run bench -- [PART...]      startup throughput tls tail latency synced flush acks memory recovery partitions
 #                                   held connections hostile cluster kit failover transactions audit; default: all
 #
 # Run `npm run build` and test/bench/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
@@ -15,7 +15,7 @@ root=$(cd "$here/../.." && pwd)
 
 RUNS=${RUNS:-3}
 parts=("$@")
-[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tail latency synced flush acks memory recovery partitions held connections hostile cluster kit failover transactions audit)
+[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tls tail latency synced flush acks memory recovery partitions held connections hostile cluster kit failover transactions audit)
 
 part_startup() {
   for round in $(seq "$RUNS"); do
@@ -40,6 +40,39 @@ part_throughput() {
     pair bench-consume-java.sh SIZE=1024 N=2000000
   done
   stop_all
+}
+
+# Throughput of the Java clients over TLS 1.3, with the same keystore for both brokers. TLS_RECORDS sets the volume.
+part_tls() {
+  local store=$work/tls.p12 records=${TLS_RECORDS:-600000}
+  keytool -genkeypair -keystore "$store" -storepass benchmark -keyalg RSA -dname CN=broker -ext SAN=ip:127.0.0.1
+  printf '%s\n' security.protocol=SSL "ssl.truststore.location=$store" ssl.truststore.password=benchmark \
+    ssl.cipher.suites=TLS_AES_256_GCM_SHA384 >"$work/tls.properties"
+  EXTRA=$(tls_configs $KAFKA_PORT ,CONTROLLER://127.0.0.1:29092) "$kit/single.sh" format
+  "$kit/single.sh" start
+  rm -rf "$work/data"
+  start_holdfast $(printf -- '--override %s ' $(tls_configs $HOLDFAST_PORT))
+  OUT=/dev/null over_tls bench-produce-java.sh N=$((records / 2)) ACKS=1 TUNING=tuned
+  OUT=/dev/null over_tls bench-consume-java.sh N=$((records / 2))
+  for round in $(seq "$RUNS"); do
+    over_tls bench-produce-java.sh SIZE=1024 N="$records" ACKS=1 TUNING=tuned
+    over_tls bench-consume-java.sh SIZE=1024 N="$records"
+  done
+  stop_all
+}
+
+tls_configs() { # PORT [,LISTENER]: prints the configs that add an SSL listener on the port after the plaintext PORT
+  local listeners=PLAINTEXT://127.0.0.1:$1,SSL://127.0.0.1:$(($1 + 1))
+  echo "listeners=$listeners${2:-} advertised.listeners=$listeners ssl.keystore.location=$store" \
+    ssl.keystore.password=benchmark listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL
+}
+
+over_tls() { # SCRIPT [VAR=value ...]: like `pair`, with the measured client on the SSL listener
+  for broker in $(in_turn); do
+    select_broker "$broker"
+    TAG='"protocol": "TLS"' measure "$broker" "$@" \
+      CLIENT_BOOTSTRAP=127.0.0.1:$((${bootstrap##*:} + 1)) CLIENT_CONFIG="$work/tls.properties"
+  done
 }
 
 part_tail() {

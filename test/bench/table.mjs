@@ -7,6 +7,7 @@ import { median, readRows } from "./measurements.mjs";
 const PARAMETERS = [
   ...[
     "bench",
+    "protocol",
     "nodes",
     "case",
     "lib",
@@ -34,6 +35,7 @@ const CASES = {
   pause: "the leader is paused",
 };
 const UNITS = {
+  protocol: (value) => `over ${value}`,
   nodes: (value) => `${value} nodes`,
   case: (value) => CASES[value],
   attack: (value) => (value === "none" ? "alone" : `with ${value}`),
