@@ -79,6 +79,9 @@ export type GroupResult<T> =
   | { readonly error: null; readonly value: T }
   | { readonly error: ErrorName; readonly message?: string };
 
+/** Error messages quote a client's ids, which can each fill a protocol string on their own. */
+const MAX_MESSAGE_LENGTH = 2_000;
+
 const CONSUMER_PROTOCOL_DISABLED = {
   error: "UNSUPPORTED_VERSION",
   message:
@@ -432,7 +435,7 @@ function failureOf(caught: unknown): GroupResult<never> {
   const isRejection =
     caught instanceof KafkaError && caught.errorName === error && !SHARD_UNAVAILABLE.has(error);
   return isRejection && caught.message !== errorMessage(error)
-    ? { error, message: caught.message }
+    ? { error, message: caught.message.slice(0, MAX_MESSAGE_LENGTH) }
     : { error };
 }
 

@@ -1,6 +1,8 @@
 import type { Clock } from "../../base/clock.ts";
+import type { Logger } from "../../base/logger.ts";
+import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { compilePattern, PatternBudget } from "../coordinator/client-patterns.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { RegexResolvedCommand } from "./shard/commands.ts";
@@ -11,14 +13,16 @@ const FIELD = "SubscribedTopicRegex";
 
 export interface RegexResolverDependencies {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly image: () => MetadataImage;
   /** Stores a result. It must not reject. */
-  readonly store: (command: RegexResolvedCommand) => Promise<unknown>;
+  readonly store: (command: RegexResolvedCommand) => Promise<{ readonly error: ErrorName | null }>;
 }
 
 /** Matches the regular expressions of consumer groups against the topic names, in the background. */
 export class RegexResolver {
   readonly #dependencies: RegexResolverDependencies;
+  readonly #logger: RateLimitedLogger;
   readonly #compileBudget: PatternBudget;
   /** The resolutions that are matching or being stored, at most one per group, by group id. */
   readonly #inProgress = new Set<string>();
@@ -28,6 +32,7 @@ export class RegexResolver {
 
   constructor(dependencies: RegexResolverDependencies) {
     this.#dependencies = dependencies;
+    this.#logger = new RateLimitedLogger(dependencies);
     this.#compileBudget = new PatternBudget(dependencies.clock);
   }
 
@@ -73,9 +78,21 @@ export class RegexResolver {
     return { kind: "regexResolved", groupId, regex, topics, version: offset };
   }
 
+  /** Stores a result. No request waits for it, so only the log can report a failure. */
+  async #store(command: RegexResolvedCommand): Promise<void> {
+    const { groupId, topics } = command;
+    const { error } = await this.#dependencies.store(command);
+    this.#inProgress.delete(groupId);
+    if (error === null) return;
+    this.#logger.warn(
+      { groupId, topicCount: topics.size, errorName: error },
+      "Failed to store the topics that a group's regular expression matches; the next heartbeat retries",
+    );
+  }
+
   /** Runs the first resolution of the queue for one time slice in the next event loop tick. */
   #scheduleSlice(): void {
-    const { clock, store } = this.#dependencies;
+    const { clock } = this.#dependencies;
     clock.afterPoll(() => {
       const resolution = this.#queue.shift();
       if (resolution === undefined || this.#isClosed) return;
@@ -83,8 +100,7 @@ export class RegexResolver {
       let step = resolution.next();
       while (step.done !== true && !slice.isOver) step = resolution.next();
       if (step.done === true) {
-        const { groupId } = step.value;
-        void store(step.value).then(() => this.#inProgress.delete(groupId));
+        void this.#store(step.value);
       } else {
         this.#queue.push(resolution);
       }
