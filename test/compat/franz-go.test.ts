@@ -25,6 +25,7 @@ describe("franz-go and its admin client", () => {
       cluster: expect.stringMatching(/^[\w-]{22}$/) as unknown,
       features: {
         "eligible.leader.replicas.version": 1,
+        "group.version": 1,
         "transaction.version": 2,
         "kraft.version": 1,
         "metadata.version": 30,

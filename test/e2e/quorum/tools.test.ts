@@ -104,6 +104,7 @@ describe.skipIf(whyNot !== null)("Kafka's admin tools against three nodes", () =
       );
     };
     const others = [
+      ["group.version", "1"],
       ["kraft.version", "1"],
       ["metadata.version", "4.3-IV0"],
       ["transaction.version", "2"],
