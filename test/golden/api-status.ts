@@ -2,7 +2,6 @@ import { readFileSync } from "node:fs";
 
 const SECTIONS = {
   supported: "Supported APIs",
-  planned: "Planned APIs",
   "out of scope": "Out-of-scope APIs",
 } as const;
 
@@ -26,5 +25,5 @@ export function apiStatuses(): ReadonlyMap<number, ApiStatus> {
 
 /** Whether Holdfast must have the message schemas of an API with this status. */
 export function isInScope(status: ApiStatus | undefined): boolean {
-  return status === "supported" || status === "planned";
+  return status === "supported";
 }

@@ -37,9 +37,8 @@ export const DELIBERATE: readonly KnownDifference[] = [
  */
 export const PENDING: readonly KnownDifference[] = [
   {
-    row: "KIP-848 consumer groups, share groups, streams groups",
-    cases:
-      /^(share|streams) groups\/|^features\/(finalized|supported) (group|share|streams)\.version$/,
+    row: "Share groups, streams groups",
+    cases: /^(share|streams) groups\/|^features\/(finalized|supported) (share|streams)\.version$/,
   },
   { row: "ACLs, delegation tokens", cases: /^(acls|tokens)\// },
 ];
