@@ -138,7 +138,7 @@ export interface OffsetCommitEvent extends EventOrigin {
   readonly group: string;
   /** Empty for an admin client, for a consumer that assigns partitions itself, and before KIP-447. */
   readonly memberId: string;
-  /** -1 if `memberId` is empty. */
+  /** The generation, or the member epoch (KIP-848). -1 if `memberId` is empty. */
   readonly generationId: number;
   /** If not null, the offsets take effect only when this producer's transaction commits. */
   readonly transaction: TransactionalProducer | null;
@@ -150,11 +150,15 @@ export interface OffsetCommitEvent extends EventOrigin {
   })[];
 }
 
-/** A successful SyncGroup of a consumer. It replaces the member's earlier assignment. */
+/**
+ * The assignment in a consumer's SyncGroup or ConsumerGroupHeartbeat response. It replaces the
+ * member's earlier assignment.
+ */
 export interface AssignmentEvent extends EventOrigin {
   readonly kind: "assignment";
   readonly group: string;
   readonly memberId: string;
+  /** The generation, or the member epoch (KIP-848). */
   readonly generationId: number;
   readonly partitions: readonly PartitionRef[];
 }

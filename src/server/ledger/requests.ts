@@ -23,6 +23,10 @@ import type {
 } from "../../protocol/messages/22-init-producer-id.ts";
 import type { EndTxnRequest, EndTxnResponse } from "../../protocol/messages/26-end-txn.ts";
 import type { TxnOffsetCommitRequest } from "../../protocol/messages/28-txn-offset-commit.ts";
+import type {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from "../../protocol/messages/68-consumer-group-heartbeat.ts";
 import {
   type ConsumerProtocolAssignment,
   consumerProtocolAssignment,
@@ -90,6 +94,7 @@ export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
     describeCommit(request, lookups, producerOf(request)),
   ),
   describer(APIS.syncGroup, describeSyncGroup),
+  describer(APIS.consumerGroupHeartbeat, describeConsumerGroupHeartbeat),
   describer(APIS.initProducerId, describeInitProducerId),
   describer(APIS.endTxn, describeEndTxn),
   describer(APIS.deleteRecords, describeDeleteRecords),
@@ -215,6 +220,24 @@ function assignedPartitionsIn(bytes: Buffer): ConsumerProtocolAssignment["assign
     if (error instanceof ProtocolError) return [];
     throw error;
   }
+}
+
+function describeConsumerGroupHeartbeat(
+  request: ConsumerGroupHeartbeatRequest,
+  { topics }: RequestLookups,
+): Finish<ConsumerGroupHeartbeatResponse> {
+  return (response) => {
+    if (response?.errorCode !== 0 || !response.assignment) return null;
+    return {
+      kind: "assignment",
+      group: request.groupId,
+      memberId: response.memberId ?? request.memberId,
+      generationId: response.memberEpoch,
+      partitions: response.assignment.topicPartitions.flatMap((assigned) =>
+        assigned.partitions.map((index) => partitionRefOf(topics, assigned, index)),
+      ),
+    };
+  };
 }
 
 function describeInitProducerId(request: InitProducerIdRequest): Finish<InitProducerIdResponse> {
