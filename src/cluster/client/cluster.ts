@@ -207,7 +207,12 @@ export class Cluster {
     return this.node(id);
   }
 
-  /** Makes all members of a consumer group rejoin it, and resolves when the group is stable again. */
+  /**
+   * Makes a consumer group rebalance, and resolves when it is stable again. In a classic group, all
+   * members rejoin. With `group.protocol=consumer`, they hand over the share of a temporary member
+   * and then get it back, which takes about two heartbeat intervals (10 s by default). That share may be
+   * empty unless the group has more partitions than members.
+   */
   async rebalance(group: string, options: WaitOptions = {}): Promise<void> {
     await this.#connection.call("rebalance", { ...checked(options), group });
   }

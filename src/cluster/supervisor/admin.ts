@@ -1,8 +1,6 @@
-import { ignore } from "../../base/ignore.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import type { DescribeGroupsResponse } from "../../protocol/messages/15-describe-groups.ts";
 import {
   GROUP_METADATA_TOPIC,
   TRANSACTION_STATE_TOPIC,
@@ -25,7 +23,15 @@ const COORDINATOR_TOPICS = [
   { topic: TRANSACTION_STATE_TOPIC, keyType: 1 },
 ];
 
-type Group = DescribeGroupsResponse["groups"][number];
+/** A group's coordinator. A request is Pending if the node does not respond. */
+export interface Coordinator {
+  readonly node: SupervisedNode;
+  readonly send: <Req extends Message, Res extends Message>(
+    api: Api<Req, Res>,
+    version: number,
+    body: Encodable<Req>,
+  ) => Promise<Infer<Res> | Pending>;
+}
 
 /** One admin operation, carried out with Kafka requests and retried until its deadline. */
 export class Admin {
@@ -109,24 +115,21 @@ export class Admin {
     return this.moveLeader(id, to);
   }
 
-  /**
-   * Makes a group rebalance, and resolves when it is stable again. Kafka has no request for that, so
-   * a temporary member joins and leaves at once. Unlike removing a real member, this fences no client.
-   */
-  async rebalance(groupId: string): Promise<void> {
-    const goal = `group ${groupId} to rebalance`;
-    await this.#withGroup(goal, groupId, (coordinator, group) => {
-      if (group.members.length > 0) {
-        return group.groupState === "Stable" ? this.#visit(coordinator, group) : stateOf(group);
-      }
-      throw new ClusterError(
-        group.groupState === "Dead" ? "NOT_FOUND" : "INVALID_STATE",
-        `Cannot rebalance group ${JSON.stringify(groupId)}: it has no members. Start a consumer first.`,
-      );
+  /** Repeats `attempt` with a group's current coordinator. */
+  withCoordinator<T>(
+    goal: string,
+    group: string,
+    attempt: (coordinator: Coordinator) => Promise<T | Pending>,
+  ): Promise<T> {
+    return this.#until<T>(goal, (snapshot) => {
+      const id = snapshot.findCoordinatorPartition({ group });
+      const node = id instanceof Pending ? id : snapshot.findLeader(id);
+      if (node instanceof Pending) return node;
+      return attempt({
+        node,
+        send: (api, version, body) => this.#request(node, api, version, body),
+      });
     });
-    await this.#withGroup(goal, groupId, (_coordinator, group) =>
-      group.groupState === "Stable" || group.members.length === 0 ? null : stateOf(group),
-    );
   }
 
   /**
@@ -158,41 +161,6 @@ export class Admin {
         ? controller
         : snapshot.checkApplied((offset ??= snapshot.offset));
     });
-  }
-
-  /** Joins a stable group as a new member, and leaves it. */
-  async #visit(coordinator: SupervisedNode, group: Group): Promise<Pending | null> {
-    const { groupId } = group;
-    const join = {
-      groupId,
-      sessionTimeoutMs: coordinator.config["group.min.session.timeout.ms"],
-      rebalanceTimeoutMs: 0,
-      memberId: "",
-      groupInstanceId: null,
-      protocolType: group.protocolType,
-      // The group's leader may see this member, so its metadata must be what a real one would send.
-      protocols: group.members
-        .slice(0, 1)
-        .map(({ memberMetadata }) => ({ name: group.protocolData, metadata: memberMetadata })),
-      reason: null,
-    };
-    const first = await this.#request(coordinator, APIS.joinGroup, 5, join);
-    if (first instanceof Pending) return first;
-    if (errorName(first.errorCode) !== "MEMBER_ID_REQUIRED") return pendingIfFailed(first);
-    const { memberId } = first;
-    // The response comes only when the member has left, or when the rebalance is complete.
-    const joining = this.#request(coordinator, APIS.joinGroup, 5, { ...join, memberId });
-    let hasResponse = false;
-    void joining.then(() => (hasResponse = true), ignore);
-    const isMember = ({ members }: Group) => members.some((each) => each.memberId === memberId);
-    const hasJoined = await this.#withGroup(
-      `group ${groupId} to rebalance`,
-      groupId,
-      (_node, now) => (isMember(now) || hasResponse ? isMember(now) : stateOf(now)),
-    );
-    const leave = { groupId, memberId, members: [] };
-    const left = pendingIfFailed(await this.#request(coordinator, APIS.leaveGroup, 2, leave));
-    return hasJoined ? left : new Pending("The coordinator did not accept a new member.");
   }
 
   /** Makes a replica the first in the partition's replica list. */
@@ -235,25 +203,6 @@ export class Admin {
     return this.#until<T>(goal, (snapshot) => {
       const broker = snapshot.findBroker();
       return broker instanceof Pending ? broker : attempt(broker, snapshot);
-    });
-  }
-
-  /** Repeats `attempt` with a group's coordinator and the group's current state. */
-  #withGroup<T>(
-    goal: string,
-    groupId: string,
-    attempt: (coordinator: SupervisedNode, group: Group) => T | Pending | Promise<T | Pending>,
-  ): Promise<T> {
-    return this.#until<T>(goal, async (snapshot) => {
-      const id = snapshot.findCoordinatorPartition({ group: groupId });
-      const coordinator = id instanceof Pending ? id : snapshot.findLeader(id);
-      if (coordinator instanceof Pending) return coordinator;
-      const request = { groups: [groupId], includeAuthorizedOperations: false };
-      const response = await this.#request(coordinator, APIS.describeGroups, 5, request);
-      if (response instanceof Pending) return response;
-      const [group] = response.groups;
-      if (group === undefined) return new Pending("The coordinator did not describe the group.");
-      return pendingIfFailed(group) ?? attempt(coordinator, group);
     });
   }
 
@@ -319,14 +268,10 @@ function errorIn(outcome: Outcome | undefined): KafkaError | null {
   return new KafkaError(errorName(outcome.errorCode), outcome.errorMessage ?? undefined);
 }
 
-function pendingIfFailed(outcome: Outcome | Pending): Pending | null {
+export function pendingIfFailed(outcome: Outcome | Pending): Pending | null {
   if (outcome instanceof Pending) return outcome;
   const error = errorIn(outcome);
   return error === null ? null : new Pending(error.message);
-}
-
-function stateOf({ groupState }: Group): Pending {
-  return new Pending(`The group's state is ${groupState}.`);
 }
 
 function createTopicError(topic: string, { errorName: name, message }: KafkaError): ClusterError {

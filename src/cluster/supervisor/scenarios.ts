@@ -13,6 +13,7 @@ export interface Scenario {
 }
 
 const WRITES = ["Produce"];
+const HEARTBEATS = ["Heartbeat", "ConsumerGroupHeartbeat"];
 const COMMITS = ["OffsetCommit", "TxnOffsetCommit", "EndTxn"];
 
 /** How long to wait for the retry of a failed write. Clients back off for less than a second at first. */
@@ -39,7 +40,7 @@ export const SCENARIOS: Readonly<Record<ScenarioName, Scenario>> = {
   "full-disk": { apis: WRITES, play: fullDisk },
   "slow-disk": { apis: WRITES, play: slowDisk },
   "coordinator-failover": { apis: COMMITS, play: coordinatorFailover },
-  "rebalance-storm": { apis: ["Heartbeat"], isRequestOnly: true, play: rebalanceStorm },
+  "rebalance-storm": { apis: HEARTBEATS, isRequestOnly: true, play: rebalanceStorm },
   "rolling-restart": { apis: [...WRITES, "Fetch"], play: rollingRestart },
   "application-crash": {
     apis: [...WRITES, ...COMMITS],

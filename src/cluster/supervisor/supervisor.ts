@@ -31,6 +31,7 @@ import { checkConfigKeys, type ClusterLayout } from "./node-config.ts";
 import { type NodeListeners, SupervisedNode } from "./node.ts";
 import { withLeaderMetrics } from "./partition-metrics.ts";
 import { checkApi } from "./request-fault.ts";
+import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "./request-gate.ts";
 import { ScenarioQueue } from "./scenario-queue.ts";
@@ -355,7 +356,7 @@ export class Supervisor implements Operations {
   async rebalance({ group, ...options }: InputOf<"rebalance">): Promise<OutputOf<"rebalance">> {
     await this.#administer(options, (admin) => {
       this.#history.add("rebalance", `Group ${group} was made to rebalance`);
-      return admin.rebalance(group);
+      return rebalanceGroup(admin, group);
     });
     return {};
   }

@@ -70,8 +70,12 @@ export function librdkafkaProducer(cluster: Cluster, options: ProducerOptions): 
 }
 
 /** Starts a librdkafka consumer with auto-commit and `auto.offset.reset=earliest`. */
-export function librdkafkaConsumer(cluster: Cluster, group: string): RecordingClient {
-  return startLibrdkafka("consume", cluster, [`group.id=${group}`]);
+export function librdkafkaConsumer(
+  cluster: Cluster,
+  group: string,
+  ...config: string[]
+): RecordingClient {
+  return startLibrdkafka("consume", cluster, [`group.id=${group}`, ...config]);
 }
 
 /** Starts Kafka's Java producer, which sends the values 0, 1, 2, … without keys. */

@@ -1,0 +1,157 @@
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { type Cluster, startCluster } from "../../../src/index.ts";
+import { KafkaTools } from "../../support/kafka-tools.ts";
+import { retryUntilSuccess, until } from "../../support/until.ts";
+import {
+  IDEMPOTENT,
+  librdkafkaConsumer,
+  librdkafkaProducer,
+  PARTITIONS,
+  type RecordingClient,
+  TOPIC,
+  waitForProgress,
+} from "./clients.ts";
+import { expectNoFindings, positionOf, recordsOf, WAIT, withAdmin } from "./support.ts";
+
+const CONSUMER_PROTOCOL = "group.protocol=consumer";
+
+// The tests share a cluster. The first expects no findings, and the second causes some.
+describe("a group with group.protocol=consumer", () => {
+  let cluster: Cluster;
+  let producer: RecordingClient;
+
+  beforeAll(async () => {
+    cluster = await startCluster({
+      config: {
+        "offsets.topic.num.partitions": 1,
+        "group.consumer.heartbeat.interval.ms": 200,
+        "group.consumer.min.heartbeat.interval.ms": 200,
+        "group.consumer.assignment.interval.ms": 0,
+      },
+      topics: { [TOPIC]: { partitions: PARTITIONS.length } },
+      ...WAIT,
+    });
+    producer = librdkafkaProducer(cluster, IDEMPOTENT);
+  });
+
+  afterAll(async () => {
+    await producer[Symbol.asyncDispose]();
+    await cluster.close();
+  });
+
+  const committedCount = async (groupId: string): Promise<number> => {
+    const [topic] = await withAdmin(cluster, (admin) =>
+      admin.fetchOffsets({ groupId, topics: [TOPIC] }),
+    );
+    return topic!.partitions.filter(({ offset }) => Number(offset) > 0).length;
+  };
+
+  test("survives the group faults, and has a finding only for a record that was not processed", async () => {
+    const group = "billing";
+    await using consumer = librdkafkaConsumer(cluster, group, CONSUMER_PROTOCOL);
+    await waitForProgress([consumer]);
+
+    const fencing = {
+      api: "ConsumerGroupHeartbeat",
+      action: "error",
+      error: "FENCED_MEMBER_EPOCH",
+    } as const;
+    await cluster.injectRequestFault({ group: "other", ...fencing });
+    const fault = await cluster.injectRequestFault({ group, times: 1, ...fencing });
+    await fault.waitForHit(WAIT);
+    await waitForProgress([consumer]);
+    await cluster.moveCoordinator({ group, ...WAIT });
+    const storm = await cluster.scenario("rebalance-storm", { group, ...WAIT });
+    expect(storm.steps).toEqual(Array(3).fill(`Group "${group}" rebalanced.`));
+    await waitForProgress([consumer]);
+    expect(await cluster.scenario("coordinator-failover", { group, ...WAIT })).toMatchObject({
+      metTraffic: true,
+    });
+    await waitForProgress([consumer]);
+    await until(
+      async () => (await committedCount(group)) === PARTITIONS.length,
+      "the group has committed",
+    );
+    await retryUntilSuccess(async () => {
+      const { adminUrl } = await cluster.coordinatorOf({ group, ...WAIT });
+      const metrics = await (await fetch(`${adminUrl}/metrics`)).text();
+      expect(metrics).toContain(`kafka_consumergroup_members{consumergroup="${group}"} 1\n`);
+      expect(metrics).toContain(`kafka_consumergroup_lag_sum{consumergroup="${group}"`);
+    });
+    await consumer.finish();
+    expect(await cluster.requests({ api: "JoinGroup" })).toEqual([]);
+
+    const processed = consumer
+      .records()
+      .map(({ partition, offset }) => ({ topic: TOPIC, group, partition, offset }));
+    expectNoFindings(await cluster.audit({ processed, ...WAIT }));
+    const { findings } = await cluster.audit({
+      processed: processed.filter((each) => positionOf(each) !== "1@3"),
+      ...WAIT,
+    });
+    expect(findings).toMatchObject([{ kind: "unprocessed", group }]);
+    expect(recordsOf(findings, "unprocessed").map(positionOf)).toEqual(["1@3"]);
+  });
+
+  test("skips records that only another group has fetched, and revokes a partition in a rebalance", async () => {
+    const group = "latecomers";
+    await using other = librdkafkaConsumer(cluster, "shipping", CONSUMER_PROTOCOL);
+    await waitForProgress([other]);
+    const java = new KafkaTools({ bootstrap: cluster.bootstrapServers }).start(
+      "kafka-verifiable-consumer",
+      [
+        "--topic",
+        TOPIC,
+        "--group-id",
+        group,
+        "--group-protocol",
+        "consumer",
+        "--reset-policy",
+        "latest",
+        "--verbose",
+      ],
+      cluster.dataDir,
+    );
+    onTestFinished(() => java.kill());
+    const firstOffsetOf = (partition: number) =>
+      java.named("record_data").find((record) => record["partition"] === partition)?.["offset"];
+    await until(
+      () => PARTITIONS.every((each) => firstOffsetOf(each) !== undefined),
+      "Java has consumed",
+    );
+    await until(
+      async () => (await committedCount(group)) === PARTITIONS.length,
+      "the group has committed",
+    );
+
+    expect(java.named("partitions_revoked")).toEqual([]);
+    await cluster.rebalance(group, WAIT);
+    await until(() => java.named("partitions_revoked").length > 0, "Java has revoked a partition");
+    // Version 10 names the topic only by its id.
+    expect(
+      await cluster.requests({ api: "OffsetCommit", group, topic: TOPIC, limit: 1 }),
+    ).toMatchObject([{ apiVersion: 10 }]);
+    await java.stop();
+
+    const { findings } = await cluster.audit(WAIT);
+    expect(findings.toSorted((a, b) => a.partition - b.partition)).toMatchObject(
+      PARTITIONS.map((partition) => ({
+        kind: "skipped",
+        group,
+        partition,
+        count: firstOffsetOf(partition),
+      })),
+    );
+  });
+
+  test("has a risk of redelivery if it restarts without having committed", async () => {
+    const config = [CONSUMER_PROTOCOL, "client.id=forgetful", "enable.auto.commit=false"];
+    for (let run = 0; run < 2; run += 1) {
+      await using consumer = librdkafkaConsumer(cluster, "forgetful", ...config);
+      await waitForProgress([consumer]);
+      await consumer.finish();
+    }
+    const { risks } = await cluster.audit(WAIT);
+    expect(risks.find(({ kind }) => kind === "redelivery")?.clientIds).toContain("forgetful");
+  });
+});
