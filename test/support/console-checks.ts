@@ -150,6 +150,56 @@ export async function checkLag(api: ConsoleClient, kafka: Kafka): Promise<void> 
   expect(lagHistory.values).toEqual(expect.arrayContaining([2, 3, 0]));
 }
 
+/**
+ * Shows a KIP-848 group, named like its topic "handover", in the middle of a rebalance: the member
+ * "first" still owns a partition that is meant for "second".
+ */
+export async function checkReconcilingGroup(api: ConsoleClient): Promise<void> {
+  const [topic, group] = ["handover", "handover"];
+  await createTopic(api, topic, 2);
+  const join = (memberId: string) =>
+    retryUntilSuccess(async () => {
+      const coordinator = await connectToCoordinator(api, group);
+      const subscription = { subscribedTopicNames: [topic], serverAssignor: "range" };
+      const request = {
+        groupId: group,
+        memberId,
+        memberEpoch: 0,
+        rebalanceTimeoutMs: 600_000,
+        topicPartitions: [],
+        ...subscription,
+      };
+      const response = await coordinator
+        .request(APIS.consumerGroupHeartbeat, 1, request)
+        .finally(() => coordinator.close());
+      expect(response.errorCode).toBe(0);
+      return response;
+    });
+  // The coordinator may not know the topic yet, and it computes at most one assignment per second.
+  const oldEpoch = await retryUntilSuccess(async () => {
+    const { assignment, memberEpoch } = await join("first");
+    expect(assignment?.topicPartitions).toHaveLength(1);
+    return memberEpoch;
+  });
+  const epoch = oldEpoch + 1;
+  await retryUntilSuccess(async () => expect((await join("second")).memberEpoch).toBe(epoch));
+
+  const only = (...partitions: number[]) => [{ topic, partitions }];
+  await api.until("group", { group }, ({ members, ...details }) => {
+    const epochs = { group: epoch, assignment: epoch };
+    expect(details).toMatchObject({
+      type: "consumer",
+      state: "Reconciling",
+      assignor: "range",
+      epochs,
+    });
+    expect(members.toSorted((a, b) => a.memberId.localeCompare(b.memberId))).toMatchObject([
+      { memberEpoch: oldEpoch, assignment: only(0, 1), targetAssignment: only(0) },
+      { memberEpoch: epoch, assignment: [], targetAssignment: only(1), protocol: "consumer" },
+    ]);
+  });
+}
+
 /** Creates a topic with three replicas, and waits until all its leaders serve it. */
 export async function createTopic(
   api: ConsoleClient,
@@ -167,13 +217,7 @@ async function commitFirstRecords(
   groupId: string,
   name: string,
 ): Promise<void> {
-  const [bootstrap] = (await api.call("session", {})).bootstrapServers;
-  const any = await TcpClient.open(Number(bootstrap!.split(":")[1]));
-  const found = await any
-    .request(APIS.findCoordinator, 3, { key: groupId, coordinatorKeys: [] })
-    .finally(() => any.close());
-  expect(found.errorCode).toBe(0);
-  const coordinator = await TcpClient.open(found.port);
+  const coordinator = await connectToCoordinator(api, groupId);
   const partitions = [0, 1].map((partitionIndex) => ({
     partitionIndex,
     committedOffset: 1,
@@ -183,4 +227,14 @@ async function commitFirstRecords(
     .request(APIS.offsetCommit, 8, { groupId, topics: [{ name, partitions }] })
     .finally(() => coordinator.close());
   expect(topics[0]?.partitions).toMatchObject([{ errorCode: 0 }, { errorCode: 0 }]);
+}
+
+async function connectToCoordinator(api: ConsoleClient, groupId: string): Promise<TcpClient> {
+  const [bootstrap] = (await api.call("session", {})).bootstrapServers;
+  const any = await TcpClient.open(Number(bootstrap!.split(":")[1]));
+  const found = await any
+    .request(APIS.findCoordinator, 3, { key: groupId, coordinatorKeys: [] })
+    .finally(() => any.close());
+  expect(found.errorCode).toBe(0);
+  return TcpClient.open(found.port);
 }

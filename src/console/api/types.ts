@@ -209,6 +209,8 @@ export interface GroupSummary {
 export interface GroupDetails extends GroupSummary {
   /** The partition assignor, such as "range". Null if the group has none now. */
   readonly assignor: string | null;
+  /** The group epoch, and the one for which the target assignment was computed (KIP-848). Null for a classic group. */
+  readonly epochs: { readonly group: number; readonly assignment: number } | null;
   readonly members: readonly GroupMember[];
   readonly lagHistory: Series;
 }
@@ -221,6 +223,12 @@ export interface GroupMember {
   readonly clientId: string;
   readonly clientHost: string;
   readonly assignment: readonly TopicPartitions[];
+  /** The assignment that the member is converging to (KIP-848). Null in a classic group. */
+  readonly targetAssignment: readonly TopicPartitions[] | null;
+  /** Null in a classic group. */
+  readonly memberEpoch: number | null;
+  /** The member's `group.protocol`. A migrating group has both. Null if the broker does not report it. */
+  readonly protocol: "classic" | "consumer" | null;
 }
 
 /** Some partitions of one topic. */

@@ -92,9 +92,10 @@ function groupViewsOf(cluster: Attachment) {
     },
     group: async ({ group: id }) => {
       const { group, summary } = await findGroup(id);
-      const { assignor, members } = group;
+      const { assignor, epochs, members } = group;
       return sampled(cluster, {
         assignor,
+        epochs,
         members,
         lagHistory: monitor.history.lagOf(id),
         ...summary,

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { killProcessesIn } from "../../support/child-processes.ts";
 import {
   checkLag,
+  checkReconcilingGroup,
   checkRecords,
   checkTopics,
   checkTransactions,
@@ -47,6 +48,7 @@ describe("holdfast console with Apache Kafka", () => {
   test("reads and writes records", () => checkRecords(api, kafkaClient(...brokers())));
   test("shows transactions", () => checkTransactions(api, kafkaClient(...brokers())));
   test("shows lag and members", () => checkLag(api, kafkaClient(...brokers())));
+  test("shows the target assignment of a KIP-848 group", () => checkReconcilingGroup(api));
 
   test("reads the records that Kafka has compressed with each codec", async () => {
     for (const codec of ["gzip", "snappy", "lz4", "zstd"]) {

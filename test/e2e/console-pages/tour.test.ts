@@ -2,6 +2,8 @@ import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { hasBrowser, openUrl } from "../../support/browser.ts";
+import { checkReconcilingGroup } from "../../support/console-checks.ts";
+import { ConsoleClient } from "../../support/console-client.ts";
 import { User } from "./user.ts";
 
 // One three-node cluster, driven through the console in Chromium. The tests build on each other.
@@ -54,6 +56,9 @@ describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
         "offsets.topic.num.partitions": 1,
         "transaction.state.log.num.partitions": 1,
         "group.initial.rebalance.delay.ms": 0,
+        // The members of the KIP-848 group send no heartbeats.
+        "group.consumer.session.timeout.ms": 3_600_000,
+        "group.consumer.max.session.timeout.ms": 3_600_000,
         // Without writeback, a power loss takes every record that was not fsynced, however slow the test is.
         "holdfast.disk.page.cache.age.ms": 3_600_000,
       },
@@ -131,6 +136,16 @@ describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
     openGate();
     await user.sees(user.tile("Lag"), /^0$/);
     await user.page.getByRole("img", { name: "Lag over time: now 0, max 40" }).waitFor();
+    await user.checksAccessibility();
+  });
+
+  test("shows the epochs and target assignments of a KIP-848 group", async () => {
+    await checkReconcilingGroup(new ConsoleClient(cluster.controlUrl));
+    const user = await openConsole();
+    await user.visit("Groups", "handover");
+    await user.sees(user.tile("Protocol"), "consumer");
+    await user.sees(user.tile("Assignment epoch"), /^\d+$/);
+    await user.sees(user.rows("Members"), /handover \[0-1\] handover \[0\] \d+ consumer/);
     await user.checksAccessibility();
   });
 

@@ -2,7 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { codecFor } from "../../../protocol/codec/codec.ts";
 import { ProtocolError } from "../../../protocol/errors/kafka-error.ts";
 import { consumerProtocolAssignment } from "../../../protocol/messages/internal/consumer-protocol.ts";
-import type { GroupMember, TopicPartitions } from "../../api/types.ts";
+import type { GroupDetails, TopicPartitions } from "../../api/types.ts";
 import type { Broker } from "./client.ts";
 import { checked } from "./errors.ts";
 import type { OffsetTable } from "./offsets.ts";
@@ -16,12 +16,11 @@ export interface Group extends Membership {
   readonly committedOffsets: OffsetTable;
 }
 
-interface Membership {
-  readonly assignor: string | null;
-  readonly members: readonly GroupMember[];
-}
+type Membership = Pick<GroupDetails, "assignor" | "epochs" | "members">;
 
-const NO_MEMBERS: Membership = { assignor: null, members: [] };
+const NO_MEMBERS: Membership = { assignor: null, epochs: null, members: [] };
+/** Indexed by the member type of ConsumerGroupDescribe (KIP-1099). */
+const MEMBER_PROTOCOLS = ["classic", "consumer"] as const;
 
 /** Reads all groups that a broker coordinates, with at most four requests. Throws ClusterError. */
 export async function readGroups(broker: Broker): Promise<readonly Group[]> {
@@ -64,12 +63,16 @@ async function describeClassicGroups(
     groupId,
     {
       assignor: protocolData || null,
+      epochs: null,
       members: members.map((member) => ({
         memberId: member.memberId,
         instanceId: member.groupInstanceId,
         clientId: member.clientId,
         clientHost: member.clientHost,
         assignment: protocolType === "consumer" ? decodeAssignment(member.memberAssignment) : [],
+        targetAssignment: null,
+        memberEpoch: null,
+        protocol: "classic",
       })),
     },
   ]);
@@ -80,26 +83,31 @@ async function describeConsumerGroups(
   groupIds: readonly string[],
 ): Promise<(readonly [string, Membership])[]> {
   if (groupIds.length === 0) return [];
-  const response = await send(APIS.consumerGroupDescribe, 0, {
+  const response = await send(APIS.consumerGroupDescribe, 1, {
     groupIds,
     includeAuthorizedOperations: false,
   });
-  return response.groups.map(({ groupId, assignorName, members }) => [
+  return response.groups.map(({ groupId, assignorName, groupEpoch, assignmentEpoch, members }) => [
     groupId,
     {
       assignor: assignorName || null,
-      members: members.map(({ memberId, instanceId, clientId, clientHost, assignment }) => ({
-        memberId,
-        instanceId,
-        clientId,
-        clientHost,
-        assignment: assignment.topicPartitions.map(({ topicName, partitions }) => ({
-          topic: topicName,
-          partitions,
-        })),
+      epochs: { group: groupEpoch, assignment: assignmentEpoch },
+      members: members.map((member) => ({
+        memberId: member.memberId,
+        instanceId: member.instanceId,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
+        assignment: member.assignment.topicPartitions.map(withTopicName),
+        targetAssignment: member.targetAssignment.topicPartitions.map(withTopicName),
+        memberEpoch: member.memberEpoch,
+        protocol: MEMBER_PROTOCOLS[member.memberType] ?? null,
       })),
     },
   ]);
+}
+
+function withTopicName(entry: { topicName: string; partitions: number[] }): TopicPartitions {
+  return { topic: entry.topicName, partitions: entry.partitions };
 }
 
 async function readCommittedOffsets(

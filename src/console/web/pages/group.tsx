@@ -12,10 +12,24 @@ import { useQuery } from "../data/use-poll.ts";
 import { formatNumber, formatPartitions, UNKNOWN } from "../text/format.ts";
 import { linkTo, linkToPartition } from "../text/links.ts";
 
-const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
+const CLIENT_COLUMNS: readonly Column<GroupMember>[] = [
   { title: "Client id", layout: "clipped", cell: ({ clientId }) => printable(clientId) },
   { title: "Host", isSecondary: true, cell: ({ clientHost }) => clientHost },
   { title: "Assignment", layout: "prose", cell: ({ assignment }) => formatPartitions(assignment) },
+];
+
+/** A member's progress towards its target assignment, in a KIP-848 group. */
+const RECONCILIATION_COLUMNS: readonly Column<GroupMember>[] = [
+  {
+    title: "Target assignment",
+    layout: "prose",
+    cell: ({ targetAssignment }) => formatPartitions(targetAssignment ?? []),
+  },
+  { title: "Epoch", layout: "number", cell: ({ memberEpoch }) => formatNumber(memberEpoch) },
+  { title: "Protocol", isSecondary: true, cell: ({ protocol }) => protocol ?? UNKNOWN },
+];
+
+const ID_COLUMNS: readonly Column<GroupMember>[] = [
   {
     title: "Instance id",
     isSecondary: true,
@@ -70,7 +84,16 @@ export function GroupPage({ group }: { group: string }) {
   );
 }
 
-function Group({ groupId, lag, members, coordinator, type, assignor, lagHistory }: GroupDetails) {
+function Group({
+  groupId,
+  lag,
+  members,
+  coordinator,
+  type,
+  assignor,
+  epochs,
+  lagHistory,
+}: GroupDetails) {
   const partitions = useList("groupPartitions", { group: groupId });
   return (
     <>
@@ -79,6 +102,12 @@ function Group({ groupId, lag, members, coordinator, type, assignor, lagHistory 
         <Tile label="Members">{formatNumber(members.length)}</Tile>
         <Tile label="Coordinator">Node {coordinator}</Tile>
         <Tile label="Protocol">{type}</Tile>
+        {epochs !== null && (
+          <>
+            <Tile label="Group epoch">{formatNumber(epochs.group)}</Tile>
+            <Tile label="Assignment epoch">{formatNumber(epochs.assignment)}</Tile>
+          </>
+        )}
       </Tiles>
       <Card title="Lag over time">
         <Chart label="Lag" series={lagHistory} />
@@ -92,7 +121,11 @@ function Group({ groupId, lag, members, coordinator, type, assignor, lagHistory 
         <Table
           label="Members"
           rows={members}
-          columns={MEMBER_COLUMNS}
+          columns={[
+            ...CLIENT_COLUMNS,
+            ...(epochs === null ? [] : RECONCILIATION_COLUMNS),
+            ...ID_COLUMNS,
+          ]}
           keyOf={({ memberId }) => memberId}
           empty="The group has no members."
         />

@@ -30,6 +30,7 @@ const COMMON_APIS = [
   "OffsetCommit",
   "Heartbeat",
   "JoinGroup",
+  "ConsumerGroupHeartbeat",
   "EndTxn",
 ];
 const COMMON_ERRORS = [
