@@ -2,7 +2,7 @@
 # Benchmarks Holdfast against Apache Kafka, alternating between them with the same clients on the same machine.
 #
 #   npm run bench -- [PART...]      startup throughput tls tail latency synced flush acks memory recovery partitions
-#                                   held connections hostile cluster kit failover transactions audit; default: all
+#                                   held connections hostile cluster kit failover transactions rebalance audit; default: all
 #
 # Run `npm run build` and test/bench/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
 # Node binary for Holdfast. Appends one JSON line per measurement to $OUT (default: a temporary file), then prints the table
@@ -15,7 +15,7 @@ root=$(cd "$here/../.." && pwd)
 
 RUNS=${RUNS:-3}
 parts=("$@")
-[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tls tail latency synced flush acks memory recovery partitions held connections hostile cluster kit failover transactions audit)
+[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tls tail latency synced flush acks memory recovery partitions held connections hostile cluster kit failover transactions rebalance audit)
 
 part_startup() {
   for round in $(seq "$RUNS"); do
@@ -343,6 +343,19 @@ part_transactions() {
   for round in $(seq "$RUNS"); do
     for broker in $(in_turn); do in_cluster "$broker" CASE=failover "$here/transactions.sh" | record; done
   done
+  stop_all
+}
+
+# A KIP-848 group of 50 Java consumers on 200 partitions: the time from one consumer's close to a stable assignment. Members
+# learn of a change at their next heartbeat, so it runs with an interval of 200 ms and then with the default of 5 s.
+part_rebalance() {
+  local config=group.consumer.min.heartbeat.interval.ms=200
+  rm -rf "$work/data"
+  EXTRA=$config "$kit/single.sh" format
+  "$kit/single.sh" start
+  start_holdfast --override $config
+  pair rebalance.sh HEARTBEAT_MS=200 LEAVES=$((2 * RUNS - 1))
+  pair rebalance.sh HEARTBEAT_MS=5000 LEAVES="$RUNS"
   stop_all
 }
 
