@@ -24,7 +24,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
   "src/lab": "checker, matrix, ledger < audit < report",
   "src/sim": "runtime < clients < cluster < workloads",
-  "src/sim/workloads": "data, matrix, node, quorum < transactions",
+  "src/sim/workloads": "data, matrix, node, quorum < groups, transactions",
   "src/console": "api < server, web",
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",

@@ -15,6 +15,7 @@ export interface SimOptions {
 const WORKLOADS_HELP = `
 Workloads:
   data          Clients produce and consume on 3 or 5 nodes
+  groups        A KIP-848 consumer group changes and migrates on 3 nodes
   load          Like data, with 500 operations per second
   node          Clients produce and consume on a single node
   quorum        Clients change the metadata of 3 or 5 nodes

@@ -24,6 +24,8 @@ export interface CommandOptions {
 export interface SeedResult extends WorldRunResult {
   readonly faultyMs: number;
   readonly faults: Readonly<Record<string, number>>;
+  /** How often each situation that the workload aims for occurred. The summary prints the totals. */
+  readonly coverage?: Readonly<Record<string, number>>;
 }
 
 /** A workload that `--workload` can select: how to run a seed and summarize its result. */
@@ -41,7 +43,10 @@ export interface Workload<Result extends SeedResult> {
 }
 
 /** The result of one seed, as a worker process sends it to the parent. */
-export interface SeedOutcome extends Pick<SeedResult, "virtualMs" | "faultyMs" | "faults"> {
+export interface SeedOutcome extends Pick<
+  SeedResult,
+  "virtualMs" | "faultyMs" | "faults" | "coverage"
+> {
   readonly seed: number;
   readonly hash: string;
   readonly description: string;
@@ -78,6 +83,7 @@ export async function checkSeed<Result extends SeedResult>(
     faultyMs,
     faults,
     events,
+    ...(first.coverage && { coverage: first.coverage }),
     description: workload.describe(first),
     counts: { faults: faultCountOf(first), ...workload.countsOf(first) },
     problems: [
@@ -171,8 +177,10 @@ function summaryOf(outcomes: readonly SeedOutcome[], seconds: number): readonly 
   const counts = names.map((name) => `${min((outcome) => outcome.counts[name])} ${name}`);
   const virtualSeconds = sum(({ virtualMs }) => virtualMs) / 1000;
   const times = (realSeconds: number): string => (virtualSeconds / realSeconds).toFixed(0);
+  const coverage = totalsText(outcomes.map((outcome) => outcome.coverage ?? {}));
   return [
-    `faults: ${faultsText(outcomes)}`,
+    `faults: ${totalsText(outcomes.map(({ faults }) => faults))}`,
+    ...(coverage === "" ? [] : [`coverage: ${coverage}`]),
     `minimum per seed: ${Math.floor(min(({ faultyMs }) => faultyMs) / 1000)} s of faults, ${counts.join(", ")}`,
     `speed: ${times(seconds)}x real time (${times(sum(({ cpuSeconds }) => cpuSeconds))}x per CPU)`,
   ];
@@ -183,10 +191,10 @@ export function faultCountOf({ faults }: Pick<SeedResult, "faults">): number {
   return Object.values(faults).reduce((sum, count) => sum + count, 0);
 }
 
-function faultsText(results: readonly Pick<SeedResult, "faults">[]): string {
+function totalsText(countsBySeed: readonly Readonly<Record<string, number>>[]): string {
   const kinds = new Map<string, number>();
-  for (const { faults } of results) {
-    for (const [name, count] of Object.entries(faults)) {
+  for (const counts of countsBySeed) {
+    for (const [name, count] of Object.entries(counts)) {
       kinds.set(name, (kinds.get(name) ?? 0) + count);
     }
   }

@@ -1,5 +1,6 @@
 import { underLoad } from "../../sim/workloads/data/plan.ts";
 import { type DataRunResult, runDataSeed } from "../../sim/workloads/data/run.ts";
+import { type GroupRunResult, runGroupSeed } from "../../sim/workloads/groups/run.ts";
 import { type NodeRunResult, runNodeSeed } from "../../sim/workloads/node/run.ts";
 import { type QuorumRunResult, runQuorumSeed } from "../../sim/workloads/quorum/run.ts";
 import {
@@ -86,9 +87,22 @@ const TRANSACTIONS_WORKLOAD: Workload<TransactionRunResult> = {
   countsOf: ({ committedCount }) => ({ "acked commits": committedCount }),
 };
 
+/** `--workload groups`: a KIP-848 group changes and migrates while its coordinator fails. */
+const GROUPS_WORKLOAD: Workload<GroupRunResult> = {
+  defaultSeeds: "1-40",
+  run: runGroupSeed,
+  describe: (result) =>
+    `${result.plan.memberCount} members, ${result.eventCount} events, ` +
+    `${Math.round(result.virtualMs / 1000)} s, ${faultCountOf(result)} faults, ` +
+    `${result.coverage["partition handed over"]} handovers, ` +
+    `${result.coverage["group upgraded"]} upgrades, ${result.coverage["group downgraded"]} downgrades`,
+  countsOf: ({ coverage }) => ({ handovers: coverage["partition handed over"] }),
+};
+
 /** The workloads, by the name that `--workload` takes. */
 export const WORKLOADS: Readonly<Record<string, Workload<SeedResult>>> = {
   data: DATA_WORKLOAD,
+  groups: GROUPS_WORKLOAD,
   load: LOAD_WORKLOAD,
   node: NODE_WORKLOAD,
   quorum: QUORUM_WORKLOAD,

@@ -45,7 +45,7 @@ export interface Commit {
   readonly generationId: number;
   readonly memberId: string;
   readonly groupInstanceId: string | null;
-  readonly topic: ResolvedTopic;
+  readonly topic: Pick<ResolvedTopic, "name" | "topicId">;
   /** The offsets to commit, by partition index. */
   readonly offsets: ReadonlyMap<number, number>;
   /** Unique id of the commit, sent as the metadata of every offset. */
@@ -103,7 +103,8 @@ export async function commitOnce(
   return first ?? "NONE";
 }
 
-function offsetCommitOf(version: number, commit: Commit): OffsetCommitRequest {
+/** Builds an OffsetCommit request, which names the topic by its id from version 10 on. */
+export function offsetCommitOf(version: number, commit: Commit): OffsetCommitRequest {
   const { groupId, generationId, memberId, groupInstanceId, topic, offsets, id } = commit;
   const partitions = [...offsets].map(([partitionIndex, committedOffset]) => ({
     partitionIndex,

@@ -24,6 +24,12 @@ export interface Call<Req extends Message, Res extends Message> {
   readonly onStray?: () => void;
 }
 
+/** A response that is a success, or has an error that a retry would not fix. */
+export interface Outcome<Res extends Message> {
+  readonly error: ErrorName;
+  readonly response: Infer<Res>;
+}
+
 /** A request was rejected, or had no definite response in time. An attempt may have taken effect. */
 export class RequestFailedError extends Error {
   override readonly name = "RequestFailedError";
@@ -76,14 +82,24 @@ export class RetryingClient {
     const { clock, config, sleep } = this.#world;
     const deadlineMs = clock.nowMs + MAX_RETRY_MS;
     for (let attempt = 1; clock.nowMs < deadlineMs; attempt += 1) {
-      const response = await this.#sendOnce(call);
-      const error = response === null ? "NETWORK_EXCEPTION" : this.#errorOf(call, response);
-      if (response !== null && error === "NONE") return response;
-      if (MOVED_ERRORS.has(error)) await this.#forget(call.to);
-      else if (!BUSY_ERRORS.has(error)) throw new RequestFailedError(`${call.api.name}: ${error}`);
+      const outcome = await this.attempt(call);
+      if (outcome?.error === "NONE") return outcome.response;
+      if (outcome !== null) throw new RequestFailedError(`${call.api.name}: ${outcome.error}`);
       await sleep(Math.min(attempt, 10) * config.retryBackoffMs);
     }
     throw new RequestFailedError(`${call.api.name} timed out`);
+  }
+
+  /** Sends the request once. Returns null after a retriable error, or if there is no response. */
+  async attempt<Req extends Message, Res extends Message>(
+    call: Call<Req, Res>,
+  ): Promise<Outcome<Res> | null> {
+    const response = await this.#sendOnce(call);
+    const error = response === null ? "NETWORK_EXCEPTION" : this.#errorOf(call, response);
+    if (response !== null && !MOVED_ERRORS.has(error))
+      return BUSY_ERRORS.has(error) ? null : { error, response };
+    await this.#forget(call.to);
+    return null;
   }
 
   /** Delivers the request once, and only checks the response's error code. */

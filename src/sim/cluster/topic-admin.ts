@@ -87,6 +87,15 @@ export class TopicAdmin {
     return topicId;
   }
 
+  /** Tries once to raise the topic's partition count to `count`. */
+  async grow(name: string, count: number): Promise<void> {
+    await this.#tryOnce(async (client, connection) => {
+      const topics = [{ name, count, assignments: null }];
+      const body = { topics, timeoutMs: TIMEOUT_MS, validateOnly: false };
+      await client.request(connection, APIS.createPartitions, { version: 3, body });
+    });
+  }
+
   async delete(name: string): Promise<void> {
     await this.#untilDone(async (client, connection) => {
       const body = { topics: [{ name, topicId: ZERO_UUID }], timeoutMs: TIMEOUT_MS };

@@ -116,11 +116,23 @@ export const TRANSACTION_RULES = {
   "exactly-once-processing": "each committed input has exactly one committed output",
 } as const;
 
+/** The invariants that the groups workload checks in addition, by name. */
+export const GROUP_RULES = {
+  "revoke-before-assign": "no two members with a live session own the same partition",
+  "one-owner-in-log": "the coordinator's log never assigns a partition to two members",
+  "group-epochs-ordered":
+    "member epoch <= assignment epoch <= group epoch, and the group epoch never decreases",
+  "assignment-is-committed": "a member receives only an epoch and partitions that are in the log",
+  "group-matches-log": "a coordinator that loads a compacted log has the state of the full log",
+  "assignment-converges": "without faults, every subscribed partition gets a subscribed owner",
+} as const;
+
 /** The name of a violated invariant, or the category of a finding that has no invariant. */
 export type Rule =
   | keyof typeof RULES
   | keyof typeof DATA_RULES
   | keyof typeof TRANSACTION_RULES
+  | keyof typeof GROUP_RULES
   | "offsets-expire-when-empty"
   | "metadata-always-fsynced"
   | "unexpected-error"

@@ -30,6 +30,7 @@ test("holdfast sim rejects an unknown workload", async () => {
   expect(await holdfast("sim --workload x")).toEqual({
     code: 2,
     stdout: "",
-    stderr: 'error: Unknown workload "x". Valid workloads: data, load, node, quorum, transactions',
+    stderr:
+      'error: Unknown workload "x". Valid workloads: data, groups, load, node, quorum, transactions',
   });
 });

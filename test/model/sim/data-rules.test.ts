@@ -1,6 +1,11 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { DATA_RULES, RULES, TRANSACTION_RULES } from "../../../src/sim/runtime/check-result.ts";
+import {
+  DATA_RULES,
+  GROUP_RULES,
+  RULES,
+  TRANSACTION_RULES,
+} from "../../../src/sim/runtime/check-result.ts";
 
 const REPLICATION_INVARIANTS = [
   "replica-log-matching",
@@ -31,9 +36,12 @@ test("every replication invariant has a check", () => {
   );
 });
 
-test("the documented transaction invariants are exactly those that have a check", () => {
+test.each([
+  ["Transactions", TRANSACTION_RULES],
+  ["KIP-848 groups", GROUP_RULES],
+])("%s: the documented invariants are exactly those that have a check", (title, rules) => {
   const page = readFileSync("docs/internals/durability-rules.md", "utf8");
-  const section = page.split("\n### ").find((text) => text.startsWith("Transactions\n"))!;
+  const section = page.split("\n### ").find((text) => text.startsWith(`${title}\n`))!;
   const names = [...section.matchAll(/^\| `(.+?)` \|/gm)].map(([, name]) => name);
-  expect(names).toEqual(Object.keys(TRANSACTION_RULES));
+  expect(names).toEqual(Object.keys(rules));
 });

@@ -7,9 +7,11 @@ import { assert, must } from "../../../src/base/assert.ts";
 import type * as OffloadModule from "../../../src/server/process/offload.ts";
 import type { SeedOptions, WorldRunResult } from "../../../src/sim/cluster/drive.ts";
 import type * as DataModule from "../../../src/sim/workloads/data/run.ts";
+import type * as GroupModule from "../../../src/sim/workloads/groups/run.ts";
 import type * as QuorumModule from "../../../src/sim/workloads/quorum/run.ts";
 import type * as TransactionModule from "../../../src/sim/workloads/transactions/run.ts";
 import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
+import { PLANTED_GROUP_BUGS } from "./planted-group-bugs.ts";
 import { PLANTED_QUORUM_BUGS, type PlantedBug } from "./planted-quorum-bugs.ts";
 import { PLANTED_TRANSACTION_BUGS } from "./planted-transaction-bugs.ts";
 
@@ -27,6 +29,11 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
     ...{ bugs: PLANTED_DATA_BUGS, entry: "sim/workloads/data/run.ts" },
     run: async (load) =>
       ((await load("sim/workloads/data/run.ts")) as typeof DataModule).runDataSeed,
+  },
+  groups: {
+    ...{ bugs: PLANTED_GROUP_BUGS, entry: "sim/workloads/groups/run.ts" },
+    run: async (load) =>
+      ((await load("sim/workloads/groups/run.ts")) as typeof GroupModule).runGroupSeed,
   },
   quorum: {
     ...{ bugs: PLANTED_QUORUM_BUGS, entry: "sim/workloads/quorum/run.ts" },
@@ -51,7 +58,7 @@ async function main([name = "", range = "100", ...texts]: readonly string[]): Pr
   process.setSourceMapsEnabled(true);
   // Most errors are expected error responses, whose stack traces cost a quarter of the run time.
   Error.stackTraceLimit = 0;
-  const workload = must(WORKLOADS[name], "the workload is data, quorum or transactions");
+  const workload = must(WORKLOADS[name], "the workload is data, groups, quorum or transactions");
   const [last = 0, first = 1] = range.split("-").map(Number).toReversed();
   const bugs = workload.bugs.filter(
     (bug) => texts.length === 0 || texts.some((text) => bug.name.includes(text)),
