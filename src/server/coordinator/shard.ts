@@ -99,8 +99,8 @@ export class Shard<State, Command, Rec, Effect> {
   readonly #logger: Logger;
   #phase: "loading" | "active" | "closed" = "loading";
   #loading: Promise<void> = Promise.resolve();
-  /** The log end offset at the time the shard was loaded. */
-  #loadedOffset = 0;
+  /** The loaded records that were above the high watermark, if there were any. */
+  #loadedTail: InFlight<Effect> | undefined;
   #timeline = new Timeline();
   #state: State;
   #timers: ShardTimers<Command>;
@@ -200,8 +200,9 @@ export class Shard<State, Command, Rec, Effect> {
     if (this.#phase !== "active")
       throw must(this.#unavailableError(), "an inactive shard must have an error to report");
     // A new leader's high watermark can lag behind commits that the previous leader acknowledged
-    // (invariant `acked-commit-survives`).
-    if (this.#log.highWatermark < this.#loadedOffset) {
+    // (invariant `acked-commit-survives`). The committed state lags for longer if this broker does
+    // not hold its leader lease yet.
+    if (this.#loadedTail?.isCommitted === false) {
       throw new KafkaError("COORDINATOR_LOAD_IN_PROGRESS");
     }
     return query(this.#state);
@@ -260,7 +261,6 @@ export class Shard<State, Command, Rec, Effect> {
 
   #activate(endOffset: number, recordCount: number): void {
     this.#phase = "active";
-    this.#loadedOffset = endOffset;
     // Debug level, because a broker loads 50 of these at startup by default.
     const { leaderEpoch } = this;
     this.#logger.debug({ recordCount, endOffset, leaderEpoch }, "Loaded the coordinator partition");
@@ -268,6 +268,7 @@ export class Shard<State, Command, Rec, Effect> {
       // The state includes records above the high watermark. Hold all responses until they commit.
       this.#track(this.#timeline.position, NOTHING_DEFERRED, this.#log.whenCommitted(endOffset));
     }
+    this.#loadedTail = this.#inFlight[0];
     this.#timeline.advance(this.#timeline.position + 1);
     const outcome = this.#core.onLoaded(this.#state, this.#contextOf(null));
     assert(outcome.records.length === 0, "onLoaded must not produce records");

@@ -64,6 +64,23 @@ describe("loading", () => {
     expect(later.value).toEqual({ error: null, value: [0] });
   });
 
+  test("serves no older state while the loaded records wait for the leader lease", async () => {
+    const before = await GroupWorld.open();
+    await before.commit(1);
+    const { log } = before;
+    log.highWatermark = 0;
+    const world = await GroupWorld.open({}, log);
+    // Without the lease, the high watermark advances but `whenCommitted` does not resolve.
+    log.mayAck = false;
+    log.highWatermark = log.endOffset;
+    const describeGroup = () => world.coordinator.describeGroups(["group"]);
+    expect(await describeGroup()).toEqual([{ error: "COORDINATOR_LOAD_IN_PROGRESS" }]);
+    log.mayAck = true;
+    log.commit();
+    await world.clock.runUntilIdle();
+    expect(await describeGroup()).toMatchObject([{ value: { groupState: "Empty" } }]);
+  });
+
   test("does not serve an unreadable partition", async () => {
     const log = new MemoryLog();
     const before = await GroupWorld.open({}, log);
