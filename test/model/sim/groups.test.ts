@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import type { ConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/68-consumer-group-heartbeat.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
+import { RetryingClient } from "../../../src/sim/clients/retrying-client.ts";
 import { emptyCoverage } from "../../../src/sim/workloads/groups/coverage.ts";
 import { runGroupSeed } from "../../../src/sim/workloads/groups/run.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 /** The first few seeds are normally enough. */
 const MAX_SEED = 60;
@@ -18,5 +23,40 @@ test(
       for (const [name, count] of Object.entries(coverage)) if (count > 0) missing.delete(name);
     }
     expect([...missing]).toEqual([]);
+  },
+);
+
+test(
+  "a static member that returns with topic names does not inherit its predecessor's regex",
+  { timeout: 60_000 },
+  async () => {
+    const random = new SeededRandom("inherited regex");
+    const world = await threeNodes(random);
+    const client = new RetryingClient(world.clientWorld("test"), "test");
+    const heartbeat = (memberId: string, fields: Partial<ConsumerGroupHeartbeatRequest>) =>
+      client.send({
+        to: { kind: "group", key: "billing" },
+        api: APIS.consumerGroupHeartbeat,
+        version: 1,
+        body: {
+          groupId: "billing",
+          instanceId: "pod-1",
+          memberId,
+          memberEpoch: 0,
+          rebalanceTimeoutMs: 60_000,
+          topicPartitions: [],
+          ...fields,
+        },
+        errorOf: ({ errorCode }) => errorCode,
+        expectedErrors: [],
+      });
+    await runScript(world, random, async () => {
+      const byRegex = { subscribedTopicRegex: `${PARTITION.topic}.*` };
+      while ((await heartbeat("old", byRegex)).assignment?.topicPartitions.length !== 1)
+        await world.sleep(500);
+      await heartbeat("old", { memberEpoch: -2 });
+      const { assignment } = await heartbeat("new", { subscribedTopicNames: ["refunds"] });
+      expect(assignment).toEqual({ topicPartitions: [] });
+    });
   },
 );

@@ -78,7 +78,7 @@ function heartbeat(
   const hasSubscriptionChanged = updateMember(
     update,
     memberId,
-    merge(group.members.get(memberId) ?? NEW_MEMBER, command),
+    merge(previousMember(update, request), command),
   );
   refreshTargetAssignment(update, memberId);
   reconcile(update, memberId, { owned, hasSubscriptionChanged });
@@ -156,6 +156,19 @@ function claimInstanceId(update: GroupUpdate, memberId: string, instanceId: stri
     "UNRELEASED_INSTANCE_ID",
     `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${ownerId} member.`,
   );
+}
+
+/**
+ * Returns the member to which a heartbeat applies. A join states the whole subscription. Kafka keeps
+ * the omitted part, so a static member that restarts without its regex still consumes those topics.
+ */
+function previousMember(
+  update: GroupUpdate,
+  { memberId, memberEpoch }: ConsumerGroupHeartbeatRequest,
+): ConsumerMember {
+  const member = update.group.members.get(memberId) ?? NEW_MEMBER;
+  if (memberEpoch !== JOIN_EPOCH || update.mimicsKafka) return member;
+  return { ...member, topicNames: new Set(), regex: "" };
 }
 
 /** Applies a heartbeat to a member. A heartbeat omits the fields that have not changed. */
