@@ -119,7 +119,7 @@ export const PLANTED_TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "KIP-447: TxnOffsetCommit is accepted from a fenced member",
     file: "server/group/offsets.ts",
-    from: "return isAnonymous(command) ? null : validateGeneration(group, command);",
+    from: "return validateGeneration(group, command);",
     to: "return null;",
   },
 ];
