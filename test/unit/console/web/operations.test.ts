@@ -12,5 +12,14 @@ test("the pages call every operation of the control API that they have no equiva
     .join("\n");
   const unused = OPERATION_NAMES.filter((name) => !source.includes(`control("${name}"`));
   // The pages show partitions, coordinators and hits live, and create topics through the console's own API.
-  expect(unused).toEqual(["status", "findNode", "fault", "waitForHit", "createTopic"]);
+  // They show no secrets.
+  expect(unused).toEqual([
+    "credentials",
+    "clientConfig",
+    "status",
+    "findNode",
+    "fault",
+    "waitForHit",
+    "createTopic",
+  ]);
 });
