@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/clock.ts";
+import type { Clock, Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -9,6 +9,8 @@ import type { RegexResolvedCommand } from "./shard/commands.ts";
 
 /** Max resolutions in progress. A member whose resolution is skipped retries with its next heartbeat. */
 const MAX_RESOLUTIONS = 100;
+/** The share of the event loop's time that matching may use, however slow the expressions are. */
+const MAX_TIME_SHARE = 0.2;
 const FIELD = "SubscribedTopicRegex";
 
 export interface RegexResolverDependencies {
@@ -28,6 +30,9 @@ export class RegexResolver {
   readonly #inProgress = new Set<string>();
   /** The resolutions that are matching. They run round-robin, so a slow one cannot block others. */
   readonly #queue: Generator<void, RegexResolvedCommand>[] = [];
+  /** The time at which the previous slice is back within MAX_TIME_SHARE. */
+  #resumeAtMs = -Infinity;
+  #pause: Timer | null = null;
   #isClosed = false;
 
   constructor(dependencies: RegexResolverDependencies) {
@@ -62,6 +67,7 @@ export class RegexResolver {
   /** Abandons the resolutions that are still matching. */
   close(): void {
     this.#isClosed = true;
+    this.#pause?.cancel();
   }
 
   *#match(
@@ -90,21 +96,26 @@ export class RegexResolver {
     );
   }
 
-  /** Runs the first resolution of the queue for one time slice in the next event loop tick. */
   #scheduleSlice(): void {
+    if (this.#isClosed) return;
     const { clock } = this.#dependencies;
-    clock.afterPoll(() => {
-      const resolution = this.#queue.shift();
-      if (resolution === undefined || this.#isClosed) return;
-      const slice = new TimeSlice(clock);
-      let step = resolution.next();
-      while (step.done !== true && !slice.isOver) step = resolution.next();
-      if (step.done === true) {
-        void this.#store(step.value);
-      } else {
-        this.#queue.push(resolution);
-      }
-      if (this.#queue.length > 0) this.#scheduleSlice();
-    });
+    const delayMs = this.#resumeAtMs - clock.nowMs();
+    if (delayMs > 0) this.#pause = clock.after(delayMs, () => this.#runSlice());
+    else clock.afterPoll(() => this.#runSlice());
+  }
+
+  /** Runs the first resolution of the queue for one time slice. */
+  #runSlice(): void {
+    const { clock } = this.#dependencies;
+    const resolution = this.#queue.shift();
+    if (resolution === undefined || this.#isClosed) return;
+    const startMs = clock.nowMs();
+    const slice = new TimeSlice(clock);
+    let step = resolution.next();
+    while (step.done !== true && !slice.isOver) step = resolution.next();
+    this.#resumeAtMs = startMs + (clock.nowMs() - startMs) / MAX_TIME_SHARE;
+    if (step.done === true) void this.#store(step.value);
+    else this.#queue.push(resolution);
+    if (this.#queue.length > 0) this.#scheduleSlice();
   }
 }

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { offsetOf } from "../coordinator/support/group-world.ts";
 import {
   ConsumerWorld,
@@ -105,6 +105,21 @@ describe("regular expressions", () => {
     await world.clock.advance(5_000);
     const { epoch } = await world.beat("a", 1);
     expect((await world.beat("a", epoch!)).assigned).toEqual(partitionsOf(0));
+  });
+
+  test("that are slow leave most of the time to other requests", async () => {
+    const world = await ConsumerWorld.start();
+    world.setTopics({ first: 1, second: 1 });
+    // Each topic takes 100 ms.
+    const mayDescribe = vi.fn(() => true);
+    const nowMs = world.clock.nowMs.bind(world.clock);
+    world.clock.nowMs = () => nowMs() + 100 * mayDescribe.mock.calls.length;
+    world.mayDescribe = mayDescribe;
+    await world.enter("a", matching(".*"));
+    await world.clock.advance(300);
+    expect(mayDescribe).toHaveBeenCalledTimes(1);
+    await world.clock.advance(300);
+    expect(mayDescribe).toHaveBeenCalledTimes(2);
   });
 
   test("do not backtrack", async () => {
