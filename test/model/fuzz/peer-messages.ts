@@ -210,6 +210,8 @@ export class PeerMessages {
         return pick(random, [this.#topicId(), pick(random, this.#quorum.voters).directoryId]);
       case "string":
         return pick(random, STRINGS);
+      case "bytes":
+        return random.bytes(pick(random, [0, 32, 64]));
       default:
         return this.#below(3);
     }
