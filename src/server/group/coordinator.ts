@@ -221,6 +221,9 @@ export class GroupCoordinator {
     } catch (error) {
       return failureOf(error);
     }
+    // A coordinator that is cut off from the cluster must not keep confirming an assignment: its
+    // successor expels the member and gives the partitions to another (rule `leader-lease`).
+    if (memberEpoch > 0 && !this.#holdsLease(groupId)) return { error: "NOT_COORDINATOR" };
     const memberId = request.memberId || randomHyphenatedUuid(this.#random);
     const result = await this.#submit(groupId, {
       kind: "consumerHeartbeat",
@@ -308,8 +311,7 @@ export class GroupCoordinator {
     const result = requireStable
       ? await this.#submit(groupId, { kind: "fetch", query })
       : this.#read(groupId, (state) => findOffsets(state, query, "committed"));
-    const partitionIndex = this.partitionFor(groupId);
-    const holdsLease = partitionIndex !== null && this.#runtime.mayAck(partitionIndex);
+    const holdsLease = this.#holdsLease(groupId);
     const mayHaveMoved =
       result.error === null ? !holdsLease : result.error === "COORDINATOR_NOT_AVAILABLE";
     // Consumers older than 3.9 handle NOT_COORDINATOR here by rediscovering the coordinator.
@@ -393,6 +395,11 @@ export class GroupCoordinator {
   #servesConsumerProtocol(): boolean {
     const level = this.#image().features.get(GROUP_VERSION_FEATURE) ?? 0;
     return level >= 1 && this.#options.consumer.isEnabled;
+  }
+
+  #holdsLease(groupId: string): boolean {
+    const partitionIndex = this.partitionFor(groupId);
+    return partitionIndex !== null && this.#runtime.mayAck(partitionIndex);
   }
 
   async #mapInSlices<T>(groupIds: readonly string[], map: (groupId: string) => T): Promise<T[]> {

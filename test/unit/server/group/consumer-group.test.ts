@@ -205,3 +205,12 @@ describe("offsets", () => {
     },
   );
 });
+
+test("a coordinator whose leader lease has expired confirms no assignment", async () => {
+  const world = await ConsumerWorld.start();
+  const { epoch } = await world.enter("a");
+  world.log.mayAck = false;
+  expect(await world.beat("a", epoch!)).toMatchObject({ error: "NOT_COORDINATOR" });
+  world.log.mayAck = true;
+  expect(await world.beat("a", epoch!)).toEqual({ epoch });
+});
