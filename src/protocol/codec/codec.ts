@@ -1,7 +1,7 @@
 import { compileDecoder, compileEncoder } from "./compile.ts";
 import { decodeStruct, encodeStruct } from "./interpret.ts";
 import { type Int64Mode, planMessage, type StructPlan } from "./plan.ts";
-import { Reader } from "./reader.ts";
+import { MAX_LONG_STRINGS, Reader } from "./reader.ts";
 import type { Encodable, Infer, Message } from "./schema.ts";
 import { asStruct, type StructValue } from "./values.ts";
 import { Writer } from "./writer.ts";
@@ -69,6 +69,7 @@ export function makeCodec<M extends Message>(
   const plan = planMessage(message, version, options.int64 ?? "shipped");
   const isInterpreted = options.interpreted ?? false;
   const subject = `${message.name} v${version}`;
+  const maxLongStrings = message.name.endsWith("Request") ? MAX_LONG_STRINGS : Infinity;
   let decode: DecodeStruct | undefined;
   let encode: EncodeStruct | undefined;
   const encodeTo = (writer: Writer, value: Encodable<M>): void => {
@@ -81,12 +82,12 @@ export function makeCodec<M extends Message>(
   };
   return {
     decode: (bytes, offset = 0) => {
-      const reader = new Reader(bytes, subject, offset);
+      const reader = new Reader(bytes, subject, offset, maxLongStrings);
       const value = read(reader);
       reader.finish();
       return value;
     },
-    decodePrefix: (bytes, offset = 0) => read(new Reader(bytes, subject, offset)),
+    decodePrefix: (bytes, offset = 0) => read(new Reader(bytes, subject, offset, maxLongStrings)),
     encode: (value) => {
       const writer = new Writer();
       encodeTo(writer, value);

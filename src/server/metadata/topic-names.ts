@@ -53,3 +53,11 @@ export function hasCollisionCharacters(name: string): boolean {
 export function unifyCollisionCharacters(name: string): string {
   return name.replaceAll(".", "_");
 }
+
+/**
+ * Returns the distinct names of a subscription, without those that are too long to name a topic. V8
+ * hashes very long strings by length alone, so a group that collected them would stall the broker.
+ */
+export function subscribableNames(names: readonly string[]): Set<string> {
+  return new Set(names.filter((name) => name.length <= MAX_NAME_LENGTH));
+}

@@ -9,6 +9,7 @@ import {
 } from "../../../protocol/messages/internal/consumer-protocol.ts";
 import { encodeValue } from "../../coordinator/versioned-record.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
+import { subscribableNames } from "../../metadata/topic-names.ts";
 import type { GroupMember } from "../shard/classic-group.ts";
 import type { ConsumerMember } from "../shard/consumer-group.ts";
 import { type PartitionKey, partitionKey, toTopicPartitions } from "../shard/partition-keys.ts";
@@ -72,7 +73,7 @@ export function toConsumerMember(
     rackId: rackId === "" ? null : rackId,
     clientId: member.clientId,
     clientHost: member.clientHost,
-    topicNames: new Set(topics),
+    topicNames: subscribableNames(topics),
     regex: "",
     rebalanceTimeoutMs: member.rebalanceTimeoutMs,
     serverAssignor: null,

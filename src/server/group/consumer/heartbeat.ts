@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68-consumer-group-heartbeat.ts";
+import { subscribableNames } from "../../metadata/topic-names.ts";
 import type { GroupCommandContext } from "../shard/command-context.ts";
 import type { ConsumerHeartbeatCommand, ConsumerHeartbeatResult } from "../shard/commands.ts";
 import {
@@ -179,7 +180,8 @@ function merge(old: ConsumerMember, { request, caller }: ConsumerHeartbeatComman
     rackId: request.rackId ?? old.rackId,
     clientId: caller.clientId,
     clientHost: caller.clientHost,
-    topicNames: subscribedTopicNames === null ? old.topicNames : new Set(subscribedTopicNames),
+    topicNames:
+      subscribedTopicNames === null ? old.topicNames : subscribableNames(subscribedTopicNames),
     regex: request.subscribedTopicRegex ?? old.regex,
     rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? old.rebalanceTimeoutMs : rebalanceTimeoutMs,
     serverAssignor: request.serverAssignor ?? old.serverAssignor,

@@ -1,6 +1,7 @@
 import { assert, must } from "../../../base/assert.ts";
 import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { GroupMetadataValue } from "../../../protocol/messages/internal/group-metadata.ts";
+import { subscribableNames } from "../../metadata/topic-names.ts";
 
 /**
  * The states of a classic group, as in Kafka. There is no Dead state, because a deleted group is
@@ -246,7 +247,7 @@ export function computeSubscribedTopics(group: ClassicGroup): ReadonlySet<string
   for (const member of group.members.values()) {
     const topics = subscribedTopicsOf(metadataOf(member, group.protocolName));
     if (topics === null) return null;
-    for (const topic of topics) all.add(topic);
+    for (const topic of subscribableNames(topics)) all.add(topic);
   }
   return all;
 }

@@ -214,3 +214,10 @@ test("a coordinator whose leader lease has expired confirms no assignment", asyn
   world.log.mayAck = true;
   expect(await world.beat("a", epoch!)).toEqual({ epoch });
 });
+
+test("a group does not keep subscribed names that are too long to name a topic", async () => {
+  const world = await ConsumerWorld.start();
+  const longest = "t".repeat(249);
+  await world.enter("a", { subscribedTopicNames: [longest, `${longest}t`] });
+  expect((await world.describe())?.members[0]?.subscribedTopicNames).toEqual([longest]);
+});
