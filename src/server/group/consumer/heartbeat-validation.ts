@@ -6,6 +6,9 @@ import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from "../shard/consumer-group.ts";
 export const MAX_SUBSCRIBED_TOPICS = 50_000;
 export const MAX_OWNED_PARTITIONS = 150_000;
 
+/** An id that Java's `trim` reduces to nothing: only spaces and ASCII control characters below them. */
+const BLANK = /^[^!-\uffff]*$/;
+
 /** Checks the rules for a heartbeat that do not depend on its group. Throws KafkaError. */
 export function validateHeartbeat(
   request: ConsumerGroupHeartbeatRequest,
@@ -32,7 +35,7 @@ function validateIds(request: ConsumerGroupHeartbeatRequest, apiVersion: number)
     InstanceId: request.instanceId,
     RackId: request.rackId,
   };
-  const blank = Object.entries(ids).find(([, id]) => id?.trim() === "");
+  const blank = Object.entries(ids).find(([, id]) => id !== null && BLANK.test(id));
   return blank === undefined ? null : `${blank[0]} can't be empty.`;
 }
 
