@@ -51,7 +51,7 @@ async function startBroker(key: keyof typeof QUOTAS, overrides: Record<string, s
     config,
   );
   await world.run(broker.start());
-  const connect = (clientId = "limited") => SimClient.connect(net, PORT, clientId);
+  const connect = (clientId = "limited", port = PORT) => SimClient.connect(net, port, clientId);
   const admin = await world.run(connect("admin"));
   const topics = [
     { name: TOPIC, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] },
@@ -266,4 +266,24 @@ test("a response without a throttle time field is sent unchanged", async () => {
     );
   expect(await metadata()).toEqual(await metadata());
   expect(clock.nowMs - startMs).toBeGreaterThan(500);
+});
+
+test("a user's quota applies to the connections that have authenticated as that user", async () => {
+  const { run, connect, admin } = await startBroker("producer_byte_rate", {
+    listeners: `PLAINTEXT://localhost:${PORT},SASL_PLAINTEXT://localhost:${PORT + 2}`,
+    "sasl.enabled.mechanisms": "PLAIN",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config":
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret" user_bob="secret";',
+  });
+  const entity = [{ entityType: "user", entityName: "alice" }];
+  const entries = [{ entity, ops: [{ key: "producer_byte_rate", value: 100, remove: false }] }];
+  await run(admin.request(APIS.alterClientQuotas, 1, { entries, validateOnly: false }));
+  const throttleTimeOf = async (user: string) => {
+    const client = await connect("app", PORT + 2);
+    await client.request(APIS.saslHandshake, 1, { mechanism: "PLAIN" });
+    await client.request(APIS.saslAuthenticate, 2, { authBytes: Buffer.from(`\0${user}\0secret`) });
+    return (await produce(client)).throttleTimeMs;
+  };
+  expect(await run(throttleTimeOf("alice"))).toBeGreaterThan(0);
+  expect(await run(throttleTimeOf("bob"))).toBe(0);
 });
