@@ -15,7 +15,7 @@ export interface RequestContext {
   readonly apiVersion: number;
   readonly correlationId: number;
   readonly clientId: string | null;
-  /** What the client may do. */
+  /** The client's rights. */
   readonly access: Access;
   /** The client's IP address, without the port. */
   readonly clientHost: string;

@@ -25,7 +25,7 @@ export type MechanismConfig =
   | { readonly kind: "scram"; readonly scram: ScramMechanism }
   | { readonly kind: "oauthbearer"; readonly jwks: JwksConfig; readonly jwt: JwtConfig };
 
-/** Where the keys that verify tokens come from. */
+/** The source of the keys that verify tokens. */
 export interface JwksConfig {
   readonly url: URL;
   readonly refreshMs: number;

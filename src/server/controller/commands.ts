@@ -43,7 +43,7 @@ export interface ControllerContext {
   /** Returns the current state of the Raft quorum that replicates the metadata log. */
   readonly quorum: () => QuorumDescription;
   readonly bestAvailable: BestAvailable;
-  /** What the sender of the request may do, according to the controller's latest ACLs. */
+  /** The rights of the request's sender, according to the controller's latest ACLs. */
   readonly access: Access;
 }
 

@@ -121,7 +121,7 @@ export interface AclImage {
   readonly permissionType: number;
 }
 
-/** What a server stores to verify one user's password with one SCRAM mechanism (RFC 5802). */
+/** The values that a server stores to verify one user's password with one SCRAM mechanism (RFC 5802). */
 export interface ScramCredentialImage {
   readonly salt: Buffer;
   readonly storedKey: Buffer;

@@ -55,7 +55,7 @@ interface Exchange {
 }
 
 class Conversation {
-  /** What was sent, with the expected outcome. */
+  /** The requests sent so far, with their expected outcomes. */
   readonly steps: string[] = [];
   readonly #world: SaslWorld;
   readonly #random: Random;

@@ -11,7 +11,7 @@ import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 type Component = DescribeClientQuotasRequest["components"][number];
 
-/** What a component matches, indexed by its match type: one name, the default, or either. */
+/** The entities that a filter component matches, indexed by its match type: one name, the default, or either. */
 const MATCH_TYPES = ["EXACT", "DEFAULT", "SPECIFIED"] as const;
 
 export function describeClientQuotasHandler({

@@ -2,7 +2,7 @@ import { STANDARD_AUTHORIZER } from "../../config/keys-authorizer.ts";
 import { apiError } from "../../controller/controller.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 
-/** What the handlers of DescribeAcls, CreateAcls and DeleteAcls use. */
+/** The dependencies of the DescribeAcls, CreateAcls and DeleteAcls handlers. */
 export interface AclAdminDependencies {
   readonly metadata: Pick<MetadataManager, "image" | "execute">;
   readonly hasAuthorizer: boolean;

@@ -7,7 +7,7 @@ import { AclRules, type AclSubject } from "./rules.ts";
 /** The arguments that identify a resource: its type and, except for the cluster, its name. */
 type Resource<Type = ResourceType> = [type: "Cluster"] | [type: Type, name: string];
 
-/** What one client may do. Every call reads the current ACLs, so it is safe to keep while a request waits. */
+/** The rights of one client. Every call reads the current ACLs, so it is safe to keep while a request waits. */
 export interface Access {
   /** The client as the ACLs see it, or null if nothing restricts it. */
   readonly subject: AclSubject | null;

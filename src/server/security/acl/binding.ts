@@ -44,7 +44,7 @@ export type ResourceType = keyof typeof RESOURCE_TYPES;
 
 /** The name of the only resource of type Cluster. */
 export const CLUSTER_NAME = "kafka-cluster";
-/** As a host or a literal resource name, matches every host or resource. */
+/** The host or literal resource name that matches every host or resource. */
 export const WILDCARD = "*";
 
 /** The code that matches every value in a filter. All four enums share it. */

@@ -22,7 +22,7 @@ export interface EnabledMechanism {
   readonly maxSessionMs: number;
 }
 
-/** What has happened to the sessions of one listener since the broker started. */
+/** The session counters of one listener, counted since the broker started. */
 export interface AuthenticationStats {
   readonly authentication: { successful: number; failed: number };
   readonly reauthentication: { successful: number; failed: number };
@@ -230,7 +230,7 @@ export class SaslSession {
     return { kind: "accepted", token: Buffer.from(message), sessionLifetimeMs };
   }
 
-  /** As in Kafka, only a session that expires can re-authenticate. */
+  /** Only a session that expires can re-authenticate, as in Kafka. */
   #maybeBeginReauthentication(expiresAtMs: number): boolean {
     const nowMs = this.#dependencies.clock.nowMs();
     const isTooSoon = nowMs - this.#lastReauthenticationMs < MIN_REAUTHENTICATION_INTERVAL_MS;

@@ -204,7 +204,7 @@ function warnAboutSharedAuthorities(
   }
 }
 
-/** What `openssl x509 -addtrust clientAuth` appends to a certificate. */
+/** The bytes that `openssl x509 -addtrust clientAuth` appends to a certificate. */
 const TRUSTED_FOR_CLIENT_AUTH = Buffer.from("300c300a06082b06010505070302", "hex");
 
 /**

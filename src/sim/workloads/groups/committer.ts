@@ -13,7 +13,7 @@ import type { Owner } from "./ownership.ts";
 import { parseKey, type PartitionKey, topicNameOf } from "./partitions.ts";
 import { GROUP_ID, MEMBER_TIMEOUT_MS, RECREATED_TOPIC } from "./plan.ts";
 
-/** What a consumer believed after one of its polls. */
+/** A consumer's view of its membership after one of its polls. */
 interface View extends Pick<Owner, "protocol" | "partitions"> {
   readonly member: GroupMembership;
 }

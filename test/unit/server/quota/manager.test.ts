@@ -15,7 +15,7 @@ function quotasOf(...quotas: (readonly [QuotaEntity, number, key?: string])[]) {
   );
 }
 
-/** Creates a manager whose buckets have a capacity equal to their quota, on a clock that stands still. */
+/** Creates a manager whose buckets have a capacity equal to their quota, on a paused clock. */
 function managerOf(...quotas: Parameters<typeof quotasOf>): QuotaManager {
   const manager = new QuotaManager({ nowMs: () => 0 }, KEY, { burstMs: 1000, maxThrottleMs: 5000 });
   manager.update(quotasOf(...quotas));
