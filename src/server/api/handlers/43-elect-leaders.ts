@@ -11,7 +11,10 @@ import { ON_CONTROLLER } from "../authorization.ts";
 export function electLeadersHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.electLeaders.request, typeof APIS.electLeaders.response> {
-  return handlerFor(APIS.electLeaders, ON_CONTROLLER, (request, { access }) =>
-    dependencies.metadata.execute(ELECT_LEADERS, request, request.timeoutMs, access),
-  );
+  return handlerFor(APIS.electLeaders, ON_CONTROLLER, async (request, { apiVersion, access }) => {
+    const { metadata } = dependencies;
+    const response = await metadata.execute(ELECT_LEADERS, request, request.timeoutMs, access);
+    // Version 0 has no top-level error code. Every partition carries the error too.
+    return apiVersion === 0 ? { ...response, errorCode: 0 } : response;
+  });
 }
