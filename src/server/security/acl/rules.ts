@@ -86,7 +86,9 @@ export class AclRules {
   #patternsCovering(resourceType: number, name: string): ByPrincipal[] {
     const find = (patternType: number, resourceName: string) =>
       this.#byPattern.get(patternKey({ resourceType, patternType, resourceName }));
-    const found = [find(Literal, name), find(Literal, WILDCARD)];
+    const found = [find(Literal, name)];
+    // StandardAuthorizer does not apply the wildcard to a longer name that starts with "*".
+    if (!name.startsWith(WILDCARD)) found.push(find(Literal, WILDCARD));
     for (const length of this.#prefixLengths) {
       if (length <= name.length) found.push(find(Prefixed, name.slice(0, length)));
     }
