@@ -41,6 +41,7 @@ const REJECTIONS: ReadonlySet<Send["error"]> = new Set([
   "INVALID_TIMESTAMP",
   "CORRUPT_MESSAGE",
   "TOPIC_AUTHORIZATION_FAILED",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 ] as const);
 
 /**

@@ -185,8 +185,9 @@ export interface EndTransactionEvent extends EventOrigin, TransactionalProducer 
 }
 
 /**
- * A DeleteRecords request, whether or not it succeeded. If the log start offset moves back after an
- * unclean election, this event still shows that the application gave these records up.
+ * A DeleteRecords request that the ACLs allowed, whether or not it succeeded. If the log start offset
+ * moves back after an unclean election, this event still shows that the application gave these
+ * records up.
  */
 export interface DeleteRecordsEvent extends EventOrigin {
   readonly kind: "delete-records";

@@ -2,7 +2,7 @@ import { clampInt64, type WideInt64 } from "../../base/int64.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
-import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
+import { errorName, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
 import type {
   ListOffsetsRequest,
@@ -250,12 +250,15 @@ function describeInitProducerId(request: InitProducerIdRequest): Finish<InitProd
 }
 
 function describeEndTxn(request: EndTxnRequest): Finish<EndTxnResponse> {
-  return (response) => ({
-    kind: "end-transaction",
-    isCommit: request.committed,
-    isAcknowledged: response?.errorCode === 0,
-    ...producerOf(request),
-  });
+  return (response) =>
+    isDenied(response)
+      ? null
+      : {
+          kind: "end-transaction",
+          isCommit: request.committed,
+          isAcknowledged: response?.errorCode === 0,
+          ...producerOf(request),
+        };
 }
 
 function describeDeleteRecords(
@@ -296,13 +299,24 @@ function matchPartitions<Requested extends Indexed>(topics: Topics, request: Top
       return { key, requested, ref: partitionRefOf(topics, key, requested.partitionIndex) };
     }),
   );
-  return <Result extends Indexed>(response: TopicList<Result> | null) => {
+  return <Result extends Indexed & { readonly errorCode: number }>(
+    response: TopicList<Result> | null,
+  ) => {
     const results = new PartitionTable<Result>();
     for (const topic of response?.topics ?? []) {
       for (const result of topic.partitions) results.add(topic, result.partitionIndex, result);
     }
-    return entries.map(({ key, requested, ref }) => {
-      return { ref, requested, result: results.take(key, ref.partition) };
+    return entries.flatMap(({ key, requested, ref }) => {
+      const result = results.take(key, ref.partition);
+      return isDenied(result) ? [] : { ref, requested, result };
     });
   };
+}
+
+/**
+ * Whether the ACLs rejected a request or partition. Unlike after other errors, it certainly had no
+ * effect, so it is not recorded: the audit would accept a denied DeleteRecords as the cause of a loss.
+ */
+function isDenied(result: { readonly errorCode: number } | null | undefined): boolean {
+  return errorName(result?.errorCode ?? 0).endsWith("_AUTHORIZATION_FAILED");
 }
