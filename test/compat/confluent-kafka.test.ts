@@ -180,9 +180,10 @@ describe("confluent-kafka (librdkafka)", () => {
     });
   });
 
-  test("gets an immediate error for unsupported APIs", async () => {
-    expect(await run("unserved")).toEqual({
-      acls: "_UNSUPPORTED_FEATURE",
+  test("describes ACLs and SCRAM users on a broker without security", async () => {
+    expect(await run("acls")).toEqual({
+      // The broker responds with SECURITY_DISABLED, which librdkafka does not report.
+      acls: "",
       scram: "",
       brokersAfter: 1,
     });

@@ -9,7 +9,6 @@ import { expectRebalances, type RebalanceReport } from "./rebalances.ts";
 
 /** The test program, built from franz-go/ by install.sh. */
 const PROGRAM = join(PEERS_FOLDER, "compat-franz-go");
-const TOO_OLD = expect.stringContaining("broker is too old") as unknown;
 
 describe("franz-go and its admin client", () => {
   const broker = sharedBroker();
@@ -215,9 +214,9 @@ describe("franz-go and its admin client", () => {
     expect([report["unknownGroup"], report["offsetsLeft"]]).toEqual([{}, { "1": 2 }]);
   });
 
-  test("gets an immediate error for unsupported APIs", async () => {
-    expect(await run("unserved")).toEqual({
-      errors: { acls: TOO_OLD, scram: "" },
+  test("gets SECURITY_DISABLED for ACLs without an authorizer", async () => {
+    expect(await run("acls")).toEqual({
+      errors: { acls: "SECURITY_DISABLED", scram: "" },
       brokersAfter: 1,
     });
   });

@@ -305,7 +305,7 @@ describe("kafkajs admin client", () => {
     expect((await admin.listPartitionReassignments({})).topics).toEqual([]);
   });
 
-  test("gets an immediate error for the unsupported ACL APIs", async () => {
+  test("gets SECURITY_DISABLED for ACLs without an authorizer", async () => {
     const { CLUSTER, TOPIC } = kafkajs.AclResourceTypes;
     const acl = {
       resourceType: TOPIC,
@@ -316,13 +316,11 @@ describe("kafkajs admin client", () => {
       operation: kafkajs.AclOperationTypes.READ,
       permissionType: kafkajs.AclPermissionTypes.ALLOW,
     };
-    const expectUnsupported = async (request: Promise<unknown>, apiName: string) => {
-      const name = "KafkaJSServerDoesNotSupportApiKey";
-      await expect(request).rejects.toMatchObject({ name, apiName });
-    };
-    await expectUnsupported(admin.describeAcls({ ...acl, resourceType: CLUSTER }), "DescribeAcls");
-    await expectUnsupported(admin.createAcls({ acl: [acl] }), "CreateAcls");
-    await expectUnsupported(admin.deleteAcls({ filters: [acl] }), "DeleteAcls");
+    const expectDisabled = (request: Promise<unknown>) =>
+      expect(request).rejects.toMatchObject({ type: "SECURITY_DISABLED" });
+    await expectDisabled(admin.describeAcls({ ...acl, resourceType: CLUSTER }));
+    await expectDisabled(admin.createAcls({ acl: [acl] }));
+    await expectDisabled(admin.deleteAcls({ filters: [acl] }));
   });
 
   test("has had every method called, with the newest request versions that kafkajs knows", () => {

@@ -10,6 +10,7 @@ import type { ProgramResult } from "./programs.ts";
  * scripts.
  */
 const CLASSES = {
+  "kafka-acls": "org.apache.kafka.tools.AclCommand",
   "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
   "kafka-cluster": "org.apache.kafka.tools.ClusterTool",
   "kafka-configs": "kafka.admin.ConfigCommand",

@@ -40,5 +40,5 @@ export const PENDING: readonly KnownDifference[] = [
     row: "Share groups, streams groups",
     cases: /^(share|streams) groups\/|^features\/(finalized|supported) (share|streams)\.version$/,
   },
-  { row: "ACLs, delegation tokens", cases: /^(acls|tokens)\// },
+  { row: "Delegation tokens", cases: /^tokens\// },
 ];

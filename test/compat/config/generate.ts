@@ -154,10 +154,13 @@ const COMBINED_NODE: Properties = {
   "controller.quorum.voters": "1@localhost:9093",
 };
 
+/** The keys that StandardAuthorizer parses itself, and KafkaConfig does not know. */
+const PLUGIN_KEYS = ["super.users", "allow.everyone.if.no.acl.found"];
+
 /** Returns, for each of Kafka's keys and each edge value, a valid config with that one change. */
 export function oneValueConfigs(): readonly { key: string; properties: Properties }[] {
   return [...allKeys()]
-    .filter(([key]) => !key.startsWith("holdfast."))
+    .filter(([key]) => !key.startsWith("holdfast.") && !PLUGIN_KEYS.includes(key))
     .flatMap(([key]) =>
       EDGE_VALUES.map((value) => ({ key, properties: { ...COMBINED_NODE, [key]: value } })),
     );

@@ -236,8 +236,8 @@ def groups_scenario():
     return facts
 
 
-def unserved_scenario():
-    """Sends unsupported requests. The client must get an error and remain usable."""
+def acls_scenario():
+    """Describes ACLs and SCRAM users on a broker without security. The client must remain usable."""
     everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None,
                                   AclOperation.ANY, AclPermissionType.ANY)
     return {
@@ -256,6 +256,6 @@ SCENARIOS = {
     "cooperative": lambda: cooperative_scenario(BOOTSTRAP, create, produce),
     "static": lambda: static_scenario(BOOTSTRAP, create, produce),
     "fenced": lambda: fenced_scenario(BOOTSTRAP, create, produce),
-    "unserved": unserved_scenario,
+    "acls": acls_scenario,
 }
 print(json.dumps(SCENARIOS[sys.argv[2]]()))

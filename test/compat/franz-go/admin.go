@@ -177,11 +177,11 @@ func configsScenario(w world) facts {
 	return found
 }
 
-// Sends unsupported requests. The client must get an error and remain usable.
-func unservedScenario(w world) facts {
+// Describes ACLs and SCRAM users on a broker without security. The client must remain usable.
+func aclsScenario(w world) facts {
 	acls := kadm.NewACLs().AnyResource().Allow().Deny().AllowHosts().DenyHosts().
 		Operations(kadm.OpAny).ResourcePatternType(kadm.ACLPatternAny)
-	_, describeAcls := w.admin.DescribeACLs(w.context, acls)
+	describeAcls := must(w.admin.DescribeACLs(w.context, acls))[0].Err
 	_, scram := w.admin.DescribeUserSCRAMs(w.context)
 	return facts{
 		"errors": map[string]string{

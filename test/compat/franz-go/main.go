@@ -41,7 +41,7 @@ var scenarios = map[string]func(world) facts{
 	"static":       staticScenario,
 	"groups":       groupsScenario,
 	"transactions": transactionsScenario,
-	"unserved":     unservedScenario,
+	"acls":         aclsScenario,
 	"security":     securityScenario,
 }
 
