@@ -291,8 +291,8 @@ export class ReplicaManager implements LedPartitions {
       ...options
     }: FetchOptions & {
       readonly scope: ReadScope;
-      /** Whether the client may read a topic. By default it may read all. */
-      readonly mayRead?: ((topic: string) => boolean) | undefined;
+      /** Whether the client may read a topic (undefined for an unknown id). By default it may. */
+      readonly mayRead?: ((topic: string | undefined) => boolean) | undefined;
     },
   ): DelayedFetch {
     const dependencies = {
@@ -302,7 +302,7 @@ export class ReplicaManager implements LedPartitions {
       find: ({ topic, topicId, partition: partitionIndex }: FetchTarget) => {
         const hosted = isById ? this.topicById(topicId) : this.topicByName(topic);
         const name = isById ? hosted?.name : topic;
-        if (name !== undefined && mayRead?.(name) === false) return "TOPIC_AUTHORIZATION_FAILED";
+        if (mayRead?.(name) === false) return "TOPIC_AUTHORIZATION_FAILED";
         return this.findReadable(hosted, { partitionIndex, isById }, scope);
       },
     };

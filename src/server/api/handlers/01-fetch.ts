@@ -126,11 +126,14 @@ function recordBytesIn(results: PartitionResponses): number {
  * Returns the ACL check for each topic, or undefined if the client is unrestricted. It runs on every
  * read, so a revocation also reaches the partitions of a fetch session and a fetch that is waiting.
  */
-function readCheckOf(access: Access, replicaId: number): ((topic: string) => boolean) | undefined {
+function readCheckOf(
+  access: Access,
+  replicaId: number,
+): ((topic: string | undefined) => boolean) | undefined {
   if (access.subject === null) return undefined;
   // As in Kafka, a client that claims to be a follower needs the rights of a broker (CVE-2018-1288).
   if (replicaId >= 0) return () => access.authorize("ClusterAction", "Cluster");
-  return (topic) => access.authorize("Read", "Topic", topic);
+  return (topic) => topic === undefined || access.authorize("Read", "Topic", topic);
 }
 
 function replicaIdOf({ replicaId, replicaState }: FetchRequest, apiVersion: number): number {
