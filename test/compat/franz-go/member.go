@@ -27,6 +27,8 @@ func memberScenario(w world) facts {
 	options := []kgo.Opt{
 		w.seeds(), kgo.ClientID("franz"), kgo.ConsumerGroup(args[0]), kgo.ConsumeTopics(args[0]), protocols[args[1]],
 		kgo.HeartbeatInterval(200 * time.Millisecond), kgo.MetadataMinAge(200 * time.Millisecond),
+		// The test reads the copies with kafkajs, which lacks snappy.
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
 	}
 	if len(args) > 2 {
 		copyRecords(running, append(options, kgo.TransactionalID(args[0]+"-franz-go"), kgo.DefaultProduceTopic(args[2])))

@@ -9,6 +9,10 @@ export const FEATURES = {
   groups: ["Groups", "Consumes in a classic consumer group and commits offsets"],
   cooperative: ["Cooperative", "Keeps consuming through a cooperative rebalance (KIP-429)"],
   static: ["Static", "Rejoins as a static member without a rebalance (KIP-345)"],
+  consumerProtocol: [
+    "KIP-848",
+    "Consumes with the consumer protocol, and migrates from a classic group and back",
+  ],
   transactions: [
     "Transactions",
     "Commits and aborts, and `read_committed` sees only what was committed",
