@@ -77,7 +77,6 @@ export function checkApi(match: RequestMatch & { readonly action?: string }): vo
     if (choices.some((name) => name === match.api)) return;
     throw new ClusterError("INVALID_ARGUMENT", `${problem}; the choices are ${choices.join(", ")}`);
   };
-  demand(`The brokers do not serve the API ${match.api}`, () => true);
   for (const condition of ["topic", "partition", "group", "transactionalId"] as const) {
     if (match[condition] === undefined) continue;
     demand(`${match.api} requests name no ${condition}. Omit it or choose another API`, (api) =>

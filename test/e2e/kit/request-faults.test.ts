@@ -256,7 +256,7 @@ describe("conditions and triggers", () => {
 
 test.each([
   [{ api: "Produse" }, /unknown API "Produse".*Produce, Fetch/],
-  [{ api: "AlterPartition" }, /do not serve the API AlterPartition.*Produce, Fetch/],
+  [{ api: "AlterPartition" }, /unknown API "AlterPartition".*Produce, Fetch/],
   [{ action: "error", error: "NOPE" }, /unknown error "NOPE".*NOT_COORDINATOR/],
   [{ topic: "nope" }, /Unknown topic "nope".*__consumer_offsets/],
   [{ topic: "__consumer_offsets", partition: 999 }, /999/],
