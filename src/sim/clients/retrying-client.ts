@@ -125,6 +125,11 @@ export class RetryingClient {
     this.#delayed.push(deliver());
   }
 
+  /** The port of the broker that this client takes for the group's coordinator, if it knows one. */
+  groupCoordinatorPort(groupId: string): number | undefined {
+    return this.#coordinatorPorts.get(`group/${groupId}`);
+  }
+
   /** Closes the connections, and waits until the delayed requests are delivered. */
   async close(): Promise<void> {
     this.#client.close();

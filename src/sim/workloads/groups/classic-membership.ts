@@ -75,7 +75,7 @@ export class ClassicMembership implements Membership {
     if (outcome === null) return;
     // A loading coordinator accepts every heartbeat, so a success cannot renew a lease that has ended.
     if (outcome.error !== "NONE" || this.#owner.leaseEndMs <= clock.nowMs) this.#joinedWith = null;
-    else ownership.confirm(this.#owner, this.#owner.partitions, sentMs);
+    else ownership.confirm(this.#owner, this.#owner.partitions, sentMs, this.#client);
   }
 
   /** Joins and syncs. Returns false if the member must join again. */
@@ -103,7 +103,7 @@ export class ClassicMembership implements Membership {
     );
     const assigned = keysOfNamed(committedMetadata(), assignedPartitions);
     const revokes = this.#owner.partitions.some((key) => !assigned.includes(key));
-    ownership.confirm(this.#owner, assigned, sentMs);
+    ownership.confirm(this.#owner, assigned, sentMs, this.#client);
     return !revokes && !mayBeOutdated;
   }
 

@@ -96,7 +96,7 @@ export class ConsumerMembership implements Membership {
     log.checkReceived(this.memberId, this.epoch, this.#assigned);
     if (partitions.every((key) => this.#assigned.includes(key))) {
       this.#revocationEndMs = null;
-      ownership.confirm(this.#owner, this.#assigned, sentMs);
+      ownership.confirm(this.#owner, this.#assigned, sentMs, this.#client);
       return partitions.length === this.#assigned.length ? response.heartbeatIntervalMs : 0;
     }
     // A rebalance listener that hangs holds the partitions until the rebalance timeout fences the member.

@@ -1,7 +1,14 @@
+import type { RetryingClient } from "../../clients/retrying-client.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import type { Coverage } from "./coverage.ts";
 import { allKeysOf, formatKeys, parseKey, type PartitionKey, topicNameOf } from "./partitions.ts";
-import { MEMBER_TIMEOUT_MS, RECREATED_TOPIC, SUBSCRIBED_TOPICS } from "./plan.ts";
+import {
+  GROUP_ID,
+  GROUP_PARTITION,
+  MEMBER_TIMEOUT_MS,
+  RECREATED_TOPIC,
+  SUBSCRIBED_TOPICS,
+} from "./plan.ts";
 
 /** The topics that a consumer wants. */
 export interface Subscription {
@@ -24,7 +31,7 @@ export interface Owner {
   leaseEndMs: number;
 }
 
-/** Checks the ownership of partitions as the consumers see it, without a look at the coordinator. */
+/** Checks the ownership of partitions as the consumers see it, without reading the group's state. */
 export class Ownership {
   /** The consumers that are running. */
   readonly owners = new Set<Owner>();
@@ -39,9 +46,14 @@ export class Ownership {
 
   /**
    * Records that the coordinator confirmed these partitions, with none left to revoke, in response
-   * to a request sent at `sentMs` (invariant `revoke-before-assign`).
+   * to a request that `client` sent at `sentMs` (invariant `revoke-before-assign`).
    */
-  confirm(owner: Owner, partitions: readonly PartitionKey[], sentMs: number): void {
+  confirm(
+    owner: Owner,
+    partitions: readonly PartitionKey[],
+    sentMs: number,
+    client: RetryingClient,
+  ): void {
     const {
       result,
       reference: { image },
@@ -49,7 +61,13 @@ export class Ownership {
     if (partitions.join() !== owner.partitions.join())
       result.logEvent(`${owner.name} owns ${formatKeys(image, partitions)}`);
     owner.partitions = partitions;
-    owner.leaseEndMs = sentMs + MEMBER_TIMEOUT_MS;
+    // A deposed coordinator may respond until it notices, but that renews no session at its successor.
+    const coordinator = this.#world.partitionLeader(GROUP_PARTITION);
+    if (
+      coordinator !== null &&
+      coordinator.options.clientPort === client.groupCoordinatorPort(GROUP_ID)
+    )
+      owner.leaseEndMs = sentMs + MEMBER_TIMEOUT_MS;
     const leased = this.#leasedBy(owner);
     for (const other of this.owners) {
       if (other === owner) continue;
