@@ -169,8 +169,8 @@ describe("imageRecords", () => {
       (record) => decodeMetadataRecord(record).kind,
     );
     expect(kinds).toEqual([
-      ...["featureLevel", "featureLevel", "featureLevel", "registerBroker", "registerBroker"],
-      ...["topic", "partition", "config", "producerIds"],
+      ...["featureLevel", "featureLevel", "featureLevel", "featureLevel"],
+      ...["registerBroker", "registerBroker", "topic", "partition", "config", "producerIds"],
     ]);
     const reversed = { ...whole, features: new Map([...whole.features].reverse()) };
     const first = [...imageRecords(reversed)][0]!;
