@@ -300,11 +300,9 @@ export class ClientConnection implements ConnectionInfo, FrameReader {
       this.#rejectStream(error.message + guessProtocol(chunk));
       return;
     }
-    if (
-      this.#isUnverified &&
-      this.#waiting.isEmpty &&
-      this.#slowlorisDetector.recordRead(chunk.length, silenceMs)
-    ) {
+    if (!this.#waiting.isEmpty) {
+      this.#slowlorisDetector.recordFrame();
+    } else if (this.#isUnverified && this.#slowlorisDetector.recordRead(chunk.length, silenceMs)) {
       this.#rejectStream(SLOWLORIS_REASON);
       return;
     }

@@ -31,4 +31,9 @@ export class SlowlorisDetector {
     this.#suspiciousReads = isSuspicious ? this.#suspiciousReads + 1 : 0;
     return this.#suspiciousReads >= MAX_SUSPICIOUS_READS;
   }
+
+  /** Records a complete frame. A SASL login takes several, and the client may pause between them. */
+  recordFrame(): void {
+    this.#suspiciousReads = 0;
+  }
 }

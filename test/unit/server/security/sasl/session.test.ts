@@ -40,6 +40,15 @@ describe("before authentication", () => {
     expect(stats.authentication).toEqual({ successful: 1, failed: 2 });
   });
 
+  test("a client may pause between requests whose size prefixes arrive separately", async () => {
+    const { connect, clock } = await saslWorld();
+    const client = connect((bytes) => [bytes.subarray(0, 4), bytes.subarray(4)]);
+    await clock.advance(1_000);
+    expect(await client.apiVersions()).toBe("NONE");
+    await clock.advance(1_000);
+    expect(await client.plain("alice")).toBe("NONE");
+  });
+
   test("a connection is evicted at max.connections, although it has sent ApiVersions", async () => {
     const { connect } = await saslWorld({ maxConnections: 2 });
     const [authenticated, anonymous] = [connect(), connect()];
