@@ -1,22 +1,33 @@
-import { assert } from "../../base/assert.ts";
+import { assert, must } from "../../base/assert.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { batchBaseOffset } from "../../protocol/records/batch.ts";
 import type { LogReadResult } from "./batch-reader.ts";
 import type { SegmentReadOptions } from "./reader.ts";
 
 /**
- * Size of a slab, the unit in which the tail cache allocates memory to logs. A larger batch gets a
- * slab of its own size.
+ * Full size of a slab, the unit in which the tail cache allocates memory to logs. A larger batch gets
+ * a slab of its own size.
  */
 export const SLAB_BYTES = 1024 * 1024;
+
+/** The sizes of reusable slabs, ascending. */
+const SLAB_SIZES = [4 * 1024, 16 * 1024, 64 * 1024, 256 * 1024, SLAB_BYTES];
+
+/** Min size of a log's next slab, as a share of the memory that the log already has in the cache. */
+const SLAB_GROWTH = 1 / 8;
+
+/** The share of the capacity that may wait in free slabs for a log that needs their size. */
+const MAX_FREE_SHARE = 1 / 16;
+
+const NO_BYTES = Buffer.alloc(0);
 
 /** Max size of the idle read buffers kept for reuse. */
 const MAX_FREE_READ_BYTES = 16 * 1024 * 1024;
 
-/** Reads smaller than this are copied rather than lent, because lending would pin a whole slab. */
+/** Reads smaller than this are copied rather than lent, if lending would pin a full-size slab. */
 const MIN_LENT_BYTES = 16 * 1024;
 
-/** Max number of eviction attempts before a batch is left uncached. */
+/** Max number of slabs in use that an eviction skips before a batch is left uncached. */
 const MAX_EVICTION_ATTEMPTS = 8;
 
 /** Options of a read from the tail cache. For `mayLend`, see LogReadOptions. */
@@ -24,6 +35,7 @@ export type TailReadOptions = SegmentReadOptions & { readonly mayLend: boolean }
 
 /** A block of cache memory that holds consecutive batches of one log, with no offset gaps. */
 interface Slab {
+  readonly tail: LogTail;
   readonly bytes: Buffer;
   readonly baseOffset: number;
   /** The offset after each batch, ascending. `endPositions` holds the matching byte positions. */
@@ -38,6 +50,9 @@ interface Slab {
   isEvicted: boolean;
   /** Whether the memory can be reused once the slab has no readers. */
   isReusable: boolean;
+  /** The neighbors in the cache's eviction order. */
+  older: Slab | null;
+  newer: Slab | null;
 }
 
 /**
@@ -45,9 +60,11 @@ interface Slab {
  * followers without disk reads.
  *
  * Batches are copied into slabs, because a slice would pin the whole produce request. File writes
- * and fetch responses both use the slab's memory. Eviction takes the oldest slab without readers
- * from the least recently used log. Responses in flight may pin up to half of the capacity. Beyond
- * that, reads return copies.
+ * and fetch responses both use the slab's memory. Responses in flight may pin up to half of the
+ * capacity. Beyond that, reads return copies.
+ *
+ * Slabs are evicted in the order of their allocation, so a log's share of the cache follows its share
+ * of the traffic. The size of its slabs follows too: thousands of slow logs fit next to a busy one.
  */
 export class TailCache {
   /** Buffers for reads that miss the cache or are copied out of it. */
@@ -57,11 +74,11 @@ export class TailCache {
   #heldBytes = 0;
   /** Total size of the slabs that have readers. */
   #lentBytes = 0;
-  readonly #free: Buffer[] = [];
-  /** The tails that own slabs, least recently used first. */
-  readonly #tails = new Set<LogTail>();
-  /** The most recently used tail, or null if unknown. */
-  #newest: LogTail | null = null;
+  /** The memory of evicted slabs, by size. */
+  readonly #free = new Map<number, Buffer[]>(SLAB_SIZES.map((size) => [size, []]));
+  #freeBytes = 0;
+  #oldest: Slab | null = null;
+  #newest: Slab | null = null;
 
   /** A capacity of 0 disables caching. */
   constructor(options: { readonly capacityBytes: number }) {
@@ -81,42 +98,34 @@ export class TailCache {
     return new LogTail(this, writtenEndOffset);
   }
 
-  /** Marks a tail as most recently used. Only LogTail calls this and the methods below. */
-  touch(tail: LogTail): void {
-    if (tail === this.#newest) return;
-    this.#newest = tail;
-    this.#tails.delete(tail);
-    this.#tails.add(tail);
-  }
-
-  remove(tail: LogTail): void {
-    this.#newest = null;
-    this.#tails.delete(tail);
-  }
-
   /**
-   * Allocates memory for a slab, evicting others if necessary. Returns null if none can be freed.
+   * Allocates a slab of at least `minBytes`, evicting others if necessary. Returns null if too few
+   * can be freed. Only LogTail calls this and the methods below.
    */
-  take(byteCount: number): Buffer | null {
-    const slabBytes = Math.max(SLAB_BYTES, byteCount);
-    if (slabBytes > this.#capacityBytes) return null;
-    if (slabBytes === SLAB_BYTES) {
-      const free = this.#free.pop();
-      if (free !== undefined) return free;
-    }
-    for (let attempts = 0; this.#heldBytes + slabBytes > this.#capacityBytes; attempts += 1) {
-      if (attempts === MAX_EVICTION_ATTEMPTS || !this.#evictOne()) return null;
-      const free = slabBytes === SLAB_BYTES ? this.#free.pop() : undefined;
-      if (free !== undefined) return free;
-    }
-    this.#heldBytes += slabBytes;
-    return Buffer.allocUnsafeSlow(slabBytes);
+  allocate(tail: LogTail, baseOffset: number, minBytes: number): Slab | null {
+    const bytes = this.#take(SLAB_SIZES.find((size) => size >= minBytes) ?? minBytes);
+    if (bytes === null) return null;
+    const slab: Slab = {
+      tail,
+      bytes,
+      baseOffset,
+      endOffsets: [],
+      endPositions: [],
+      readerCount: 0,
+      isEvicted: false,
+      isReusable: false,
+      older: null,
+      newer: null,
+    };
+    this.#link(slab);
+    return slab;
   }
 
   /** Takes back a slab that a tail has dropped. Its memory is reclaimed once it has no readers. */
   evict(slab: Slab, isReusable: boolean): void {
     slab.isEvicted = true;
-    slab.isReusable = isReusable && slab.bytes.length === SLAB_BYTES;
+    slab.isReusable = isReusable;
+    this.#unlink(slab);
     this.#maybeReclaim(slab);
   }
 
@@ -125,10 +134,9 @@ export class TailCache {
    * instead if the records are small or half of the cache is already pinned.
    */
   lend(slab: Slab, records: Buffer, nextOffset: number): LogReadResult {
-    if (records.length < MIN_LENT_BYTES || 2 * this.#lentBytes >= this.#capacityBytes) {
-      const copy = this.readPool.take(records.length);
-      records.copy(copy);
-      return { records: copy, nextOffset, release: () => this.readPool.release(copy) };
+    const isWasteful = records.length < MIN_LENT_BYTES && slab.bytes.length >= SLAB_BYTES;
+    if (isWasteful || 2 * this.#lentBytes >= this.#capacityBytes) {
+      return this.lendCopy([records], nextOffset);
     }
     if (slab.readerCount === 0) this.#lentBytes += slab.bytes.length;
     slab.readerCount += 1;
@@ -144,27 +152,79 @@ export class TailCache {
     return { records, nextOffset, release };
   }
 
+  /** Returns the concatenation of `parts` as a read result in a pooled buffer. */
+  lendCopy(parts: readonly Buffer[], nextOffset: number): LogReadResult {
+    const records = this.readPool.take(parts.reduce((sum, { length }) => sum + length, 0));
+    let position = 0;
+    for (const part of parts) position += part.copy(records, position);
+    return { records, nextOffset, release: () => this.readPool.release(records) };
+  }
+
+  #take(sizeBytes: number): Buffer | null {
+    if (sizeBytes > this.#capacityBytes) return null;
+    for (;;) {
+      const free = this.#free.get(sizeBytes)?.pop();
+      if (free !== undefined) {
+        this.#freeBytes -= sizeBytes;
+        return free;
+      }
+      if (this.#heldBytes + sizeBytes <= this.#capacityBytes) break;
+      if (this.#freeBytes <= this.#capacityBytes * MAX_FREE_SHARE && this.#maybeEvict()) continue;
+      if (this.#freeBytes === 0) return null;
+      this.#dropFreeSlab();
+    }
+    this.#heldBytes += sizeBytes;
+    return Buffer.allocUnsafeSlow(sizeBytes);
+  }
+
   /** Reuses or frees the slab's memory if it has been evicted and has no readers. */
   #maybeReclaim(slab: Slab): void {
     if (!slab.isEvicted || slab.readerCount > 0) return;
-    if (slab.isReusable) this.#free.push(slab.bytes);
-    else this.#heldBytes -= slab.bytes.length;
+    const free = this.#free.get(slab.bytes.length);
+    if (slab.isReusable && free !== undefined) {
+      free.push(slab.bytes);
+      this.#freeBytes += slab.bytes.length;
+    } else this.#heldBytes -= slab.bytes.length;
   }
 
-  #evictOne(): boolean {
-    if (this.#free.pop() !== undefined) {
-      this.#heldBytes -= SLAB_BYTES;
-      return true;
-    }
-    let left = Math.min(MAX_EVICTION_ATTEMPTS, this.#tails.size);
-    for (const tail of this.#tails) {
-      if (left === 0) break;
-      if (tail.tryEvict()) return true;
-      // This tail has nothing to evict. Move it to the back, so that it does not block the others.
-      this.touch(tail);
-      left -= 1;
+  /** Leaves one free slab to the garbage collector, of the size that has the most memory to spare. */
+  #dropFreeSlab(): void {
+    const [sizeBytes, free] = [...this.#free].reduce((a, b) =>
+      a[0] * a[1].length >= b[0] * b[1].length ? a : b,
+    );
+    free.pop();
+    this.#freeBytes -= sizeBytes;
+    this.#heldBytes -= sizeBytes;
+  }
+
+  #maybeEvict(): boolean {
+    let slab = this.#oldest;
+    const newest = this.#newest;
+    for (let attempts = 0; slab !== null && attempts < MAX_EVICTION_ATTEMPTS; attempts += 1) {
+      if (slab.tail.maybeEvict(slab)) return true;
+      // The slab is in use. Move it to the back, so that it does not block the others.
+      this.#unlink(slab);
+      this.#link(slab);
+      slab = slab === newest ? null : this.#oldest;
     }
     return false;
+  }
+
+  #link(slab: Slab): void {
+    slab.older = this.#newest;
+    if (this.#newest === null) this.#oldest = slab;
+    else this.#newest.newer = slab;
+    this.#newest = slab;
+  }
+
+  #unlink(slab: Slab): void {
+    const { older, newer } = slab;
+    if (older === null) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === null) this.#newest = older;
+    else newer.older = older;
+    slab.older = null;
+    slab.newer = null;
   }
 }
 
@@ -179,7 +239,9 @@ export class LogTail {
    * Slabs in ascending offset order, possibly with uncached gaps between them. New batches go to
    * the last one.
    */
-  #slabs: Slab[] = [];
+  readonly #slabs: Slab[] = [];
+  /** Total size of `#slabs`. */
+  #heldBytes = 0;
   /** Cached batches below this offset are stale and are not served. */
   #validFrom = 0;
 
@@ -201,34 +263,42 @@ export class LogTail {
     slab.bytes.set(batch, position);
     slab.endOffsets.push(endOffset);
     slab.endPositions.push(end);
-    this.#cache.touch(this);
     return slab.bytes.subarray(position, end);
   }
 
   /**
-   * Reads batches from one slab, starting with the one that contains `offset` and ending below
-   * `limitOffset`. Returns null on a cache miss. A lent result pins the slab until `release` is
-   * called.
+   * Reads batches, starting with the one that contains `offset` and ending below `limitOffset`.
+   * Returns null on a cache miss. A lent result may pin a slab until `release` is called.
+   *
+   * A read ends with a full-size slab, which saves a copy. It continues past the end of a smaller one.
    */
   read(options: TailReadOptions): LogReadResult | null {
-    const { offset, limitOffset, maxBytes, minOneBatch, mayLend } = options;
+    const { offset, limitOffset, maxBytes, mayLend } = options;
     if (offset < this.#validFrom) return null;
-    const slab = this.#slabs.findLast(({ baseOffset }) => baseOffset <= offset);
-    if (slab === undefined || endOffsetOf(slab) <= offset) return null;
-    const first = countUpTo(slab.endOffsets, offset);
-    const start = slab.endPositions[first - 1] ?? 0;
-    let count = Math.min(
-      countUpTo(slab.endOffsets, limitOffset),
-      countUpTo(slab.endPositions, start + maxBytes),
-    );
-    const isFirstBelowLimit = (slab.endOffsets[first] ?? Infinity) <= limitOffset;
-    if (count <= first && minOneBatch && isFirstBelowLimit) count = first + 1;
-    if (count <= first) return { records: slab.bytes.subarray(0, 0), nextOffset: offset };
-    this.#cache.touch(this);
-    const records = slab.bytes.subarray(start, slab.endPositions[count - 1]);
-    const nextOffset = slab.endOffsets[count - 1] ?? offset;
-    if (!mayLend) return { records: Buffer.from(records), nextOffset };
-    return this.#cache.lend(slab, records, nextOffset);
+    let index = this.#slabs.findLastIndex(({ baseOffset }) => baseOffset <= offset);
+    const first = this.#slabs[index];
+    if (first === undefined || endOffsetOf(first) <= offset) return null;
+    const found = readSlab(first, options);
+    if (found.records.length === 0) return found;
+    const parts = [found.records];
+    let { nextOffset } = found;
+    let leftBytes = maxBytes - found.records.length;
+    for (let slab = this.#continuation(index, nextOffset); slab !== null;) {
+      const next = readSlab(slab, {
+        offset: nextOffset,
+        limitOffset,
+        maxBytes: leftBytes,
+        minOneBatch: false,
+      });
+      if (next.records.length > 0) parts.push(next.records);
+      leftBytes -= next.records.length;
+      nextOffset = next.nextOffset;
+      index += 1;
+      slab = this.#continuation(index, nextOffset);
+    }
+    if (!mayLend) return { records: Buffer.concat(parts), nextOffset };
+    if (parts.length > 1) return this.#cache.lendCopy(parts, nextOffset);
+    return this.#cache.lend(first, found.records, nextOffset);
   }
 
   get readPool(): BufferPool {
@@ -247,23 +317,25 @@ export class LogTail {
     while ((this.#slabs[0]?.endOffsets.at(-1) ?? Infinity) <= offset) this.#evict(0);
   }
 
-  /**
-   * Evicts the oldest slab without readers, unless it is still being written to the file. Returns
-   * whether it did.
-   */
-  tryEvict(): boolean {
-    const index = this.#slabs.findIndex(({ readerCount }) => readerCount === 0);
-    const slab = this.#slabs[index];
-    if (slab === undefined || endOffsetOf(slab) > this.#writtenEndOffset()) return false;
-    this.#evict(index);
+  /** Evicts one of this tail's slabs, unless it has readers or is still being written to the file. */
+  maybeEvict(slab: Slab): boolean {
+    if (slab.readerCount > 0 || endOffsetOf(slab) > this.#writtenEndOffset()) return false;
+    this.#evict(this.#slabs.indexOf(slab));
     return true;
+  }
+
+  /** Returns the slab in which a read continues that has reached `offset` in the slab at `index`. */
+  #continuation(index: number, offset: number): Slab | null {
+    const next = this.#slabs[index + 1];
+    if (next?.baseOffset !== offset) return null;
+    return must(this.#slabs[index], "the slab exists").bytes.length < SLAB_BYTES ? next : null;
   }
 
   #evict(index: number): void {
     const [slab] = this.#slabs.splice(index, 1);
     if (slab === undefined) return;
     this.#cache.evict(slab, endOffsetOf(slab) <= this.#writtenEndOffset());
-    if (this.#slabs.length === 0) this.#cache.remove(this);
+    this.#heldBytes -= slab.bytes.length;
   }
 
   /** Returns the slab to which the batch should be added, or null if the cache has no space. */
@@ -274,20 +346,29 @@ export class LogTail {
       const position = last.endPositions.at(-1) ?? 0;
       if (last.bytes.length - position >= batch.length) return last;
     }
-    const bytes = this.#cache.take(batch.length);
-    if (bytes === null) return null;
-    const slab = {
-      bytes,
-      baseOffset,
-      endOffsets: [],
-      endPositions: [],
-      readerCount: 0,
-      isEvicted: false,
-      isReusable: false,
-    };
+    const minBytes = Math.max(batch.length, Math.min(this.#heldBytes * SLAB_GROWTH, SLAB_BYTES));
+    const slab = this.#cache.allocate(this, baseOffset, minBytes);
+    if (slab === null) return null;
+    this.#heldBytes += slab.bytes.length;
     this.#slabs.push(slab);
     return slab;
   }
+}
+
+/** Returns a view of the requested batches in a slab that contains `offset`. */
+function readSlab(
+  { bytes, endOffsets, endPositions }: Slab,
+  { offset, limitOffset, maxBytes, minOneBatch }: SegmentReadOptions,
+): LogReadResult {
+  const first = countUpTo(endOffsets, offset);
+  const start = first === 0 ? 0 : (endPositions[first - 1] ?? 0);
+  const fitCount = Math.max(countUpTo(endPositions, start + maxBytes), minOneBatch ? first + 1 : 0);
+  const count = Math.min(countUpTo(endOffsets, limitOffset), fitCount);
+  if (count <= first) return { records: NO_BYTES, nextOffset: offset };
+  return {
+    records: bytes.subarray(start, endPositions[count - 1]),
+    nextOffset: endOffsets[count - 1] ?? offset,
+  };
 }
 
 function endOffsetOf(slab: Slab): number {

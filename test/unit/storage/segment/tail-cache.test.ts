@@ -83,17 +83,39 @@ describe("TailCache", () => {
     expect(read(92)).toBeNull();
   });
 
-  test("evicts from the least recently used partition", () => {
+  test("evicts the oldest slab of any partition", () => {
     const { open } = setUp(3);
-    const [idle, read, busy] = [open(), open(), open()];
-    idle.add(100);
-    read.add(100);
-    expect(read.read(0)).not.toBeNull();
-    for (let i = 0; i < 2; i += 1) busy.add(900 * KIB);
-    expect(idle.read(0)).toBeNull();
-    expect(read.read(0)).not.toBeNull();
-    expect(busy.read(0)).not.toBeNull();
+    const tails = Array.from({ length: 4 }, open);
+    for (const { add } of tails) add(900 * KIB);
+    expect(tails.map(({ read }) => read(0) !== null)).toEqual([false, true, true, true]);
   });
+
+  test("holds the newest batches of 500 slow partitions next to a busy one", () => {
+    const { cache, open } = setUp(8);
+    const slow = Array.from({ length: 500 }, open);
+    const busy = open();
+    let missCount = 0;
+    for (let offset = 0; offset < 25; offset += 1) {
+      for (const { add } of slow) add(900);
+      busy.add(200 * KIB);
+      missCount += slow.filter(({ read }) => read(offset, { mayLend: false }) === null).length;
+    }
+    expect(missCount).toBe(0);
+    expect(cache.heldBytes).toBeLessThanOrEqual(8 * SLAB_BYTES);
+  });
+
+  test.each([true, false])(
+    "reads across small slabs within its limits (mayLend: %s)",
+    (mayLend) => {
+      const { add, read } = setUp(1).open();
+      const batches = Array.from({ length: 100 }, () => add(1000));
+      const expected = Buffer.concat(batches.slice(2, 90));
+      for (const limit of [{ limitOffset: 90 }, { maxBytes: expected.length + 1 }]) {
+        const { records, nextOffset } = read(2, { mayLend, ...limit })!;
+        expect([records.equals(expected), nextOffset]).toEqual([true, 90]);
+      }
+    },
+  );
 
   test("never evicts batches that are not written yet", () => {
     const { cache, state, open } = setUp(2);
@@ -294,15 +316,9 @@ describe("a log with a tail cache", () => {
     const { log, tailCache } = await logWithTail();
     log.append(batchOf(3), CLIENT);
     await settle();
+    const { heldBytes } = tailCache;
     await log.close();
-    const other = tailCache.open(() => Infinity);
-    const batch = batchOf(1, SLAB_BYTES - 500);
-    for (let i = 0; i < 4; i += 1) {
-      stampBatch(batch, 0, i, 0);
-      other.add(batch, i + 1);
-    }
-    expect(
-      other.read({ offset: 0, limitOffset: 9, maxBytes: 1, minOneBatch: true, mayLend: false }),
-    ).not.toBeNull();
+    tailCache.open(() => Infinity).add(batchOf(3), 3);
+    expect(tailCache.heldBytes).toBe(heldBytes);
   });
 });
