@@ -30,6 +30,7 @@ export type PartitionLog = Pick<
   | "producerStatus"
   | "purgedEndOffset"
   | "read"
+  | "readCached"
   | "recordPurge"
   | "safeEndOffset"
   | "setListener"

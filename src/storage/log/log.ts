@@ -377,6 +377,11 @@ export class Log {
     return this.#reads.read(options);
   }
 
+  /** A synchronous `read` from the tail cache. Returns null if `read` would use the disk or throw. */
+  readCached(options: LogReadOptions): LogReadResult | null {
+    return this.failure !== null || this.#isClosed ? null : this.#reads.readCached(options);
+  }
+
   /**
    * Returns the first record below `endOffset` with a timestamp at or after `timestampMs`, or null.
    * Throws the same errors as `read`.

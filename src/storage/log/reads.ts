@@ -50,8 +50,17 @@ export class LogReads {
     this.#tail = tail;
   }
 
-  read(options: LogReadOptions): Promise<LogReadResult> {
+  readCached(options: LogReadOptions): LogReadResult | null {
     const { offset, maxBytes, minOneBatch, mayLend = false } = options;
+    if (offset < this.#log.logStartOffset || offset > this.#log.logEndOffset) return null;
+    const limitOffset = Math.min(options.endOffset, this.#log.writtenEndOffset);
+    const isEmpty = offset >= limitOffset || (maxBytes <= 0 && !minOneBatch);
+    if (isEmpty) return { records: NO_BYTES, nextOffset: offset };
+    return this.#tail.read({ offset, limitOffset, maxBytes, minOneBatch, mayLend });
+  }
+
+  read(options: LogReadOptions): Promise<LogReadResult> {
+    const { offset, maxBytes, minOneBatch } = options;
     return this.#runRead(async () => {
       const { logStartOffset, logEndOffset } = this.#log;
       if (offset < logStartOffset || offset > logEndOffset) {
@@ -61,11 +70,9 @@ export class LogReads {
           `offset ${offset} is outside the log's range of ${range}`,
         );
       }
-      const limitOffset = Math.min(options.endOffset, this.#log.writtenEndOffset);
-      const isEmpty = offset >= limitOffset || (maxBytes <= 0 && !minOneBatch);
-      if (isEmpty) return { records: NO_BYTES, nextOffset: offset };
-      const cached = this.#tail.read({ offset, limitOffset, maxBytes, minOneBatch, mayLend });
+      const cached = this.readCached(options);
       if (cached !== null) return cached;
+      const limitOffset = Math.min(options.endOffset, this.#log.writtenEndOffset);
       const segments = this.#log.segments.from(offset);
       for (const [index, segment] of segments.entries()) {
         if (segment.baseOffset >= limitOffset) break;

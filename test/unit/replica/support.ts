@@ -66,6 +66,8 @@ export class FakeLog implements PartitionLog {
   config: LogConfig | null = null;
   /** The number of reads so far. */
   readCount = 0;
+  /** Whether `readCached` finds the batches. */
+  isCached = false;
   /** If set, reads fail with this error. */
   readError: Error | null = null;
   /** Called in the middle of every read. */
@@ -151,10 +153,19 @@ export class FakeLog implements PartitionLog {
     await Promise.resolve();
     this.duringRead();
     if (this.readError !== null) throw this.readError;
-    const { offset, endOffset, maxBytes, minOneBatch } = options;
+    const { offset } = options;
     if (offset < this.logStartOffset || offset > this.logEndOffset) {
       throw new KafkaError("OFFSET_OUT_OF_RANGE");
     }
+    return this.#read(options);
+  }
+
+  readCached(options: LogReadOptions): LogReadResult | null {
+    const isInRange = options.offset >= this.logStartOffset && options.offset <= this.logEndOffset;
+    return this.isCached && isInRange && this.readError === null ? this.#read(options) : null;
+  }
+
+  #read({ offset, endOffset, maxBytes, minOneBatch }: LogReadOptions): LogReadResult {
     const chunks: Buffer[] = [];
     let bytes = 0;
     let nextOffset = offset;

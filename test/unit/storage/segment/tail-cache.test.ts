@@ -259,6 +259,18 @@ describe("a log with a tail cache", () => {
     expect(batches).toHaveLength(1);
   });
 
+  test("serves a read synchronously unless it would fail", async () => {
+    const { log } = await logWithTail();
+    log.append(batchOf(3), CLIENT);
+    await log.flush();
+    await log.advanceLogStartOffset(1);
+    const read = (offset: number) =>
+      log.readCached({ offset, endOffset: 3, maxBytes: 1000, minOneBatch: true })?.nextOffset;
+    expect([0, 1, 3, 4].map(read)).toEqual([undefined, 3, 3, undefined]);
+    await log.close();
+    expect(read(3)).toBeUndefined();
+  });
+
   test("does not serve batches that are not written yet", async () => {
     const { log } = await logWithTail();
     log.append(batchOf(3), CLIENT);
