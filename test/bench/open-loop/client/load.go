@@ -1,0 +1,150 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"fmt"
+	"log"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// runLoad produces at a fixed rate, whether or not the brokers keep up. The key of a record is its index in the schedule.
+func runLoad(o options) {
+	s := newSchedule(o)
+	prime(o, s)
+	var counts traffic
+	producer := newProducer(o, &counts)
+	_, _, err := producer.ProducerID(context.Background())
+	check(err, "get a producer id")
+
+	s.start = time.Now()
+	go produce(o, producer, s, &counts)
+	time.Sleep(time.Until(s.due(s.firstMeasured)))
+	batches, requests, commits := counts.batches.Load(), counts.requests.Load(), counts.commits.Load()
+	fmt.Println("start")
+	result := s.await(time.Duration(o.DrainSeconds * float64(time.Second)))
+	result["batches"] = counts.batches.Load() - batches
+	result["requests"] = counts.requests.Load() - requests
+	result["commits"] = counts.commits.Load() - commits
+	printResult(result)
+}
+
+// prime starts the consumer and passes one record without a key through every partition, so that the load does not
+// begin while the brokers still create logs.
+func prime(o options, s *schedule) {
+	if o.AckOnly {
+		return
+	}
+	timeout := time.AfterFunc(setupTimeout, func() { log.Fatalf("Topic %s is not ready after %v", o.Topic, setupTimeout) })
+	defer timeout.Stop()
+	writeToEveryPartition(o)
+	var primed sync.WaitGroup
+	primed.Add(int(o.Partitions))
+	go consume(o, func(record *kgo.Record, now time.Time) {
+		if record.Key == nil {
+			primed.Done()
+		} else {
+			s.deliver(indexOf(record), now)
+		}
+	})
+	primed.Wait()
+}
+
+func writeToEveryPartition(o options) {
+	client := newClient(o, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
+	defer client.Close()
+	var records []*kgo.Record
+	for partition := range o.Partitions {
+		records = append(records, &kgo.Record{Topic: o.Topic, Partition: partition})
+	}
+	check(client.ProduceSync(context.Background(), records...).FirstErr(), "write to every partition")
+}
+
+func consume(o options, receive func(*kgo.Record, time.Time)) {
+	isolation := kgo.ReadUncommitted()
+	if o.CommitIntervalMs > 0 {
+		isolation = kgo.ReadCommitted()
+	}
+	consumer := newClient(o, kgo.ConsumeTopics(o.Topic), kgo.FetchIsolationLevel(isolation), kgo.FetchMaxWait(500*time.Millisecond))
+	for {
+		fetches := consumer.PollFetches(context.Background())
+		now := time.Now()
+		if err := fetches.Err(); err != nil {
+			log.Printf("Failed to fetch: %v", err)
+		}
+		fetches.EachRecord(func(record *kgo.Record) { receive(record, now) })
+	}
+}
+
+// The producer is idempotent and uses acks=all, which are franz-go's defaults.
+func newProducer(o options, counts *traffic) *kgo.Client {
+	opts := []kgo.Opt{
+		kgo.DefaultProduceTopic(o.Topic),
+		kgo.ProducerLinger(5 * time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.MaxBufferedRecords(math.MaxInt32),
+		kgo.WithHooks(counts),
+	}
+	if o.CommitIntervalMs > 0 {
+		opts = append(opts, kgo.TransactionalID(o.Topic))
+	}
+	return newClient(o, opts...)
+}
+
+func produce(o options, producer *kgo.Client, s *schedule, counts *traffic) {
+	ctx := context.Background()
+	value := make([]byte, valueBytes)
+	rand.Read(value)
+	var firstError sync.Once
+	onAck := func(record *kgo.Record, err error) {
+		if err != nil {
+			firstError.Do(func() { log.Printf("Failed to produce: %v", err) })
+		} else if o.AckOnly {
+			s.deliver(indexOf(record), time.Now())
+		}
+	}
+	next := 0
+	sendUntil := func(end time.Time) {
+		for ; next < s.count && s.due(next).Before(end); next++ {
+			time.Sleep(time.Until(s.due(next)))
+			producer.Produce(ctx, &kgo.Record{Key: binary.BigEndian.AppendUint64(nil, uint64(next)), Value: value}, onAck)
+		}
+	}
+	if o.CommitIntervalMs == 0 {
+		sendUntil(s.due(s.count))
+		return
+	}
+	// Records that become due during a commit wait for the next transaction, and that wait is part of their latency.
+	interval := time.Duration(o.CommitIntervalMs) * time.Millisecond
+	for lastCommit := s.start; next < s.count; counts.commits.Add(1) {
+		check(producer.BeginTransaction(), "begin a transaction")
+		lastCommit = lastCommit.Add(max(interval, time.Since(lastCommit)))
+		sendUntil(lastCommit)
+		check(producer.Flush(ctx), "flush a transaction")
+		check(producer.EndTransaction(ctx, kgo.TryCommit), "commit a transaction")
+	}
+}
+
+func indexOf(record *kgo.Record) int {
+	return int(binary.BigEndian.Uint64(record.Key))
+}
+
+// traffic counts acknowledged batches, Produce requests and commits. Its methods are franz-go hooks.
+type traffic struct{ batches, requests, commits atomic.Int64 }
+
+func (t *traffic) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, kgo.ProduceBatchMetrics) {
+	t.batches.Add(1)
+}
+
+func (t *traffic) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) {
+	if key == kmsg.Produce.Int16() {
+		t.requests.Add(1)
+	}
+}
