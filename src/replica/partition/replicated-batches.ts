@@ -31,7 +31,8 @@ export function parseReplicatedBatches(
     if (records.length - position < BATCH_OVERHEAD) return null;
     const sizeBytes = batchSizeBytes(records, position);
     if (sizeBytes < BATCH_OVERHEAD || sizeBytes > records.length - position) return null;
-    const bytes = records.subarray(position, position + sizeBytes);
+    const bytes =
+      sizeBytes === records.length ? records : records.subarray(position, position + sizeBytes);
     const baseOffset = batchBaseOffset(bytes);
     const nextOffset = batchNextOffset(bytes);
     const leaderEpoch = batchLeaderEpoch(bytes);

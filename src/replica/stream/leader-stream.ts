@@ -93,6 +93,8 @@ export class LeaderStream {
   readonly #pending = new Set<Followed>();
   /** Partitions that may have new progress to report. */
   readonly #progressed = new Set<Followed>();
+  /** Whether a partition in `#progressed` has progress that must not wait for an fsync. */
+  #isReportDue = false;
   /**
    * The log directory paths seen on this stream. The index is the directory number sent to the
    * leader.
@@ -119,8 +121,7 @@ export class LeaderStream {
     this.#options = options;
     this.#pausedLogs = new PausedLogs(dependencies.clock, options.throttle, (log) => {
       const followed = this.#byLog.get(log);
-      if (followed !== undefined) this.#progressed.add(followed);
-      this.#wake();
+      if (followed !== undefined) this.#onProgress(followed);
     });
     this.#connect();
   }
@@ -156,10 +157,7 @@ export class LeaderStream {
     this.#nextSlot += 1;
     this.#bySlot.set(followed.slot, followed);
     this.#byLog.set(log, followed);
-    log.setProgressListener(() => {
-      this.#progressed.add(followed);
-      this.#wake();
-    });
+    log.setProgressListener(() => this.#onProgress(followed));
     const reconciling = this.#options.reconciling.get(log);
     if (reconciling === undefined) this.#restartSession(followed);
     else void this.#restartSessionAfter(followed, reconciling);
@@ -257,15 +255,14 @@ export class LeaderStream {
         return;
       }
       const whole = followed === undefined ? frame : reassemble(followed, frame);
-      if (whole !== null) this.#onFrame(whole);
+      if (whole !== null) this.#onFrame(followed, whole);
     }
     for (const end of message.sessionEnds) this.#onSessionEnd(end);
   }
 
-  #onFrame(frame: Frame): void {
+  #onFrame(followed: Followed | undefined, frame: Frame): void {
     const sizeBytes = frame.records.length;
     this.#receivedBytes += sizeBytes;
-    const followed = this.#current(frame);
     const outcome = followed?.log.appendFrame(frame);
     // Check again: if the append failed the log, its owner may have stopped or moved it during the
     // call.
@@ -290,6 +287,17 @@ export class LeaderStream {
     const { fetchOffset } = followed.log.position;
     followed.inFlight.add(fetchOffset, sizeBytes);
     if (fetchOffset < highWatermark) this.#pausedLogs.record(followed.log, sizeBytes);
+    // The log has just scheduled its write. If that completes in this tick, so does the report.
+    this.#wake();
+  }
+
+  #onProgress(followed: Followed): void {
+    if (followed.state !== "active") return;
+    const { log, reported } = followed;
+    this.#isReportDue ||=
+      log.safeOffset > reported.safeOffset ||
+      log.position.logStartOffset !== reported.logStartOffset ||
+      this.#pausedLogs.has(log) !== reported.isThrottled;
     this.#progressed.add(followed);
     this.#wake();
   }
@@ -421,7 +429,11 @@ export class LeaderStream {
         isThrottled: false,
       };
     }
-    for (const followed of takeFrom(this.#progressed)) progress.push(...this.#progressOf(followed));
+    for (const followed of takeFrom(this.#progressed)) {
+      const report = this.#progressOf(followed);
+      if (report !== null) progress.push(report);
+    }
+    this.#isReportDue = this.#progressed.size > 0;
     const entryCount = droppedSlots.length + fetchPositions.length + progress.length;
     const consumedBytes = this.#consumedBytes;
     if (this.#droppedSlots.length + this.#pending.size + this.#progressed.size > 0) this.#wake();
@@ -443,17 +455,9 @@ export class LeaderStream {
    */
   #mayWaitForSyncs(): boolean {
     if (this.#droppedSlots.length + this.#pending.size > 0) return false;
-    if (this.#progressed.size >= MAX_ENTRIES) return false;
+    if (this.#isReportDue || this.#progressed.size >= MAX_ENTRIES) return false;
     if (this.#receivedBytes - this.#reportedConsumedBytes >= MIN_CREDIT_BYTES) return false;
-    if (this.#consumedBytes > this.#reportedConsumedBytes) return false;
-    for (const { log, reported } of this.#progressed) {
-      const isUnchanged =
-        log.safeOffset <= reported.safeOffset &&
-        log.position.logStartOffset === reported.logStartOffset &&
-        this.#pausedLogs.has(log) === reported.isThrottled;
-      if (!isUnchanged) return false;
-    }
-    return true;
+    return this.#consumedBytes === this.#reportedConsumedBytes;
   }
 
   #openSession(followed: Followed): FetchPosition {
@@ -473,11 +477,11 @@ export class LeaderStream {
   }
 
   /**
-   * Returns the partition's progress report, or an empty array if nothing has changed. A log's safe
+   * Returns the partition's progress report, or null if nothing has changed. A log's safe
    * offset can move backwards (rule `flush-on-followers`), but the reported value never does.
    */
-  #progressOf(followed: Followed): Progress[] {
-    if (followed.state !== "active") return [];
+  #progressOf(followed: Followed): Progress | null {
+    if (followed.state !== "active") return null;
     const { slot, session, log, reported } = followed;
     const receivedOffset = Math.max(reported.receivedOffset, log.receivedOffset);
     const safeOffset = Math.max(reported.safeOffset, Math.min(log.safeOffset, receivedOffset));
@@ -487,10 +491,9 @@ export class LeaderStream {
     const isNewStart = logStartOffset !== reported.logStartOffset;
     const hasMoved = receivedOffset > reported.receivedOffset || safeOffset > reported.safeOffset;
     followed.reported = { receivedOffset, safeOffset, logStartOffset, isThrottled };
-    if (!hasMoved && !isNewStart && isThrottled === reported.isThrottled) return [];
-    const start = isNewStart ? { logStartOffset } : {};
-    const hold = isThrottled ? { isThrottled } : {};
-    return [{ slot, session, receivedOffset, safeOffset, ...start, ...hold }];
+    if (!hasMoved && !isNewStart && isThrottled === reported.isThrottled) return null;
+    const report = { slot, session, receivedOffset, safeOffset, isThrottled };
+    return isNewStart ? { logStartOffset, ...report } : report;
   }
 }
 
@@ -515,13 +518,12 @@ function reassemble(followed: Followed, frame: Frame): Frame | null {
   return { ...frame, records: Buffer.concat(followed.parts.splice(0)) };
 }
 
-/** Removes and yields up to MAX_ENTRIES items from the set. */
-function* takeFrom<T>(set: Set<T>): Iterable<T> {
-  let count = 0;
-  for (const item of set) {
-    if (count === MAX_ENTRIES) return;
-    count += 1;
-    set.delete(item);
-    yield item;
-  }
+/** Removes and returns up to MAX_ENTRIES items from the set. */
+function takeFrom<T>(set: Set<T>): T[] {
+  const items: T[] = [];
+  for (const item of set) if (items.push(item) === MAX_ENTRIES) break;
+  // Prefer `clear`: deleting the items one by one makes the set reallocate its table repeatedly.
+  if (items.length < set.size) for (const item of items) set.delete(item);
+  else if (items.length > 0) set.clear();
+  return items;
 }

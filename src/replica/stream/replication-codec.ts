@@ -89,15 +89,10 @@ function progressToWire(progress: Progress): wire.Progress {
 }
 
 function progressFromWire(progress: wire.Progress): Progress {
-  const logStartOffset = progress.logStartOffset ?? null;
-  return {
-    slot: progress.slot,
-    session: progress.session,
-    receivedOffset: progress.receivedOffset,
-    safeOffset: progress.safeOffset,
-    ...(logStartOffset === null ? {} : { logStartOffset }),
-    ...(progress.isThrottled ? { isThrottled: true } : {}),
-  };
+  const { slot, session, receivedOffset, safeOffset, logStartOffset = null } = progress;
+  const offsets = { slot, session, receivedOffset, safeOffset };
+  const report = logStartOffset === null ? offsets : { logStartOffset, ...offsets };
+  return progress.isThrottled ? { isThrottled: true, ...report } : report;
 }
 
 function sessionEndToWire(end: SessionEnd): wire.SessionEnd {
