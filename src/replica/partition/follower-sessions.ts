@@ -13,7 +13,7 @@ import type {
 
 /** The leader partition, as seen by its followers' replication sessions. */
 export interface SessionHost {
-  readonly log: Pick<PartitionLog, "read" | "purgedEndOffset" | "corruptRanges">;
+  readonly log: Pick<PartitionLog, "read" | "readCached" | "purgedEndOffset" | "corruptRanges">;
   readonly leaderEpoch: number;
   readonly highWatermark: number;
   readonly logStartOffset: number;
@@ -195,8 +195,12 @@ class Session implements FollowerSession {
     return hasSpareReplica(this.#host.isrSizes);
   }
 
-  read(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {
-    return this.#host.log.read({ endOffset: this.logEndOffset, ...options });
+  read(options: LogReadOptions): Promise<LogReadResult> {
+    return this.#host.log.read(options);
+  }
+
+  readCached(options: LogReadOptions): LogReadResult | null {
+    return this.#host.log.readCached(options);
   }
 
   reportProgress(

@@ -37,7 +37,10 @@ export function hasEnoughInsyncReplicas(sizes: IsrSizes): boolean {
 
 /** Whether the ISR would still satisfy min.insync.replicas after losing one member. */
 export function hasSpareReplica(sizes: IsrSizes): boolean {
-  return hasEnoughInsyncReplicas({ ...sizes, committedIsrSize: sizes.committedIsrSize - 1 });
+  return (
+    sizes.committedIsrSize >
+    effectiveMinInsyncReplicas(sizes.minInsyncReplicas, sizes.replicationFactor)
+  );
 }
 
 /**

@@ -43,7 +43,10 @@ const RESERVE_READ_BYTES = 16 * 1024;
  * here, where it can still be batched.
  */
 const MAX_QUEUED_BYTES = 1024 * 1024;
-/** Max frames or session ends per message, and per event loop tick. */
+/**
+ * Max watermark updates, and max session ends, per message. A tick starts no further message once it
+ * has sent this many entries of any kind.
+ */
 const MAX_ENTRIES = 1_000;
 /** Max partitions on one stream. No broker hosts this many. */
 const MAX_SLOTS = 200_000;
@@ -85,11 +88,16 @@ export class FollowerStream {
   readonly #ready = new Set<OutboundSession>();
   /** Sessions whose high watermark or log start offset has changed since their last frame. */
   readonly #watermarkUpdates = new Set<OutboundSession>();
-  /** While this timer is running, watermark updates alone do not trigger a message. */
+  /** While this timer is running, watermark updates are sent only along with their partition's records. */
   #lingerTimer: Timer | null = null;
   readonly #sessionEnds: SessionEnd[] = [];
   #isScheduled = false;
-  /** Runs while a session is waiting for the throttle. */
+  /**
+   * Sessions that the leader's or the follower's throttle has paused. They wait outside the windows,
+   * so that a large reassignment does not slow down every tick.
+   */
+  readonly #throttled = new Set<OutboundSession>();
+  /** Runs while a session is waiting for the leader's throttle. */
   #throttleTimer: Timer | null = null;
   #isEnded = false;
 
@@ -192,7 +200,8 @@ export class FollowerStream {
 
   #onUpdate(outbound: OutboundSession): void {
     if (outbound.isUnread || outbound.isReading) this.#updated.add(outbound);
-    else this.#queueWatermarks(outbound);
+    else if (outbound.hasNewWatermarks) this.#queueWatermarks(outbound);
+    else return;
     this.#wake();
   }
 
@@ -220,7 +229,9 @@ export class FollowerStream {
       return `reported progress for session ${session} of slot ${slot}, whose current session is ${outbound.session}`;
     }
     // Ignore progress sent before the follower learned that the session had ended.
-    return outbound.isEnded ? null : outbound.applyProgress(progress);
+    if (outbound.isEnded) return null;
+    if (outbound.isThrottled && progress.isThrottled !== true) this.#resume(outbound);
+    return outbound.applyProgress(progress);
   }
 
   /** Ends a session and queues the reason for the follower. */
@@ -235,7 +246,13 @@ export class FollowerStream {
   #finish(outbound: OutboundSession): void {
     outbound.end()?.release?.();
     outbound.window.dequeue(outbound);
-    const sets = [this.#updated, this.#reading, this.#ready, this.#watermarkUpdates];
+    const sets = [
+      this.#updated,
+      this.#reading,
+      this.#ready,
+      this.#watermarkUpdates,
+      this.#throttled,
+    ];
     for (const set of sets) set.delete(outbound);
   }
 
@@ -269,63 +286,88 @@ export class FollowerStream {
     return count;
   }
 
+  /** Reads and sends what has changed since the last tick. It never visits an idle partition. */
   #process(): void {
-    const updated = [...this.#updated].filter(({ isReading }) => !isReading);
-    for (const outbound of updated) {
-      this.#updated.delete(outbound);
-      this.#maybeQueueRead(outbound);
-    }
     for (const window of this.#windows.values()) this.#startReads(window);
-    for (const outbound of updated) if (!outbound.isReading) this.#queueWatermarks(outbound);
+    const updated = [...this.#updated];
+    this.#updated.clear();
+    for (const outbound of updated) {
+      if (outbound.isReading) this.#updated.add(outbound);
+      else this.#serve(outbound);
+    }
     this.#send();
   }
 
+  /** Reads a session's new records, or queues it for credit. The queued sessions have gone first. */
+  #serve(outbound: OutboundSession): void {
+    if (this.#wantsRead(outbound) && !this.#maybeRead(outbound)) this.#maybeQueueRead(outbound);
+    if (!outbound.isReading && outbound.readyBytes === 0) this.#queueWatermarks(outbound);
+  }
+
+  #wantsRead(outbound: OutboundSession): boolean {
+    return outbound.isUnread && !this.#throttled.has(outbound);
+  }
+
   #maybeQueueRead(outbound: OutboundSession): boolean {
-    if (!outbound.isUnread) return false;
+    if (!this.#wantsRead(outbound)) return false;
     outbound.window.unread.add(outbound);
     if (!outbound.isCatchingUp) outbound.window.caughtUp.add(outbound);
     return true;
   }
 
-  /**
-   * Starts log reads for the sessions that wait for a window, as far as its credit allows.
-   *
-   * A partition whose writes have stalled must not block the others in its log directory. Therefore
-   * no partition may use more credit than remains free, and the reserve is spent in small reads,
-   * only on sessions with nothing in flight.
-   */
+  /** Starts log reads for the sessions that wait for a window, as far as its credit allows. */
   #startReads(window: DirectoryWindow<OutboundSession>): void {
     for (const outbound of window.unread) {
       if (window.freeBytes < RESERVE_BYTES) break;
-      if (outbound.inFlightBytes <= window.freeBytes) this.#tryRead(outbound, READ_BYTES);
+      this.#maybeRead(outbound);
     }
     for (const outbound of window.caughtUp) {
-      // Require a full read's credit even for a small read, because one batch may exceed the limit.
-      if (window.freeBytes < READ_BYTES) return;
-      if (outbound.inFlightBytes === 0) this.#tryRead(outbound, RESERVE_READ_BYTES);
+      if (window.freeBytes < READ_BYTES) break;
+      this.#maybeRead(outbound);
     }
   }
 
-  /** Starts a read, unless the session must wait for the throttle or for credit for a large batch. */
-  #tryRead(outbound: OutboundSession, maxBytes: number): void {
-    if (outbound.isOverflowing || this.#isThrottled(outbound)) return;
+  /**
+   * Starts a read, unless the session must wait for credit or the throttle. A read from the tail
+   * cache completes at once and holds only the credit that it needs, so one tick can serve thousands
+   * of partitions.
+   */
+  #maybeRead(outbound: OutboundSession): boolean {
+    const maxBytes = readLimitOf(outbound);
+    if (maxBytes === 0 || this.#maybeThrottle(outbound)) return false;
     const { deferredBatchBytes } = outbound;
     if (deferredBatchBytes <= READ_BYTES) outbound.reserveForRead(READ_BYTES);
-    else if (!outbound.maybeReserveForBatch(deferredBatchBytes)) return;
+    else if (!outbound.maybeReserveForBatch(deferredBatchBytes)) return false;
     outbound.window.dequeue(outbound);
-    void this.#read(outbound, maxBytes);
+    const cached = outbound.readCached(maxBytes);
+    if (cached === null) {
+      void this.#read(outbound, maxBytes);
+    } else {
+      this.#onRead(outbound, cached);
+      outbound.reserveForRead(0);
+    }
+    return true;
   }
 
-  #isThrottled(outbound: OutboundSession): boolean {
-    if (!outbound.isCatchingUp || outbound.isThrottled) return outbound.isCatchingUp;
-    const { clock, throttle } = this.#dependencies;
-    const waitMs = throttle?.waitMs(outbound) ?? 0;
-    if (waitMs === 0) return false;
-    this.#throttleTimer ??= clock.after(waitMs, () => {
-      this.#throttleTimer = null;
-      this.#wake();
-    });
+  /** Pauses a session that is catching up faster than either throttle allows. */
+  #maybeThrottle(outbound: OutboundSession): boolean {
+    if (!outbound.isCatchingUp) return false;
+    if (!outbound.isThrottled) {
+      const { clock, throttle } = this.#dependencies;
+      const waitMs = throttle?.waitMs(outbound) ?? 0;
+      if (waitMs === 0) return false;
+      this.#throttleTimer ??= clock.after(waitMs, () => {
+        this.#throttleTimer = null;
+        for (const paused of this.#throttled) this.#resume(paused);
+      });
+    }
+    outbound.window.dequeue(outbound);
+    this.#throttled.add(outbound);
     return true;
+  }
+
+  #resume(outbound: OutboundSession): void {
+    if (this.#throttled.delete(outbound) && this.#maybeQueueRead(outbound)) this.#wake();
   }
 
   async #read(outbound: OutboundSession, maxBytes: number): Promise<void> {
@@ -359,6 +401,7 @@ export class FollowerStream {
       outbound.deferredBatchBytes = result.records.length;
       result.release?.();
       this.#updated.add(outbound);
+      this.#wake();
       return;
     }
     outbound.setReady(result);
@@ -371,7 +414,7 @@ export class FollowerStream {
       const sessionEnds = this.#sessionEnds.splice(0, MAX_ENTRIES);
       const frames: Frame[] = [];
       const releases = this.#takeRecords(frames);
-      if (frames.length > 0 || this.#lingerTimer === null) this.#takeWatermarks(frames);
+      if (this.#lingerTimer === null) this.#takeWatermarks(frames);
       if (frames.length + sessionEnds.length === 0) return;
       this.#stream.send(encodeLeaderMessage({ frames, sessionEnds }));
       for (const release of releases) release();
@@ -387,8 +430,9 @@ export class FollowerStream {
    * sent with records.
    */
   #takeWatermarks(frames: Frame[]): void {
+    const maxCount = frames.length + MAX_ENTRIES;
     for (const outbound of this.#watermarkUpdates) {
-      if (frames.length >= MAX_ENTRIES) break;
+      if (frames.length === maxCount) break;
       this.#watermarkUpdates.delete(outbound);
       if (outbound.hasNewWatermarks) frames.push(outbound.takeWatermarks());
     }
@@ -427,6 +471,22 @@ export class FollowerStream {
     const inFlightBytes = this.#sentBytes - this.#consumedBytes;
     return this.#hasStreamCredit && inFlightBytes > 0 && inFlightBytes + sizeBytes > CREDIT_BYTES;
   }
+}
+
+/**
+ * Returns how many bytes a session may read now, or 0 if it must wait for credit.
+ *
+ * A partition whose writes have stalled must not block the others in its log directory. Therefore
+ * no partition may use more credit than remains free, and the reserve is spent in small reads, only
+ * on caught-up sessions with nothing in flight.
+ */
+function readLimitOf(outbound: OutboundSession): number {
+  const { window, inFlightBytes, isOverflowing } = outbound;
+  const { freeBytes } = window;
+  // Require a full read's credit even for a small read, because one batch may exceed the limit.
+  if (isOverflowing || freeBytes < READ_BYTES) return 0;
+  if (freeBytes >= RESERVE_BYTES) return inFlightBytes <= freeBytes ? READ_BYTES : 0;
+  return inFlightBytes === 0 && !outbound.isCatchingUp ? RESERVE_READ_BYTES : 0;
 }
 
 function firstViolation<T>(items: readonly T[], check: (item: T) => string | null): string | null {

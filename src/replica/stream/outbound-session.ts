@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
-import type { LogReadResult } from "../../storage/log/log.ts";
+import type { LogReadOptions, LogReadResult } from "../../storage/log/log.ts";
 import type { DirectoryWindow } from "./directory-window.ts";
 import type { Frame, Progress, FetchPosition } from "./replication-messages.ts";
 import type { FollowerSession } from "./replication-ports.ts";
@@ -40,7 +40,9 @@ export class OutboundSession {
   /** This session's contribution to `window.usedBytes`. */
   #usedBytes = 0;
   #isOverflowing = false;
-  #progress = { receivedOffset: 0, safeOffset: 0 };
+  /** The offsets in the follower's last progress report. */
+  #receivedOffset = 0;
+  #safeOffset = 0;
   /** Sizes of the frames that have been sent but that the follower has not yet written. */
   readonly #inFlight = new SizesByOffset();
 
@@ -152,9 +154,11 @@ export class OutboundSession {
   }
 
   read(maxBytes: number): Promise<LogReadResult> {
-    const session = must(this.#session, "the session is active");
-    const offset = this.#sentOffset;
-    return session.read({ offset, maxBytes, minOneBatch: true, mayLend: true });
+    return must(this.#session, "the session is active").read(this.#nextRead(maxBytes));
+  }
+
+  readCached(maxBytes: number): LogReadResult | null {
+    return must(this.#session, "the session is active").readCached(this.#nextRead(maxBytes));
   }
 
   /** Stores the result of a read. No further read starts until it has been sent. */
@@ -172,7 +176,9 @@ export class OutboundSession {
     readonly release: (() => void) | undefined;
   } {
     const { records, nextOffset, release } = must(this.#ready, "records are ready to send");
-    const frame = this.#frame(records.subarray(this.#partialBytes, this.#partialBytes + sizeBytes));
+    const start = this.#partialBytes;
+    const isWhole = sizeBytes === records.length;
+    const frame = this.#frame(isWhole ? records : records.subarray(start, start + sizeBytes));
     this.#partialBytes += sizeBytes;
     if (this.#partialBytes < records.length) {
       return { frame: { isPartial: true, ...frame }, release: undefined };
@@ -200,13 +206,13 @@ export class OutboundSession {
     logStartOffset,
     isThrottled = false,
   }: Omit<Progress, "slot" | "session">): string | null {
-    const before = this.#progress;
     if (receivedOffset > this.#sentOffset) return "reported receiving records that were not sent";
     if (safeOffset > receivedOffset) return "reported a safe offset beyond its received offset";
-    if (receivedOffset < before.receivedOffset || safeOffset < before.safeOffset) {
+    if (receivedOffset < this.#receivedOffset || safeOffset < this.#safeOffset) {
       return "reported lower offsets than earlier in the session";
     }
-    this.#progress = { receivedOffset, safeOffset };
+    this.#receivedOffset = receivedOffset;
+    this.#safeOffset = safeOffset;
     this.isThrottled = isThrottled;
     this.#inFlight.takeUpTo(receivedOffset);
     this.#updateWindow();
@@ -217,6 +223,11 @@ export class OutboundSession {
   range(): { readonly logStartOffset: number; readonly logEndOffset: number } {
     const { logStartOffset, logEndOffset } = must(this.#session, "the session is active");
     return { logStartOffset, logEndOffset };
+  }
+
+  #nextRead(maxBytes: number): LogReadOptions {
+    const endOffset = must(this.#session, "the session is active").logEndOffset;
+    return { offset: this.#sentOffset, endOffset, maxBytes, minOneBatch: true, mayLend: true };
   }
 
   #updateWindow(): void {

@@ -46,7 +46,9 @@ export interface FollowerSession {
    * Reads records that have been written to the leader's log. The result is empty if there are none
    * yet. Throws KafkaError like Log.read.
    */
-  read(options: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult>;
+  read(options: LogReadOptions): Promise<LogReadResult>;
+  /** Reads synchronously from the tail cache. Returns null if the caller must use `read` instead. */
+  readCached(options: LogReadOptions): LogReadResult | null;
   /**
    * Reports the follower's progress. Neither end offset decreases within a session. An omitted
    * `logStartOffset` means it is unchanged.

@@ -43,6 +43,7 @@ class Chaos {
   async step(): Promise<void> {
     const partition = randomBelow(this.#random, PARTITION_COUNT);
     const { led } = this.#leaderPartitions[partition]!;
+    led.isCached = this.#pick([true, false]);
     const follower = this.#pick(FOLLOWERS);
     const machines: [string, string] = [`node-${this.#pick(LEADERS)}`, `node-${follower}`];
     if (this.#chance(2)) machines.reverse();

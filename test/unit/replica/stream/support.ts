@@ -111,6 +111,9 @@ export class TestLeaderPartition implements LedPartition {
   afterRead: () => Promise<void> = () => Promise.resolve();
   /** Records beyond this offset are appended but not yet readable. */
   writtenEndOffset = Infinity;
+  /** Whether reads complete synchronously, as they do from the tail cache. */
+  isCached = false;
+  /** Number of asynchronous reads. */
   readCount = 0;
   readBytes = 0;
   unreleasedCount = 0;
@@ -195,6 +198,8 @@ export class TestLeaderPartition implements LedPartition {
         return led.log.logEndOffset;
       },
       read: (options) => this.#read(options),
+      readCached: (options) =>
+        this.isCached && this.#contains(options.offset) ? this.#lend(this.#find(options)) : null,
       reportProgress: (received, safe) => {
         if (!isCurrent()) return;
         this.progress.set(brokerId, { received, safe });
@@ -211,17 +216,21 @@ export class TestLeaderPartition implements LedPartition {
     return session;
   }
 
-  async #read({
-    offset,
-    maxBytes,
-    minOneBatch,
-  }: Omit<LogReadOptions, "endOffset">): Promise<LogReadResult> {
+  async #read(options: LogReadOptions): Promise<LogReadResult> {
     this.readCount += 1;
     await this.beforeRead();
-    const { logStartOffset, logEndOffset, batches } = this.log;
-    if (offset < logStartOffset || offset > logEndOffset) {
-      throw new KafkaError("OFFSET_OUT_OF_RANGE");
-    }
+    if (!this.#contains(options.offset)) throw new KafkaError("OFFSET_OUT_OF_RANGE");
+    const found = this.#find(options);
+    await this.afterRead();
+    return this.#lend(found);
+  }
+
+  #contains(offset: number): boolean {
+    return offset >= this.log.logStartOffset && offset <= this.log.logEndOffset;
+  }
+
+  #find({ offset, maxBytes, minOneBatch }: LogReadOptions): LogReadResult {
+    const { batches } = this.log;
     const found: TestBatch[] = [];
     let sizeBytes = 0;
     const written = batches.filter(({ endOffset }) => endOffset <= this.writtenEndOffset);
@@ -232,12 +241,17 @@ export class TestLeaderPartition implements LedPartition {
       sizeBytes += batch.bytes.length;
     }
     this.readBytes += sizeBytes;
-    await this.afterRead();
-    this.unreleasedCount += 1;
-    let isReleased = false;
     return {
       records: Buffer.concat(found.map(({ bytes }) => bytes)),
       nextOffset: found.at(-1)?.endOffset ?? offset,
+    };
+  }
+
+  #lend(result: LogReadResult): LogReadResult {
+    this.unreleasedCount += 1;
+    let isReleased = false;
+    return {
+      ...result,
       release: () => {
         if (isReleased) throw new Error("Buffer was released twice");
         isReleased = true;
