@@ -16,9 +16,12 @@ import (
 )
 
 // runLoad produces at a fixed rate, whether or not the brokers keep up. The key of a record is its index in the schedule.
+// It prints "start" when the measured interval begins, so that the caller can read the brokers' CPU time, and then its result.
 func runLoad(o options) {
 	s := newSchedule(o)
-	prime(o, s)
+	if !o.AckOnly {
+		startConsumer(o, func(record *kgo.Record, now time.Time) { s.deliver(indexOf(record), now) })
+	}
 	var counts traffic
 	producer := newProducer(o, &counts)
 	_, _, err := producer.ProducerID(context.Background())
@@ -36,12 +39,9 @@ func runLoad(o options) {
 	printResult(result)
 }
 
-// prime starts the consumer and passes one record without a key through every partition, so that the load does not
+// startConsumer first passes one record without a key through every partition, so that the load does not
 // begin while the brokers still create logs.
-func prime(o options, s *schedule) {
-	if o.AckOnly {
-		return
-	}
+func startConsumer(o options, receive func(*kgo.Record, time.Time)) {
 	timeout := time.AfterFunc(setupTimeout, func() { log.Fatalf("Topic %s is not ready after %v", o.Topic, setupTimeout) })
 	defer timeout.Stop()
 	writeToEveryPartition(o)
@@ -51,7 +51,7 @@ func prime(o options, s *schedule) {
 		if record.Key == nil {
 			primed.Done()
 		} else {
-			s.deliver(indexOf(record), now)
+			receive(record, now)
 		}
 	})
 	primed.Wait()
@@ -84,7 +84,7 @@ func consume(o options, receive func(*kgo.Record, time.Time)) {
 }
 
 // The producer is idempotent and uses acks=all, which are franz-go's defaults.
-func newProducer(o options, counts *traffic) *kgo.Client {
+func newProducer(o options, counts *traffic, extra ...kgo.Opt) *kgo.Client {
 	opts := []kgo.Opt{
 		kgo.DefaultProduceTopic(o.Topic),
 		kgo.ProducerLinger(5 * time.Millisecond),
@@ -95,7 +95,7 @@ func newProducer(o options, counts *traffic) *kgo.Client {
 	if o.CommitIntervalMs > 0 {
 		opts = append(opts, kgo.TransactionalID(o.Topic))
 	}
-	return newClient(o, opts...)
+	return newClient(o, append(opts, extra...)...)
 }
 
 func produce(o options, producer *kgo.Client, s *schedule, counts *traffic) {
@@ -106,7 +106,7 @@ func produce(o options, producer *kgo.Client, s *schedule, counts *traffic) {
 	onAck := func(record *kgo.Record, err error) {
 		if err != nil {
 			firstError.Do(func() { log.Printf("Failed to produce: %v", err) })
-		} else if o.AckOnly {
+		} else if o.AckOnly && o.CommitIntervalMs == 0 {
 			s.deliver(indexOf(record), time.Now())
 		}
 	}
@@ -126,9 +126,13 @@ func produce(o options, producer *kgo.Client, s *schedule, counts *traffic) {
 	for lastCommit := s.start; next < s.count; counts.commits.Add(1) {
 		check(producer.BeginTransaction(), "begin a transaction")
 		lastCommit = lastCommit.Add(max(interval, time.Since(lastCommit)))
+		first := next
 		sendUntil(lastCommit)
 		check(producer.Flush(ctx), "flush a transaction")
 		check(producer.EndTransaction(ctx, kgo.TryCommit), "commit a transaction")
+		for index := first; o.AckOnly && index < next; index++ {
+			s.deliver(index, time.Now())
+		}
 	}
 }
 

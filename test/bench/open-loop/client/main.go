@@ -1,7 +1,4 @@
 // The franz-go client of the open-loop benchmarks. Usage: client COMMAND OPTIONS_AS_JSON
-//
-// A command that measures prints the line "start" when its measured interval begins, and its result as one line of JSON
-// when the interval ends. The caller reads the brokers' counters at those two lines.
 package main
 
 import (
@@ -36,9 +33,10 @@ type options struct {
 }
 
 var commands = map[string]func(options){
-	"create": createTopic,
-	"delete": deleteTopic,
-	"load":   runLoad,
+	"create":   createTopic,
+	"delete":   deleteTopic,
+	"load":     runLoad,
+	"lockstep": runLockstep,
 }
 
 func main() {
