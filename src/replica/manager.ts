@@ -9,7 +9,12 @@ import { TimerQueue } from "../base/timer-queue.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { PartitionId } from "../storage/manager/options.ts";
 import { type AckGroup, Deadlines } from "./partition/delayed.ts";
-import { DelayedFetch, type FetchOptions, type FetchTarget } from "./fetch/delayed-fetch.ts";
+import {
+  DelayedFetch,
+  type FetchOptions,
+  type FetchPartitions,
+  type FetchTarget,
+} from "./fetch/delayed-fetch.ts";
 import { FollowedPartition } from "./partition/followed-partition.ts";
 import {
   checkTopicNotRecreated,
@@ -279,34 +284,37 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /**
-   * Creates a fetch for the targets, which name their topics by id if `isById`. The fetch starts
+   * Creates a fetch for partitions that name their topics by id if `isById`. The fetch starts
    * when its `run` is called.
    */
   fetch(
-    targets: readonly FetchTarget[],
+    partitions: FetchPartitions,
     isById: boolean,
-    {
-      scope,
-      mayRead,
-      ...options
-    }: FetchOptions & {
+    options: FetchOptions & {
       readonly scope: ReadScope;
       /** Whether the client may read a topic (undefined for an unknown id). By default it may. */
       readonly mayRead?: ((topic: string | undefined) => boolean) | undefined;
     },
   ): DelayedFetch {
+    const { scope, mayRead } = options;
+    const isAuthorized =
+      mayRead &&
+      (({ topic, topicId }: FetchTarget) => mayRead(isById ? this.topicName(topicId) : topic));
+    // No event announces that a follower has become the preferred read replica.
+    const mayStayIdle = options.chooseFollower === undefined ? isAuthorized : () => false;
     const dependencies = {
+      idleRules: { scope, mayStayIdle },
       clock: this.#clock,
       deadlines: this.#fetchDeadlines,
       memory: this.#memory,
-      find: ({ topic, topicId, partition: partitionIndex }: FetchTarget) => {
+      find: (target: FetchTarget) => {
+        if (isAuthorized?.(target) === false) return "TOPIC_AUTHORIZATION_FAILED";
+        const { topic, topicId, partition: partitionIndex } = target;
         const hosted = isById ? this.topicById(topicId) : this.topicByName(topic);
-        const name = isById ? hosted?.name : topic;
-        if (mayRead?.(name) === false) return "TOPIC_AUTHORIZATION_FAILED";
         return this.findReadable(hosted, { partitionIndex, isById }, scope);
       },
     };
-    return new DelayedFetch(dependencies, targets, options);
+    return new DelayedFetch(dependencies, partitions, options);
   }
 
   /**

@@ -8,9 +8,11 @@ import type {
   PartitionWatcher,
   ReadableFollower,
   ReadablePartition,
+  ReadScope,
 } from "../partition/readable-partition.ts";
-import { type ConsumerRead, readRecords, readWithAborted } from "./read-records.ts";
+import { type ConsumerRead, readCached, readRecords, readWithAborted } from "./read-records.ts";
 import { toKafkaError } from "../partition/rejection.ts";
+import type { LogReadOptions } from "../../storage/log/log.ts";
 import type { Timer } from "../../base/clock.ts";
 
 /**
@@ -25,6 +27,36 @@ export interface FetchTarget {
   readonly fetchOffset: number;
   readonly lastFetchedEpoch: number;
   readonly partitionMaxBytes: number;
+}
+
+/** The partitions of a Fetch. Those of an incremental fetch can be idle; see SessionPartitions. */
+export interface FetchPartitions {
+  /**
+   * Returns the partitions that are not idle, in the order in which to serve them. `fetch` receives
+   * the events of the idle ones until `endFetch`.
+   */
+  startPass(fetch: PartitionWatcher, rules: IdleRules): readonly FetchTarget[];
+  /** Makes a partition that the client has read to its end idle, if the client knows its offsets. */
+  maybeIdle(target: FetchTarget, replica: ReadablePartition): boolean;
+  hasIdle(): boolean;
+  endFetch(): void;
+}
+
+/** The inputs to a partition's response that can change without an event from its replica. */
+export interface IdleRules {
+  readonly scope: ReadScope;
+  /** Whether a pass may skip the idle partitions of the target's topic. By default it may. */
+  readonly mayStayIdle?: ((target: FetchTarget) => boolean) | undefined;
+}
+
+/** Returns the partitions of a full fetch, which are never idle. */
+export function fixedPartitions(targets: readonly FetchTarget[]): FetchPartitions {
+  return {
+    startPass: () => targets,
+    maybeIdle: () => false,
+    hasIdle: () => false,
+    endFetch: () => undefined,
+  };
 }
 
 type ResponsePartition = FetchResponse["responses"][number]["partitions"][number];
@@ -67,8 +99,9 @@ interface BlockedPartition {
   readonly lastStableOffset: number;
 }
 
-/** The result of one attempt to serve all partitions of the request. */
+/** The result of one attempt to serve the partitions of the request that are not idle. */
 interface Pass {
+  hasIdle: boolean;
   readonly responses: PartitionResponse[];
   readonly watched: ReadablePartition[];
   /** The responses of the partitions in `watched`, in the same order. */
@@ -114,13 +147,14 @@ export interface FetchOptions {
    * Selects the follower that the client should read from, or null for the leader (KIP-392). By
    * default the client is never redirected.
    */
-  readonly chooseFollower?: (followers: readonly ReadableFollower[]) => number | null;
+  readonly chooseFollower?: ((followers: readonly ReadableFollower[]) => number | null) | undefined;
 }
 
 /** The broker services that a DelayedFetch uses. */
 export interface FetchDependencies {
   readonly clock: { nowMs(): number };
   readonly deadlines: Deadlines;
+  readonly idleRules: IdleRules;
   /** The memory budget that records are charged to, from the read until `run` returns them. */
   readonly memory: Pick<
     MemoryBudget,
@@ -154,14 +188,15 @@ const NO_ABORTED_TRANSACTIONS: { producerId: number; firstOffset: number }[] = [
  *
  * There is no polling. The fetch is woken by the high watermark advance that reaches `minBytes` or ends a transaction, by
  * a partition that is no longer served, by its deadline, or by its connection closing. It then
- * reads all partitions again, as Kafka does, so the response is never older than the event that
+ * reads its partitions again, as Kafka does, so the response is never older than the event that
  * woke it.
  */
 export class DelayedFetch implements Expirable, PartitionWatcher {
   readonly #dependencies: FetchDependencies;
-  readonly #targets: readonly FetchTarget[];
+  readonly #partitions: FetchPartitions;
   readonly #options: FetchOptions;
   readonly #startMs: number;
+  #targets: FetchTarget[] = [];
   #watched: readonly ReadablePartition[] = [];
   #blocked: readonly BlockedPartition[] = [];
   #deadline: Timer | null = null;
@@ -169,6 +204,8 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   /** Bytes read in the last pass, plus the bytes that have become readable since. */
   #availableBytes = 0;
   #hasAdvanced = false;
+  /** Whether a partition has stopped being served, which may happen while a pass is reading. */
+  #hasEnded = false;
   /**
    * Whether the next pass must respond with what it finds, because the deadline passed or a
    * partition is no longer served.
@@ -184,15 +221,16 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     return true;
   };
 
-  constructor(
-    dependencies: FetchDependencies,
-    targets: readonly FetchTarget[],
-    options: FetchOptions,
-  ) {
+  constructor(dependencies: FetchDependencies, partitions: FetchPartitions, options: FetchOptions) {
     this.#dependencies = dependencies;
-    this.#targets = targets;
+    this.#partitions = partitions;
     this.#options = options;
     this.#startMs = dependencies.clock.nowMs();
+  }
+
+  /** The targets of the responses that `run` has returned. */
+  get targets(): readonly FetchTarget[] {
+    return this.#targets;
   }
 
   /**
@@ -202,6 +240,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
    */
   async run(): Promise<PartitionResponses | null> {
     const pass = await this.#run();
+    this.#partitions.endFetch();
     this.#releaseMemory();
     if (pass === null) return null;
     this.#recordTraffic(pass);
@@ -226,7 +265,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       this.#dropRecords(pass);
       // Bytes that became readable while the pass was reading triggered no wakeup, so count them
       // here.
-      this.#availableBytes = pass.readBytes + exposedBytes(pass.watched) - pass.exposedBytes;
+      this.#availableBytes += pass.readBytes + exposedBytes(pass.watched) - pass.exposedBytes;
       this.#blocked = pass.blocked;
       if (this.#mayHaveEnough() && !pass.isStarved) continue;
       const reason = await this.#park(pass);
@@ -270,6 +309,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   }
 
   onEnd(): void {
+    this.#hasEnded = true;
     this.#unpark("ended");
   }
 
@@ -287,13 +327,14 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       pass.readBytes >= this.#options.minBytes ||
       this.#options.maxWaitMs <= 0 ||
       this.#isLastPass ||
-      pass.watched.length === 0
+      (pass.watched.length === 0 && !pass.hasIdle)
     );
   }
 
   /** Starts a pass: fills in each partition's offsets and errors, without reading any records. */
   #startPass(): Pass {
     const pass: Pass = {
+      hasIdle: false,
       responses: [],
       watched: [],
       watchedResponses: [],
@@ -304,10 +345,14 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       isUrgent: false,
       isStarved: false,
     };
-    for (const target of this.#targets) {
-      const response = emptyResponse(target.partition);
-      pass.responses.push(response);
+    this.#availableBytes = 0;
+    this.#targets = [];
+    for (const target of this.#partitions.startPass(this, this.#dependencies.idleRules)) {
       const found = this.#dependencies.find(target);
+      if (typeof found !== "string" && this.#maybeIdle(found, target)) continue;
+      const response = emptyResponse(target.partition);
+      this.#targets.push(target);
+      pass.responses.push(response);
       if (typeof found === "string") {
         response.errorCode = errorCode(found);
         if (REDIRECT_ERRORS.has(found)) pass.isUrgent = true;
@@ -316,7 +361,18 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
           response.abortedTransactions = NO_ABORTED_TRANSACTIONS;
       } else this.#checkPartition(found, target, response, pass);
     }
+    pass.hasIdle = this.#partitions.hasIdle();
     return pass;
+  }
+
+  #maybeIdle(partition: ReadablePartition, target: FetchTarget): boolean {
+    return (
+      target.fetchOffset === partition.highWatermark &&
+      this.#options.chooseFollower === undefined &&
+      (partition.rejection(target.currentLeaderEpoch) ?? outOfRange(partition, target)) === null &&
+      divergence(partition, target) === null &&
+      this.#partitions.maybeIdle(target, partition)
+    );
   }
 
   #checkPartition(
@@ -395,58 +451,57 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
         pass.isUrgent = true;
         continue;
       }
-      // The first batch is returned in full even if it exceeds the limits, so reserve enough for
-      // it.
-      const largestBytes = isFirst
-        ? Math.min(readable.partition.maxMessageBytes, MAX_RESERVED_BYTES)
-        : 0;
-      const reservedBytes = Math.max(maxBytes, largestBytes);
-      this.#chargeMemory(reservedBytes);
-      const readBytes = await this.#readOne(pass, readable, maxBytes);
-      this.#chargeMemory(readBytes - reservedBytes);
+      const { target, partition, endOffset } = readable;
+      const options = {
+        offset: target.fetchOffset,
+        endOffset,
+        maxBytes,
+        minOneBatch: isFirst,
+        mayLend: true,
+      };
+      const cached = readCached(partition.log, options, this.#options.isReadCommitted);
+      if (cached === null) await this.#readUncached(pass, readable, options);
+      else this.#addRecords(pass, readable, cached);
       if (this.#isClosed) return;
     }
   }
 
-  /**
-   * Reads one partition and returns the number of bytes read. A failure is recorded in the
-   * partition's response.
-   */
-  async #readOne(
-    pass: Pass,
-    { target, partition, response, endOffset }: Readable,
-    maxBytes: number,
-  ): Promise<number> {
+  /** Reads one partition, which may need the disk. A failure is recorded in the partition's response. */
+  async #readUncached(pass: Pass, readable: Readable, options: LogReadOptions): Promise<void> {
+    const { partition, response } = readable;
+    // The first batch is returned in full even if it exceeds the limits, so reserve enough for it.
+    const largestBytes = options.minOneBatch
+      ? Math.min(partition.maxMessageBytes, MAX_RESERVED_BYTES)
+      : 0;
+    const reservedBytes = Math.max(options.maxBytes, largestBytes);
+    this.#chargeMemory(reservedBytes);
     try {
       const read = this.#options.isReadCommitted ? readWithAborted : readRecords;
-      const found: ConsumerRead = await read(partition.log, {
-        offset: target.fetchOffset,
-        endOffset,
-        maxBytes,
-        minOneBatch: pass.readBytes === 0,
-        mayLend: true,
-      });
-      const { records, nextOffset, release, aborted } = found;
-      if (release !== undefined) this.#releases.push(release);
-      if (aborted !== undefined) {
-        response.abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({
-          producerId,
-          firstOffset,
-        }));
-      }
-      response.records = records;
-      pass.readBytes += records.length;
-      // The read stopped at a size limit, so waiting would add nothing.
-      if (nextOffset < endOffset) pass.isUrgent = true;
-      return records.length;
+      this.#addRecords(pass, readable, await read(partition.log, options));
     } catch (error) {
       const { errorName } = toKafkaError(error);
       // If the log was closed during the read, report that the replica is gone rather than a disk
       // failure.
       setError(response, partition.rejection(-1) ?? errorName);
       pass.isUrgent = true;
-      return 0;
     }
+    this.#chargeMemory(-reservedBytes);
+  }
+
+  #addRecords(pass: Pass, { response, endOffset }: Readable, found: ConsumerRead): void {
+    const { records, nextOffset, release, aborted } = found;
+    if (release !== undefined) this.#releases.push(release);
+    if (aborted !== undefined) {
+      response.abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({
+        producerId,
+        firstOffset,
+      }));
+    }
+    response.records = records;
+    pass.readBytes += records.length;
+    this.#chargeMemory(records.length);
+    // The read stopped at a size limit, so waiting would add nothing.
+    if (nextOffset < endOffset) pass.isUrgent = true;
   }
 
   #chargeMemory(bytes: number): void {
@@ -460,6 +515,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   }
 
   #park(pass: Pass): Promise<WakeReason> {
+    if (this.#hasEnded) return Promise.resolve("ended");
     this.#hasAdvanced = this.#availableBytes > pass.readBytes;
     this.#watched = pass.watched;
     return new Promise((resolve) => {

@@ -26,6 +26,23 @@ export interface ConsumerRead extends LogReadResult {
 }
 
 /**
+ * A synchronous `readRecords` or `readWithAborted`, for a consumer near the log end. Returns null if
+ * the read needs more than the tail cache.
+ */
+export function readCached(
+  log: Pick<PartitionLog, "readCached">,
+  options: LogReadOptions,
+  isReadCommitted: boolean,
+): ConsumerRead | null {
+  const found = log.readCached(options);
+  if (found === null) return null;
+  const needsAborted = isReadCommitted && hasTransactionalBatch(found.records);
+  if (!needsAborted && !hasEmptyBatch(found.records)) return found;
+  found.release?.();
+  return null;
+}
+
+/**
  * Reads the log for a consumer, leaving out the batches that compaction has emptied. An empty batch
  * is returned only at the end of what can be read, so that the consumer's position gets there.
  *
@@ -100,6 +117,13 @@ async function checkMarkersAreReadable(log: TransactionalLog, found: LogReadResu
 function hasTransactionalBatch(records: Buffer): boolean {
   for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
     if (isTransactional(records, at)) return true;
+  }
+  return false;
+}
+
+function hasEmptyBatch(records: Buffer): boolean {
+  for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
+    if (batchRecordCount(records, at) === 0) return true;
   }
   return false;
 }

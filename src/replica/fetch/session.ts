@@ -2,6 +2,7 @@ import { must } from "../../base/assert.ts";
 import { clampInt64 } from "../../base/int64.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
 import type { PartitionResponses, FetchTarget, PartitionResponse } from "./delayed-fetch.ts";
+import { SessionPartitions } from "./session-partitions.ts";
 
 // Incremental fetch sessions (KIP-227). The broker remembers which partitions a client fetches, so
 // requests and responses list only the partitions that changed.
@@ -16,16 +17,6 @@ export const INITIAL_EPOCH = 0;
 const LAST_EPOCH = 2 ** 31 - 1;
 
 type ResponseTopics = FetchResponse["responses"];
-
-/** A partition in a fetch session, with the offsets last reported to the client. */
-interface SessionPartition {
-  target: FetchTarget;
-  highWatermark: number;
-  logStartOffset: number;
-}
-
-/** The partitions of one fetch session, keyed by `keyOf`, in the order in which they are served. */
-export type SessionPartitions = Map<string, SessionPartition>;
 
 /** Returns the session epoch that follows `epoch`, wrapping around to 1. */
 export function nextEpoch(epoch: number): number {
@@ -52,16 +43,6 @@ export function targetsOf({ topics }: FetchRequest): readonly FetchTarget[] {
   return targets;
 }
 
-/**
- * Builds the partition map for a request that opens a session. If a partition is listed twice, the
- * last entry wins.
- */
-export function newPartitions(request: FetchRequest): SessionPartitions {
-  const partitions: SessionPartitions = new Map();
-  for (const target of targetsOf(request)) put(partitions, target);
-  return partitions;
-}
-
 /** One client's incremental fetch session (KIP-227). */
 export class FetchSession {
   readonly id: number;
@@ -73,7 +54,7 @@ export class FetchSession {
   lastUsedMs: number;
   /** The session epoch expected in the next request. */
   epoch = nextEpoch(INITIAL_EPOCH);
-  readonly #partitions: SessionPartitions;
+  readonly partitions: SessionPartitions;
 
   constructor(
     id: number,
@@ -85,11 +66,11 @@ export class FetchSession {
     this.isById = options.isById;
     this.createdMs = options.nowMs;
     this.lastUsedMs = options.nowMs;
-    this.#partitions = partitions;
+    this.partitions = partitions;
   }
 
   get partitionCount(): number {
-    return this.#partitions.size;
+    return this.partitions.size;
   }
 
   /**
@@ -97,24 +78,15 @@ export class FetchSession {
    * forgotten topics.
    */
   update(request: FetchRequest): void {
-    update(this.#partitions, request);
+    this.partitions.supersedeFetch();
+    update(this.partitions, request);
   }
 
   /** Returns the targets that the session would have after `update`. */
   targetsAfter(request: FetchRequest): readonly FetchTarget[] {
-    const partitions: SessionPartitions = new Map();
-    for (const [key, partition] of this.#partitions) partitions.set(key, { ...partition });
+    const partitions = new SessionPartitions(this.partitions.targets());
     update(partitions, request);
-    return Array.from(partitions.values(), ({ target }) => target);
-  }
-
-  /** Makes the next incremental response list every partition. */
-  resetReportedOffsets(): void {
-    for (const partition of this.#partitions.values()) partition.highWatermark = -1;
-  }
-
-  targets(): readonly FetchTarget[] {
-    return Array.from(this.#partitions.values(), ({ target }) => target);
+    return partitions.targets();
   }
 
   /**
@@ -127,13 +99,8 @@ export class FetchSession {
     responses: PartitionResponses,
   ): ResponseTopics {
     return byTopic(targets, responses, (target, response) => {
-      const key = keyOf(target);
-      const partition = this.#partitions.get(key);
-      if (partition === undefined || !recordResponse(partition, response)) return false;
-      if (response.records.length > 0) {
-        this.#partitions.delete(key);
-        this.#partitions.set(key, partition);
-      }
+      if (!this.partitions.recordResponse(target, response)) return false;
+      if (response.records.length > 0) this.partitions.moveToEnd(target);
       return true;
     });
   }
@@ -146,8 +113,7 @@ export function recordResponses(
   responses: PartitionResponses,
 ): void {
   for (const [index, target] of targets.entries()) {
-    const partition = must(partitions.get(keyOf(target)), "every target belongs to the session");
-    recordResponse(partition, must(responses[index], "every target has a response"));
+    partitions.recordResponse(target, must(responses[index], "every target has a response"));
   }
 }
 
@@ -176,43 +142,9 @@ export function byTopic(
   return topics as unknown as ResponseTopics;
 }
 
-/**
- * Returns a partition's key within a session. Keys cannot collide: a session uses only ids or only
- * names, and the unused field is empty or zero.
- */
-function keyOf({
-  topic,
-  topicId,
-  partition,
-}: Pick<FetchTarget, "topic" | "topicId" | "partition">): string {
-  return `${topicId}${topic}-${partition}`;
-}
-
 function update(partitions: SessionPartitions, request: FetchRequest): void {
-  for (const target of targetsOf(request)) put(partitions, target);
+  for (const target of targetsOf(request)) partitions.put(target);
   for (const { topic, topicId, partitions: forgotten } of request.forgottenTopicsData) {
-    for (const partition of forgotten) partitions.delete(keyOf({ topic, topicId, partition }));
+    for (const partition of forgotten) partitions.delete({ topic, topicId, partition });
   }
-}
-
-function put(partitions: SessionPartitions, target: FetchTarget): void {
-  const key = keyOf(target);
-  const known = partitions.get(key);
-  if (known === undefined) partitions.set(key, { target, highWatermark: -1, logStartOffset: -1 });
-  else known.target = target;
-}
-
-/**
- * Records the offsets in a response, and returns whether the response has anything new for the
- * client.
- */
-function recordResponse(partition: SessionPartition, response: PartitionResponse): boolean {
-  let hasChanged = response.records.length > 0 || response.divergingEpoch !== undefined;
-  hasChanged ||= partition.highWatermark !== response.highWatermark;
-  hasChanged ||= partition.logStartOffset !== response.logStartOffset;
-  hasChanged ||= response.errorCode !== 0 || response.preferredReadReplica !== -1;
-  // Reset on error, so that the partition is reported again once the error clears.
-  partition.highWatermark = response.errorCode === 0 ? response.highWatermark : -1;
-  partition.logStartOffset = response.logStartOffset;
-  return hasChanged;
 }

@@ -1,16 +1,20 @@
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
-import type { PartitionResponses, FetchTarget } from "./delayed-fetch.ts";
+import {
+  type FetchPartitions,
+  type FetchTarget,
+  fixedPartitions,
+  type PartitionResponses,
+} from "./delayed-fetch.ts";
+import { SessionPartitions } from "./session-partitions.ts";
 import {
   byTopic,
   FetchSession,
   FINAL_EPOCH,
   INITIAL_EPOCH,
-  newPartitions,
   nextEpoch,
   recordResponses,
-  type SessionPartitions,
   targetsOf,
 } from "./session.ts";
 
@@ -38,9 +42,9 @@ const MAX_SESSION_ID = 2 ** 31 - 2;
 export interface FetchContext {
   /** The session that the request continues, or 0 for a full fetch. */
   readonly sessionId: number;
-  readonly targets: readonly FetchTarget[];
+  readonly partitions: FetchPartitions;
   /** Updates the session and builds the response. `responses` must be in the order of `targets`. */
-  finish(responses: PartitionResponses): FetchContextResponse;
+  finish(targets: readonly FetchTarget[], responses: PartitionResponses): FetchContextResponse;
 }
 
 /** The session-dependent fields of a Fetch response. */
@@ -124,7 +128,7 @@ export class FetchSessions {
    * the last response as it was built.
    */
   resetReportedOffsets(sessionId: number): void {
-    this.#sessions.get(sessionId)?.resetReportedOffsets();
+    this.#sessions.get(sessionId)?.partitions.resetReportedOffsets();
   }
 
   /** Finds a session of `owner`. Another principal that guesses its id cannot list, change or close it. */
@@ -138,12 +142,11 @@ export class FetchSessions {
    * response, so an abandoned request leaves none behind.
    */
   #newSessionContext(request: FetchRequest, isById: boolean, owner: string): FetchContext {
-    const partitions = newPartitions(request);
-    const targets = Array.from(partitions.values(), ({ target }) => target);
+    const partitions = new SessionPartitions(targetsOf(request));
     return {
       sessionId: NO_SESSION_ID,
-      targets,
-      finish: (responses) => {
+      partitions: fixedPartitions(partitions.targets()),
+      finish: (targets, responses) => {
         recordResponses(partitions, targets, responses);
         const sessionId = this.#maybeCreate(partitions, isById, owner);
         return { errorCode: "NONE", sessionId, responses: byTopic(targets, responses) };
@@ -239,6 +242,7 @@ export class FetchSessions {
   #remove(session: FetchSession | undefined): void {
     if (session === undefined || !this.#sessions.delete(session.id)) return;
     this.#partitionCount -= session.partitionCount;
+    session.partitions.close();
   }
 
   #newId(): number {
@@ -250,11 +254,10 @@ export class FetchSessions {
 }
 
 function sessionlessContext(request: FetchRequest): FetchContext {
-  const targets = targetsOf(request);
   return {
     sessionId: NO_SESSION_ID,
-    targets,
-    finish: (responses) => ({
+    partitions: fixedPartitions(targetsOf(request)),
+    finish: (targets, responses) => ({
       errorCode: "NONE",
       sessionId: NO_SESSION_ID,
       responses: byTopic(targets, responses),
@@ -263,15 +266,22 @@ function sessionlessContext(request: FetchRequest): FetchContext {
 }
 
 function incrementalContext(session: FetchSession): FetchContext {
-  const { id, epoch } = session;
-  const targets = session.targets();
+  const { id, epoch, partitions } = session;
+  // The epoch differs only if the client sent another request in this session while this one was
+  // waiting, which the protocol does not allow. The partitions then belong to that request.
+  const isCurrent = (): boolean => session.epoch === epoch;
   return {
     sessionId: id,
-    targets,
-    finish: (responses) =>
-      // The epoch differs only if the client sent another request in this session while this one
-      // was waiting, which the protocol does not allow.
-      session.epoch === epoch
+    partitions: {
+      startPass: (fetch, rules) => (isCurrent() ? partitions.startPass(fetch, rules) : []),
+      maybeIdle: (target, replica) => partitions.maybeIdle(target, replica),
+      hasIdle: () => isCurrent() && partitions.hasIdle(),
+      endFetch: () => {
+        if (isCurrent()) partitions.endFetch();
+      },
+    },
+    finish: (targets, responses) =>
+      isCurrent()
         ? {
             errorCode: "NONE",
             sessionId: id,

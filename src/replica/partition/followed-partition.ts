@@ -189,6 +189,7 @@ export class FollowedPartition implements FollowedLog {
    */
   update({ config, isInSync }: Pick<FollowerAssignment, "config" | "isInSync">): void {
     this.#isInSync = isInSync;
+    this.reads.notifyChange();
     this.updateConfig(config);
   }
 
@@ -208,6 +209,7 @@ export class FollowedPartition implements FollowedLog {
       // The config may have changed during the move.
       if (this.#config !== null) this.#log.updateConfig(this.#config);
       this.#listen();
+      this.reads.notifyChange();
       if (this.#gapOffset !== null && (await this.#checkpointGap(this.#log)))
         this.#gapOffset = null;
       this.#onAdvance();
@@ -232,6 +234,7 @@ export class FollowedPartition implements FollowedLog {
   #listen(): void {
     this.#log.setListener({
       onAdvance: () => this.#onAdvance(),
+      onLogStartAdvance: () => this.reads.notifyChange(),
       onFailure: () => {
         this.reads.end();
         this.#dependencies.onFailed(this);

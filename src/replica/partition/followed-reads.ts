@@ -113,6 +113,12 @@ export class FollowedReads implements ReadablePartition {
   onTruncated(): void {
     this.#exposed.truncateTo(this.logEndOffset);
     this.#exposedOffset = this.highWatermark;
+    this.notifyChange();
+  }
+
+  /** See `PartitionWatcher.onChange`. */
+  notifyChange(): void {
+    for (const watcher of this.#watchers) watcher.onChange?.();
   }
 
   /** Wakes all waiting fetches, because the replica has stopped following or its log has failed. */

@@ -521,6 +521,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (leadership.leaderEpoch > this.#leadership.leaderEpoch) {
       this.#leaderEpochStartOffset = this.log.logEndOffset;
       this.#sessions.endAll("FENCED_LEADER_EPOCH");
+      this.#notifyChange();
     }
     this.#leadership = leadership;
     this.#isr.update(leadership, this.#context.nowMs());
@@ -564,6 +565,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
         this.#writtenBeforeFailure = this.log.writtenEndOffset;
         this.#end(new KafkaError("KAFKA_STORAGE_ERROR", undefined, { cause: error }));
       },
+      onLogStartAdvance: () => this.#notifyChange(),
       onRecovered: () => this.#resume(),
       purgeLimitOffset: () => this.#sessions.minCopiedOffset,
       onPurge: (endOffset) => this.#sessions.onPurge(endOffset),
@@ -700,6 +702,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   #resume(): void {
     if (!this.#isLeader) return;
+    this.#notifyChange();
     const { logEndOffset } = this.log;
     this.#hasLostRecords ||=
       this.#leadership.replicas.length > 1 && logEndOffset < this.#writtenBeforeFailure;
@@ -718,6 +721,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#exposed.truncateTo(logEndOffset);
     this.#advance();
     this.#onRecovered();
+  }
+
+  #notifyChange(): void {
+    for (const watcher of this.#watchers) watcher.onChange?.();
   }
 
   #end(rejection: KafkaError): void {

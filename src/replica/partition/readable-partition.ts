@@ -21,12 +21,17 @@ export interface ReadableFollower {
 }
 
 /**
- * A parked fetch that watches a partition. The callbacks run synchronously, so they should only
- * schedule a wakeup.
+ * A parked fetch or a fetch session that watches a partition. The callbacks run synchronously, so
+ * they should only schedule a wakeup.
  */
 export interface PartitionWatcher {
   /** Called when the high watermark has advanced by approximately `bytes` bytes. */
   onExposed(bytes: number): void;
+  /**
+   * Called when a fetch may get another response although no records were exposed: the leader epoch,
+   * the log start offset or the replica's ISR membership has changed, or its log was truncated or moved.
+   */
+  onChange?(): void;
   /**
    * Called when the partition is no longer served here or its log has failed. No further calls
    * follow.

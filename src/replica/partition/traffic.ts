@@ -7,7 +7,7 @@ export interface Traffic {
   /** Number of Produce requests that included the partition, failed ones included. */
   produceRequests: number;
   failedProduceRequests: number;
-  /** Number of Fetch requests that included the partition, failed ones included. */
+  /** Number of Fetch requests in which the partition was not idle, failed ones included. */
   fetchRequests: number;
   failedFetchRequests: number;
 }

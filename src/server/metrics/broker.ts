@@ -59,7 +59,11 @@ const TOPIC_METRICS: readonly (readonly [string, keyof Traffic, string])[] = [
     "failedProduceRequests",
     "Number of failed Produce requests, counted once per partition.",
   ],
-  ["totalfetchrequests", "fetchRequests", "Number of Fetch requests, counted once per partition."],
+  [
+    "totalfetchrequests",
+    "fetchRequests",
+    "Number of Fetch requests, counted once per partition that is not idle in its fetch session.",
+  ],
   [
     "failedfetchrequests",
     "failedFetchRequests",

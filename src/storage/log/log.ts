@@ -526,6 +526,7 @@ export class Log {
     if (offset <= this.logStartOffset) return;
     assert(offset <= this.logEndOffset, "the log start offset must not exceed the log end offset");
     this.#state.logStartOffset = offset;
+    this.#listener?.onLogStartAdvance?.();
     await this.removeSegmentsBelow(offset, "the log start offset was advanced");
   }
 
@@ -537,7 +538,9 @@ export class Log {
   async removeSegmentsBelow(offset: number, reason: string): Promise<number> {
     this.ensureUsable();
     const removedCount = await this.#changes().removeSegmentsBelow(offset, reason);
-    if (removedCount > 0) this.#listener?.onAdvance();
+    if (removedCount === 0) return 0;
+    this.#listener?.onLogStartAdvance?.();
+    this.#listener?.onAdvance();
     return removedCount;
   }
 

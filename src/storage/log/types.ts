@@ -18,6 +18,8 @@ import type { LogConfig } from "../segment/log-config.ts";
 export interface LogListener {
   /** Called when the written, flushed or safe end offset, or the log start offset, has advanced. */
   onAdvance(): void;
+  /** Called when retention or DeleteRecords has advanced the log start offset. */
+  onLogStartAdvance?(): void;
   /**
    * Called when a write or fsync has failed. The log accepts no more writes unless `onRecovered`
    * follows.

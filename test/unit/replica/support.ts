@@ -240,6 +240,7 @@ export class FakeLog implements PartitionLog {
 
   async advanceLogStartOffset(offset: number): Promise<void> {
     this.logStartOffset = Math.max(this.logStartOffset, offset);
+    this.#listener?.onLogStartAdvance?.();
     await this.startGate;
   }
 

@@ -85,7 +85,7 @@ export function fetchHandler(
       return { throttleTimeMs, errorCode: 0, sessionId: fetchContext.sessionId, responses: [] };
     }
     const maxBytes = maxBytesOf(request, options.fetchMaxBytes, context);
-    const fetch = dependencies.replicas.fetch(fetchContext.targets, isById, {
+    const fetch = dependencies.replicas.fetch(fetchContext.partitions, isById, {
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
       maxWaitMs: request.maxWaitMs,
@@ -93,7 +93,7 @@ export function fetchHandler(
       isReadCommitted: request.isolationLevel !== 0,
       scope,
       mayRead: readCheckOf(access, replicaId),
-      ...(chooseFollower === undefined ? {} : { chooseFollower }),
+      chooseFollower,
     });
     const running = fetch.run();
     context.onClose(() => fetch.close());
@@ -103,9 +103,9 @@ export function fetchHandler(
     meter?.recordFetched(recordBytesIn(results));
     const nodeEndpoints =
       apiVersion >= FIRST_VERSION_WITH_LEADERS
-        ? addLeaderHints(fetchContext.targets, results, dependencies, listenerName)
+        ? addLeaderHints(fetch.targets, results, dependencies, listenerName)
         : [];
-    const { errorCode: error, sessionId, responses } = fetchContext.finish(results);
+    const { errorCode: error, sessionId, responses } = fetchContext.finish(fetch.targets, results);
     return { errorCode: errorCode(error), sessionId, responses, nodeEndpoints };
   });
 }

@@ -1,7 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { Deadlines } from "../../../../src/replica/partition/delayed.ts";
 import { MemoryBudget } from "../../../../src/base/memory-budget.ts";
-import { DelayedFetch, type FetchTarget } from "../../../../src/replica/fetch/delayed-fetch.ts";
+import {
+  DelayedFetch,
+  type FetchTarget,
+  fixedPartitions,
+} from "../../../../src/replica/fetch/delayed-fetch.ts";
 import { noTraffic } from "../../../../src/replica/partition/traffic.ts";
 import type { Partition } from "../../../../src/replica/partition/partition.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
@@ -33,6 +37,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
     watch: () => true,
     unwatch: () => undefined,
     log: {
+      readCached: () => null,
       read: (options?: { readonly maxBytes: number }) => {
         requested.maxBytes = options?.maxBytes ?? -1;
         lent.now += 1;
@@ -56,9 +61,10 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
       clock,
       deadlines: new Deadlines({ clock, timers: new TimerQueue(clock) }, { granularityMs: 10 }),
       memory,
+      idleRules: { scope: "leader" },
       find: () => partition as unknown as Partition,
     },
-    [target],
+    fixedPartitions([target]),
     {
       minBytes: options.minBytes,
       maxBytes: options.maxBytes ?? 1000,

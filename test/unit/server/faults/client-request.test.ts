@@ -321,13 +321,14 @@ describe("error responses", () => {
     }));
     const base = { maxWaitMs: 500, minBytes: 1, forgottenTopicsData: [] };
     const serve = (request: Struct): Struct => {
+      const targets = fetchSessions.targetsOf(request as FetchRequest, "ANONYMOUS");
       const context = fetchSessions.begin(request as FetchRequest, true, "ANONYMOUS");
       if (typeof context === "string") throw new Error(context);
-      const results = context.targets.map(({ partition }) => ({
+      const results = targets.map(({ partition }) => ({
         ...{ partitionIndex: partition, errorCode: 0, highWatermark: 3, logStartOffset: 0 },
         ...{ preferredReadReplica: -1, records: Buffer.alloc(0) },
       }));
-      return { ...context.finish(results as PartitionResponse[]), errorCode: 0 };
+      return { ...context.finish(targets, results as PartitionResponse[]), errorCode: 0 };
     };
     const full = { ...base, sessionEpoch: 0, topics: [{ topicId: TOPIC_ID, partitions }] };
     const { fail, requestOf, fetchSessions } = setUp(APIS.fetch, 17, full, serve);
