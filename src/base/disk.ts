@@ -106,6 +106,11 @@ export interface DiskFile {
    */
   writev(buffers: readonly Uint8Array[], position: number): Promise<void>;
   /**
+   * A synchronous `writev`, which saves the promise. Returns false if the write would take long or
+   * was short. The caller must then repeat all of it with `writev`, as on a disk without this method.
+   */
+  tryWritev?(buffers: readonly Uint8Array[], position: number): boolean;
+  /**
    * Fsyncs the file. Once it resolves, all writes and truncations that completed before the call
    * survive a power loss.
    */

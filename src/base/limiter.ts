@@ -8,6 +8,13 @@ export class Limiter {
     this.#limit = limit;
   }
 
+  /** Runs `task` for each item. If some fail, throws the first one's error after all have ended. */
+  async runEach<T>(items: Iterable<T>, task: (item: T) => Promise<void>): Promise<void> {
+    const tasks = Array.from(items, (item) => this.run(() => task(item)));
+    await Promise.allSettled(tasks);
+    await Promise.all(tasks);
+  }
+
   /** Runs `task` once a slot is free and returns its result. */
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.#runningCount >= this.#limit) {

@@ -13,7 +13,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   src: "base < protocol < rpc, storage < raft, replica < server < lab < cluster, sim < console < cli < . < runners",
   "src/protocol": "errors < codec < messages < records < .",
   "src/protocol/messages": ". < internal, metadata",
-  "src/storage": "format < disk, segment < log < cleaner < manager",
+  "src/storage": "format < disk, segment < journal < log < cleaner < manager",
   "src/raft": "core < transport, log < bootstrap, .",
   "src/replica": "stream < partition < fetch < .",
   "src/server":

@@ -135,12 +135,19 @@ export class FaultyDisk implements Disk {
     return this.#call("lock", directory, () => this.#inner.lock(directory));
   }
 
+  /** Whether calls pass straight through. */
+  get #isTransparent(): boolean {
+    return this.#rules.length === 0 && this.#recorder === null;
+  }
+
   #file(inner: DiskFile): DiskFile {
     const { path } = inner;
     return {
       path,
       read: (target, position) => this.#read(inner, target, position),
       writev: (buffers, position) => this.#write(inner, buffers, position),
+      tryWritev: (buffers, position) =>
+        this.#isTransparent && inner.tryWritev?.(buffers, position) === true,
       datasync: () => this.#call("datasync", path, () => inner.datasync()),
       hasUnsyncedTruncation: () => inner.hasUnsyncedTruncation?.(),
       truncate: (length) => this.#call("truncate", path, () => inner.truncate(length)),
@@ -229,7 +236,7 @@ export class FaultyDisk implements Disk {
     target: string | null,
     range: Range | null,
   ): readonly Fault[] {
-    if (this.#rules.length === 0 && this.#recorder === null) return NO_FAULTS;
+    if (this.#isTransparent) return NO_FAULTS;
     let site: string | null = null;
     const call = (): DiskCall => {
       site ??= callSite();

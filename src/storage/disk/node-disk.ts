@@ -245,6 +245,14 @@ class NodeFile implements DiskFile {
     }
   }
 
+  tryWritev(buffers: readonly Uint8Array[], position: number): boolean {
+    let byteCount = 0;
+    for (const buffer of buffers) byteCount += buffer.length;
+    const isSmall = buffers.length <= MAX_VECTORS && byteCount <= SYNCHRONOUS_WRITE_BYTES;
+    if (!isSmall || this.#isClosed || !this.#canWriteSynchronously()) return false;
+    return this.#writeNow(buffers, position) === byteCount;
+  }
+
   /** Writes a prefix of the buffers on the thread pool, and returns the number of bytes written. */
   #writeInPool(buffers: readonly Uint8Array[], position: number): Promise<number> {
     const all = buffers.slice(0, MAX_VECTORS);

@@ -1,4 +1,4 @@
-import { type Disk, isNotFound } from "../../base/disk.ts";
+import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { readSmallFile, replaceFile, TEMPORARY_SUFFIX, writeSynced } from "./atomic-file.ts";
 import {
@@ -250,6 +250,16 @@ export async function loadProducers(
 export async function readUnlessMissing(disk: Disk, path: string): Promise<Buffer | null> {
   try {
     return await readSmallFile(disk, path);
+  } catch (error) {
+    if (isNotFound(error)) return null;
+    throw error;
+  }
+}
+
+/** Opens a file, or returns null if it does not exist. Throws DiskError. */
+export async function openUnlessMissing(disk: Disk, path: string): Promise<DiskFile | null> {
+  try {
+    return await disk.open(path);
   } catch (error) {
     if (isNotFound(error)) return null;
     throw error;

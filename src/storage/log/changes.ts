@@ -5,6 +5,7 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { DeletedFiles, markDeleted } from "./deleted-files.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
+import type { Journal } from "../journal/journal.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 import type { LogOptions, TruncationLimits } from "./types.ts";
 import { truncateSegments, findTruncationPoint, replaceWithEmptySegment } from "./truncation.ts";
@@ -52,6 +53,7 @@ export type SegmentRewriter = Pick<
 
 export interface LogChangesDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
+  readonly journal: Journal | undefined;
   readonly parentSync: DirectorySync;
 }
 
@@ -253,6 +255,7 @@ export class LogChanges {
       const state = this.#log.state();
       if (state.failure === null) return false;
       if (!isResourceExhausted(state.failure)) throw state.failure;
+      await this.#dependencies.journal?.evict(this.#log.options.directory);
       await state.release();
       await this.#reopen(state, {
         endOffset: state.writer.flushedEndOffset,
@@ -277,6 +280,7 @@ export class LogChanges {
     if (at < 0 || !areThere) return false;
     const last = must(old.at(-1), "at least one segment must be replaced");
     await this.#recordGapAfter(state, last, replacement);
+    await this.#dependencies.journal?.evict(last.directory, last.baseOffset + 1);
     for (const segment of old) await segment.freeze();
     try {
       const deletedPaths = await replacement.swapFiles();
@@ -388,8 +392,9 @@ export class LogChanges {
   }
 
   /**
-   * Performs a truncation in a crash-safe order: lower the flushed offset and the checkpoints, stop
-   * the writer and readers, truncate the files, then recover what is left as after a crash.
+   * Performs a truncation in a crash-safe order: evict the log from the journal, lower the flushed
+   * offset and the checkpoints, stop the writer and readers, truncate the files, then recover what
+   * is left as after a crash.
    */
   async #truncate(
     state: LogState,
@@ -400,6 +405,7 @@ export class LogChanges {
     this.#isTruncating = true;
     try {
       await state.drain();
+      await this.#dependencies.journal?.evict(this.#log.options.directory);
       state.writer.markUnflushedFrom(limits.endOffset);
       const { directory, beforeTruncation } = this.#log.options;
       await beforeTruncation?.(limits);

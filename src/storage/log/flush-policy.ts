@@ -56,6 +56,11 @@ export class FlushPolicy {
     return this.#flushMessages !== Infinity;
   }
 
+  /** Whether every write so far is flushed or covered by a flush in flight. */
+  get isCovered(): boolean {
+    return this.#coveredEndOffset === this.#writtenEndOffset;
+  }
+
   /** Time of the oldest unflushed write, or null if everything is flushed. */
   get oldestUnflushedMs(): number | null {
     return this.#oldestMs.find((ms) => ms !== null) ?? null;
@@ -107,6 +112,7 @@ export class FlushPolicy {
     assert(this.#oldestMs.length > 1, "a flush must be started before it completes");
     this.#flushedEndOffset = endOffset;
     this.#oldestMs.shift();
+    if (this.#unflushedEnds.length === 0) return;
     const keptIndex = this.#unflushedEnds.findIndex((end) => end > endOffset);
     this.#unflushedEnds = keptIndex === -1 ? [] : this.#unflushedEnds.slice(keptIndex);
   }
@@ -136,7 +142,7 @@ export class FlushPolicy {
    * watermark must not follow it down.
    */
   safeEndOffset(nowMs: number): number {
-    const { oldestUnflushedMs } = this;
+    const oldestUnflushedMs = this.#flushMs === Infinity ? null : this.oldestUnflushedMs;
     if (oldestUnflushedMs !== null) {
       const unflushedMs = nowMs - oldestUnflushedMs;
       if (unflushedMs > STALE_INTERVALS * this.#flushMs) return this.#flushedEndOffset;
@@ -147,6 +153,7 @@ export class FlushPolicy {
   /** The safe end offset while no fsync is overdue. */
   get maxSafeEndOffset(): number {
     if (!this.hasMessageLimit) return this.#writtenEndOffset;
+    if (this.#unflushedEnds.length === 0) return this.#flushedEndOffset;
     const limit = this.#flushedEndOffset + this.#flushMessages - 1;
     return this.#unflushedEnds.findLast((end) => end <= limit) ?? this.#flushedEndOffset;
   }

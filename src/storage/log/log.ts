@@ -27,6 +27,7 @@ import type { LogConfig } from "../segment/log-config.ts";
 import type { LogReadResult } from "../segment/batch-reader.ts";
 import type { TimestampedOffset } from "../segment/timestamp-search.ts";
 import { LogChanges, type SegmentRewriter } from "./changes.ts";
+import { WriteScheduler } from "./write-scheduler.ts";
 import { LogReads } from "./reads.ts";
 import type { LogSegments } from "./segments.ts";
 import { LogState, type LogStateDependencies } from "./state.ts";
@@ -62,7 +63,7 @@ const OWN_CACHE_COUNT = 16;
  * Data passes three offsets:
  * - `logEndOffset`: appended in memory.
  * - `writtenEndOffset`: in the page cache, so it survives a process crash.
- * - `flushedEndOffset`: fsynced, so it survives a power loss.
+ * - `flushedEndOffset`: fsynced in its segment or in the journal, so it survives a power loss.
  *
  * Acknowledgements and the high watermark use `safeEndOffset`, which the flush policy derives from
  * the last two (rule `flush-on-followers`).
@@ -118,6 +119,8 @@ export class Log {
    */
   static async open(dependencies: LogDependencies, options: LogOptions): Promise<Log> {
     const segmentDependencies = segmentDependenciesOf(dependencies, options);
+    // An earlier Log of this partition may have left entries, and recovery may truncate.
+    await dependencies.journal?.evict(options.directory);
     const recovered = await recoverLog(segmentDependencies, options);
     const log = new Log(dependencies, segmentDependencies, options, recovered);
     try {
@@ -597,8 +600,13 @@ export class Log {
 
   #changes(): LogChanges {
     if (this.#lazyChanges !== null) return this.#lazyChanges;
-    const { timers } = this.#dependencies;
-    const dependencies = { timers, parentSync: this.#parentSync, ...this.#segmentDependencies };
+    const { timers, journal } = this.#dependencies;
+    const dependencies = {
+      timers,
+      journal,
+      parentSync: this.#parentSync,
+      ...this.#segmentDependencies,
+    };
     this.#lazyChanges = new LogChanges(dependencies, {
       state: () => this.#state,
       config: () => this.#config,
@@ -624,6 +632,8 @@ export class Log {
     const dependencies: LogStateDependencies = {
       timers: this.#dependencies.timers,
       parentSync: this.#parentSync,
+      scheduler: this.#dependencies.writeScheduler ?? new WriteScheduler(this.#dependencies.clock),
+      journal: this.#dependencies.journal,
       random: this.#dependencies.random,
       recordFlushTime: this.#dependencies.recordFlushTime,
       // Ignore events from a state that has been replaced or is not installed yet.

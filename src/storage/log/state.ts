@@ -13,6 +13,8 @@ import { encodeEpochCheckpoint } from "../format/checkpoint.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
+import type { Journal } from "../journal/journal.ts";
+import type { WriteScheduler } from "./write-scheduler.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 import { createPartitionDirectory, replaceLogFile } from "../format/log-files.ts";
 import { LogSegments } from "./segments.ts";
@@ -24,6 +26,8 @@ import { Segment, type SegmentDependencies } from "../segment/segment.ts";
 
 export interface LogStateDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
+  readonly scheduler: WriteScheduler;
+  readonly journal: Journal | undefined;
   readonly parentSync: DirectorySync;
   /** Source of randomness for segment.jitter.ms. Undefined disables jitter. */
   readonly random: Random | undefined;
@@ -97,6 +101,8 @@ export class LogState {
       {
         clock: dependencies.clock,
         timers: dependencies.timers,
+        scheduler: dependencies.scheduler,
+        journal: dependencies.journal,
         hasDirtyFiles: () => this.epochs.isDirty,
         syncFiles: () => this.#syncFiles(),
         syncDirectory: () => this.syncDirectory(),

@@ -1,15 +1,20 @@
-import { assert } from "../../base/assert.ts";
+import { assert, must } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { FlushPolicy } from "./flush-policy.ts";
+import type { ScheduledWriter, WriteScheduler } from "./write-scheduler.ts";
+import type { Journal } from "../journal/journal.ts";
+import type { JournalClient } from "../journal/journal-file.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 import { allSynced, type Segment } from "../segment/segment.ts";
 
 export interface LogWriterDependencies {
   readonly clock: Clock;
   readonly timers: TimerQueue;
+  readonly scheduler: WriteScheduler;
+  readonly journal: Journal | undefined;
   /** Whether the log's auxiliary files (the leader epoch checkpoint) have unwritten changes. */
   readonly hasDirtyFiles: () => boolean;
   /**
@@ -43,6 +48,14 @@ interface Run {
   byteCount: number;
 }
 
+/** An fsync or a journal entry that makes the log durable up to `endOffset`. */
+interface Flush {
+  readonly endOffset: number;
+  /** The writer's count of written bytes when the flush started. */
+  readonly writtenBytes: number;
+  state: "syncing" | "journaling" | "done";
+}
+
 interface FlushWaiter {
   readonly isDone: () => boolean;
   readonly resolve: () => void;
@@ -54,10 +67,11 @@ interface FlushWaiter {
  *
  * Batches queued in the same event loop tick, or while a write is running, go out in one `writev`.
  * Fsyncs run concurrently with writes and with each other, and each covers everything written
- * before it started (group commit). An fsync counts only once all earlier ones have succeeded too.
+ * before it started (group commit). If several logs need an fsync for each write, the journal
+ * provides one for all of them. A flush of either kind counts only once all earlier ones have too.
  * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
  */
-export class LogWriter {
+export class LogWriter implements ScheduledWriter, JournalClient {
   readonly #dependencies: LogWriterDependencies;
   readonly #policy: FlushPolicy;
   /** The segments that are not inactive yet, oldest first. The last one is active. */
@@ -72,11 +86,11 @@ export class LogWriter {
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
-  /** Number of flushes in flight. Only data-only flushes run concurrently. */
+  /** Number of flushes in the state "syncing". Only data-only ones run concurrently. */
   #flushCount = 0;
   #isDataOnlyFlush = false;
-  /** The most recently started flush. */
-  #lastFlush: Promise<void> = Promise.resolve();
+  /** The flushes that have started and do not count yet, oldest first. */
+  readonly #flushes: Flush[] = [];
   #flushTimer: Timer | null = null;
   #waiters: FlushWaiter[] = [];
   #idleWaiters: (() => void)[] = [];
@@ -159,15 +173,20 @@ export class LogWriter {
    */
   write(segment: Segment, batch: Buffer, endOffset: number): void {
     assert(!this.#isStopped, "a stopped writer must not be given batches");
-    let run = this.#queue.at(-1);
-    if (run?.segment !== segment) {
-      run = { segment, buffers: [], batchEnds: [], byteCount: 0 };
-      this.#queue.push(run);
+    const run = this.#queue.at(-1);
+    if (run?.segment === segment) {
+      run.buffers.push(batch);
+      run.batchEnds.push(endOffset);
+      run.byteCount += batch.length;
+    } else {
+      this.#queue.push({
+        segment,
+        buffers: [batch],
+        batchEnds: [endOffset],
+        byteCount: batch.length,
+      });
       if (this.#segments.at(-1) !== segment) this.#segments.push(segment);
     }
-    run.buffers.push(batch);
-    run.batchEnds.push(endOffset);
-    run.byteCount += batch.length;
     this.#queuedBytes += batch.length;
     this.#startPump(batch.length >= MIN_PROMPT_BYTES && !this.#policy.hasMessageLimit);
   }
@@ -224,7 +243,7 @@ export class LogWriter {
   async drain(): Promise<void> {
     while (!this.#isStopped && !this.#isDrained()) {
       const isUnflushed = this.writtenEndOffset > this.flushedEndOffset || this.#isDirty();
-      if (isUnflushed && this.#flushCount === 0) this.#requestFlush();
+      if (isUnflushed && this.#flushes.length === 0) this.#requestFlush();
       await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
     }
     if (this.#bug !== null) throw this.#bug.error;
@@ -272,31 +291,43 @@ export class LogWriter {
   #startPump(isPrompt = false): void {
     if (this.#isPumping) return;
     this.#isPumping = true;
-    const pump = (): void => void this.#pump();
-    // A microtask collects the batches of the current I/O event. `afterPoll` collects those of the
-    // whole tick.
-    if (isPrompt) void Promise.resolve().then(pump);
-    else this.#dependencies.clock.afterPoll(pump);
+    if (isPrompt) this.#dependencies.scheduler.afterEvent(this);
+    else this.#dependencies.scheduler.afterTick(this);
   }
 
-  async #pump(): Promise<void> {
+  /** Writes the queued batches, synchronously as far as the disk allows. Called by the scheduler. */
+  writeQueued(): void {
     try {
-      for (;;) {
-        const run = this.#queue.shift();
-        if (run === undefined) break;
-        if (!run.segment.isCreated) await this.#createSegment(run.segment);
-        if (this.#hasEnded()) break;
-        if (run.byteCount === 0) continue;
-        await run.segment.write(run.buffers, run.byteCount);
-        if (this.#hasEnded()) break;
+      for (let run = this.#queue.shift(); run !== undefined; run = this.#queue.shift()) {
+        if (run.byteCount === 0 || !run.segment.tryWrite(run.buffers, run.byteCount)) {
+          void this.#writeAndResume(run);
+          return;
+        }
         this.#afterWrite(run);
       }
     } catch (error) {
+      this.#endPump();
+      this.#handleError(error);
+    }
+    this.#endPump();
+  }
+
+  async #writeAndResume(run: Run): Promise<void> {
+    try {
+      if (!run.segment.isCreated) await this.#createSegment(run.segment);
+      if (this.#hasEnded() || run.byteCount === 0) return;
+      await run.segment.write(run.buffers, run.byteCount);
+      if (!this.#hasEnded()) this.#afterWrite(run);
+    } catch (error) {
       this.#handleError(error);
     } finally {
-      this.#isPumping = false;
-      this.#wake();
+      this.writeQueued();
     }
+  }
+
+  #endPump(): void {
+    this.#isPumping = false;
+    this.#wake();
   }
 
   async #createSegment(segment: Segment): Promise<void> {
@@ -319,6 +350,7 @@ export class LogWriter {
   }
 
   #afterWrite(run: Run): void {
+    const wasCovered = this.#policy.isCovered;
     this.#writtenBytes += run.byteCount;
     this.#policy.wrote(run.batchEnds, this.#dependencies.clock.nowMs());
     if (run.segment.needsIndexWrite) {
@@ -326,9 +358,26 @@ export class LogWriter {
         this.#handleError(error);
       });
     }
-    if (this.#waiters.length > 0 || this.#policy.isFlushDue()) this.#requestFlush();
-    else this.#armTimer();
+    if (this.#waiters.length > 0) this.#requestFlush();
+    else if (!this.#policy.isFlushDue()) this.#armTimer();
+    // The journal gets only this run, so earlier writes must have a flush of their own.
+    else if (!wasCovered || !this.#tryJournal(run)) this.#requestFlush();
     this.#dependencies.onAdvance();
+  }
+
+  /** Starts flushing a run that was just written through the journal, if that is possible. */
+  #tryJournal({ segment, buffers, byteCount }: Run): boolean {
+    const { journal } = this.#dependencies;
+    if (journal === undefined || !this.#isDataOnly()) return false;
+    if (!journal.tryAppend(this, segment, buffers, byteCount)) return false;
+    this.#beginFlush("journaling");
+    return true;
+  }
+
+  onJournaled(): void {
+    this.#completeFlush(must(this.#flushes.find(isJournaling), "a journal entry must be pending"));
+    this.#startFlush();
+    this.#wake();
   }
 
   /**
@@ -361,20 +410,16 @@ export class LogWriter {
     this.#isFlushWanted = false;
     this.#isDataOnlyFlush = isDataOnly;
     this.#flushCount += 1;
-    this.#lastFlush = this.#flush(this.#lastFlush);
+    void this.#flush();
   }
 
-  /**
-   * Fsyncs everything written so far. The flushed offset advances only after the previous flush
-   * (`before`) has succeeded too.
-   */
-  async #flush(before: Promise<void>): Promise<void> {
-    const endOffset = this.#policy.startFlush();
-    const flushedBytes = this.#writtenBytes;
+  /** Fsyncs everything written so far. */
+  async #flush(): Promise<void> {
+    const flush = this.#beginFlush("syncing");
     const parts: Promise<unknown>[] = [];
     try {
-      await Promise.all([before, this.#sync(parts)]);
-      if (!this.#hasEnded()) this.#flushed(endOffset, flushedBytes);
+      await this.#sync(parts);
+      this.#completeFlush(flush);
     } catch (error) {
       this.#handleError(error);
     } finally {
@@ -386,9 +431,21 @@ export class LogWriter {
     }
   }
 
-  #flushed(endOffset: number, flushedBytes: number): void {
-    this.#flushedBytes = flushedBytes;
-    this.#policy.flushed(endOffset);
+  #beginFlush(state: Flush["state"]): Flush {
+    const flush = { endOffset: this.#policy.startFlush(), writtenBytes: this.#writtenBytes, state };
+    this.#flushes.push(flush);
+    return flush;
+  }
+
+  /** Marks a flush as done, and advances the flushed offset up to the first one that is not. */
+  #completeFlush(flush: Flush): void {
+    flush.state = "done";
+    if (this.#isStopped) return;
+    for (let oldest = this.#flushes[0]; oldest?.state === "done"; oldest = this.#flushes[0]) {
+      this.#flushes.shift();
+      this.#flushedBytes = oldest.writtenBytes;
+      this.#policy.flushed(oldest.endOffset);
+    }
     if (this.#policy.isFlushDue()) this.#isFlushWanted = true;
     this.#armTimer();
     this.#settleWaiters();
@@ -432,7 +489,7 @@ export class LogWriter {
   }
 
   #isDrained(): boolean {
-    const isIdle = !this.#isPumping && this.#flushCount === 0;
+    const isIdle = !this.#isPumping && this.#flushes.length === 0;
     return isIdle && this.#segments.length === 1 && !this.#isDirty();
   }
 
@@ -443,6 +500,7 @@ export class LogWriter {
   /** Wakes the callers of `drain` and `waitUntilIdle`, so that they recheck their condition. */
   #wake(): void {
     const waiters = this.#idleWaiters;
+    if (waiters.length === 0) return;
     this.#idleWaiters = [];
     for (const resolve of waiters) resolve();
   }
@@ -456,8 +514,8 @@ export class LogWriter {
   }
 
   #settleWaiters(): void {
+    if (this.#waiters.length === 0) return;
     const ready = this.#waiters.filter((waiter) => waiter.isDone());
-    if (ready.length === 0) return;
     this.#waiters = this.#waiters.filter((waiter) => !ready.includes(waiter));
     for (const waiter of ready) waiter.resolve();
   }
@@ -470,7 +528,7 @@ export class LogWriter {
 
   /**
    * Fails the writer on a DiskError. Any other error is a bug and is rethrown, which crashes the
-   * process as an unhandled rejection.
+   * process.
    */
   #handleError(error: unknown): void {
     if (error instanceof DiskError) {
@@ -483,6 +541,10 @@ export class LogWriter {
     this.stop();
     throw error;
   }
+}
+
+function isJournaling({ state }: Flush): boolean {
+  return state === "journaling";
 }
 
 function storageError(cause: DiskError): KafkaError {

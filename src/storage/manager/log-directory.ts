@@ -1,4 +1,5 @@
 import { must } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
 import { type Disk, DiskError, type DiskLock } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { type Logger, MAX_LOGGED_PARTITIONS } from "../../base/logger.ts";
@@ -18,6 +19,8 @@ import {
   partitionDirectoryName,
 } from "../format/file-names.ts";
 import type { Limiter } from "../../base/limiter.ts";
+import { Journal } from "../journal/journal.ts";
+import { replayJournal } from "../journal/replay.ts";
 import type { Log } from "../log/log.ts";
 import {
   listLogFiles,
@@ -51,6 +54,8 @@ export interface LogDirectoryDependencies {
   readonly disk: Disk;
   readonly random: Random;
   readonly logger: Logger;
+  readonly clock: Clock;
+  readonly recordFlushTime?: (elapsedMs: number) => void;
 }
 
 /**
@@ -63,11 +68,12 @@ export interface StoredPartition {
   readonly topicId: Uuid | null;
 }
 
-/** One directory of log.dirs, with its lock, identity, checkpoints and partitions. */
+/** One directory of log.dirs, with its lock, identity, checkpoints, journal and partitions. */
 export class LogDirectory {
   readonly path: string;
   readonly sync: DirectorySync;
   readonly checkpoints: DirectoryCheckpoints;
+  readonly journal: Journal;
   /** The partitions stored here, keyed by partition directory name. */
   readonly partitions = new Map<string, StoredPartition>();
   readonly logs = new Map<string, Log>();
@@ -87,6 +93,8 @@ export class LogDirectory {
   failure: DiskError | null = null;
   /** The error that marked the directory as full. Null while it has space. */
   shortage: DiskError | null = null;
+  /** Receives the disk errors of the journal. The LogManager sets it before it opens a log here. */
+  onJournalFailure: ((error: DiskError) => void) | null = null;
 
   readonly #dependencies: LogDirectoryDependencies;
   readonly #lock: DiskLock;
@@ -109,6 +117,12 @@ export class LogDirectory {
     this.#meta = meta;
     this.#wasEmpty = meta === null;
     this.checkpoints = new DirectoryCheckpoints(dependencies, this);
+    this.journal = new Journal({
+      ...dependencies,
+      directory: this,
+      random: dependencies.random.fork(`journal of ${path}`),
+      onFailure: (error) => this.onJournalFailure?.(error),
+    });
   }
 
   /**
@@ -202,13 +216,18 @@ export class LogDirectory {
   }
 
   /**
-   * Loads the partition list and the checkpoints, and durably deletes the clean shutdown marker
-   * (rule `restart-fencing`). Throws DiskError.
+   * Replays the journal, loads the partition list and the checkpoints, and durably deletes the clean
+   * shutdown marker (rule `restart-fencing`). Throws DiskError.
    */
   async load(limiter: Limiter): Promise<void> {
     const { disk } = this.#dependencies;
     this.#cleanShutdown = await takeCleanShutdown(disk, this.path);
-    // Make the marker's deletion durable, and also `meta.properties`, whose writer may have crashed
+    await replayJournal(
+      { ...this.#dependencies, limiter },
+      this.path,
+      this.#cleanShutdown !== null,
+    );
+    // Make both deletions durable, and also `meta.properties`, whose writer may have crashed
     // before the fsync. A power loss must not leave logs without that file.
     await this.sync.sync();
     const names = await disk.list(this.path);
@@ -309,13 +328,14 @@ export class LogDirectory {
     );
   }
 
-  /** Durably writes the clean shutdown marker. Throws DiskError. */
+  /** Durably writes the clean shutdown marker. The journal must be empty. Throws DiskError. */
   async markClean(brokerEpoch: number | null): Promise<void> {
     await putCleanShutdown(this.#dependencies.disk, this.path, { brokerEpoch });
     await this.sync.sync();
   }
 
   async unlock(): Promise<void> {
+    await this.journal.close();
     await this.checkpoints.close();
     await this.#lock.release();
   }

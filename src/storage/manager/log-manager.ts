@@ -23,6 +23,7 @@ import { RecoveryReport } from "../segment/recovery-report.ts";
 import { retainedLogs, Retention } from "./retention.ts";
 import { isMissingRange } from "../segment/corruption.ts";
 import type { ReplicaRole } from "../log/types.ts";
+import { WriteScheduler } from "../log/write-scheduler.ts";
 import { SegmentCache } from "../segment/cache.ts";
 import type {
   InterruptedMove,
@@ -87,6 +88,7 @@ export class LogManager {
   readonly #limiter: Limiter;
   readonly #tickBudget: TickBudget;
   readonly #segmentCache: SegmentCache;
+  readonly #writeScheduler: WriteScheduler;
   readonly #tailCache: TailCache;
   /** Serializes the operations on each partition, keyed by partition directory name. */
   readonly #partitionLocks = new KeyedMutex();
@@ -116,6 +118,7 @@ export class LogManager {
     for (const { path, partitions } of usable) this.#recoveryReport.expect(path, partitions.size);
     this.#limiter = limiter;
     this.#tickBudget = new TickBudget(dependencies.clock);
+    this.#writeScheduler = new WriteScheduler(dependencies.clock);
     this.#background = new BackgroundTasks(dependencies.timers);
     this.#tailCache = new TailCache({ capacityBytes: options.tailCacheBytes ?? 0 });
     const share = Math.floor((options.maxOpenFiles ?? Infinity) * OPEN_SEGMENTS_SHARE);
@@ -508,7 +511,9 @@ export class LogManager {
         random: random.fork(key),
         segmentCache: this.#segmentCache,
         tailCache: this.#tailCache,
+        writeScheduler: this.#writeScheduler,
         parentSync: directory.sync,
+        journal: directory.journal,
         recoveryReport: this.#recoveryReport,
         recordFlushTime: this.#dependencies.recordFlushTime,
       },
@@ -583,7 +588,7 @@ export class LogManager {
       retention.apply(retainedLogs(this.#directories, this.#retentionLimitOf));
     this.#background.every(retentionCheckIntervalMs, retain, initialTaskDelayMs);
     this.#cleaner?.start();
-    for (const directory of this.#directories) this.#cleanUp(directory);
+    for (const directory of this.#directories) this.#startDirectory(directory);
     this.#unusable.start();
   }
 
@@ -592,14 +597,15 @@ export class LogManager {
     this.#placement.addLate(directory);
     this.#directories.push(directory);
     this.#recoveryReport.expect(directory.path, directory.partitions.size);
-    this.#cleanUp(directory);
+    this.#startDirectory(directory);
     this.#onRecovered();
     // During startup, `finishStart` takes care of this.
     if (this.#placement.hasStarted)
       this.#background.start(() => this.#recoverUnopened([directory]));
   }
 
-  #cleanUp(directory: LogDirectory): void {
+  #startDirectory(directory: LogDirectory): void {
+    directory.onJournalFailure = (error) => this.#health.failed(directory, error);
     if (this.#options.remembersVanishedLogs !== true) directory.checkpoints.forgetMissing();
     this.#background.start(async () => {
       await this.#health.guard(directory, () =>
@@ -634,21 +640,23 @@ export class LogManager {
     return isFollower ? Math.min(highWatermark, log.logStartOffset) : highWatermark;
   };
 
-  async #checkpointAll(includeStartOffsets: boolean): Promise<void> {
-    for (const directory of this.#directories)
-      await this.#checkpoint(directory, includeStartOffsets);
+  async #checkpointAll(isComplete: boolean): Promise<void> {
+    for (const directory of this.#directories) await this.#checkpoint(directory, isComplete);
   }
 
   /**
    * Writes a directory's checkpoints. Recovery points are written as often as high watermarks,
    * rather than on the slower schedule of log start offsets. They distinguish corruption from a
-   * torn tail, so a stale one could make recovery truncate durable data.
+   * torn tail, so a stale one could make recovery truncate durable data. `isComplete` adds the log
+   * start offsets and the journal.
    */
-  async #checkpoint(directory: LogDirectory, includeStartOffsets: boolean): Promise<void> {
+  async #checkpoint(directory: LogDirectory, isComplete: boolean): Promise<void> {
     await this.#health.guard(directory, async () => {
       await directory.checkpoints.writeEndOffsets(this.#highWatermarks);
-      if (includeStartOffsets) await directory.checkpoints.writeStartOffsets();
+      if (isComplete) await directory.checkpoints.writeStartOffsets();
     });
+    // The journal is checkpointed even if the disk is too full for those files, since that frees space.
+    if (isComplete) await this.#health.guard(directory, () => directory.journal.checkpoint());
   }
 
   /** Runs `task` after all earlier operations on the partition have finished. */
@@ -696,7 +704,7 @@ async function recoverUnopened(
   const stored = directory.partitions.get(key);
   if (stored === undefined || directory.logs.has(key)) return;
   const log = await Log.open(
-    { ...dependencies, parentSync: directory.sync },
+    { ...dependencies, parentSync: directory.sync, journal: directory.journal },
     {
       directory: `${directory.path}/${key}`,
       config: DEFAULT_LOG_CONFIG,

@@ -127,6 +127,7 @@ export class LogRemoval {
     const uniqueId = random.bytes(16).toString("hex");
     const path = `${directory.path}/${suffixedDirectoryName(key, uniqueId, suffix)}`;
     const moved = await health.guard(directory, async () => {
+      await directory.journal.evict(`${directory.path}/${key}`);
       try {
         await disk.rename(`${directory.path}/${key}`, path);
       } catch (error) {

@@ -5,6 +5,7 @@ import type { Logger } from "../../base/logger.ts";
 import { batchSizeBytes } from "../../protocol/records/batch.ts";
 import { writeSynced } from "../format/atomic-file.ts";
 import { offsetFileName, type SegmentSuffix } from "../format/file-names.ts";
+import { openUnlessMissing } from "../format/log-files.ts";
 import type { RecoveryReport } from "./recovery-report.ts";
 import { CorruptRanges } from "./corruption.ts";
 import { MAX_RELATIVE_OFFSET } from "./batch-scanner.ts";
@@ -119,6 +120,8 @@ export class Segment implements Unloadable {
   #flushedBytes = 0;
   #closingSnapshot: { readonly path: string; readonly bytes: Buffer } | null = null;
 
+  /** Resolves when all fsyncs so far have ended, to the first fatal error among them or null. */
+  #syncFailure: Promise<DiskError | null> | null = null;
   #loading: Promise<SegmentView> | null = null;
   #rebuilding: Promise<void> | null = null;
   #storing: Promise<void> | null = null;
@@ -289,6 +292,17 @@ export class Segment implements Unloadable {
   async write(buffers: readonly Uint8Array[], byteCount: number): Promise<void> {
     const file = must(this.#file, "the segment file must be open for a write");
     await file.writev(buffers, this.#writtenBytes);
+    this.#wrote(byteCount);
+  }
+
+  /** Does the same synchronously, or returns false if it takes `write`. Throws DiskError. */
+  tryWrite(buffers: readonly Uint8Array[], byteCount: number): boolean {
+    if (this.#file?.tryWritev?.(buffers, this.#writtenBytes) !== true) return false;
+    this.#wrote(byteCount);
+    return true;
+  }
+
+  #wrote(byteCount: number): void {
     this.#writtenBytes += byteCount;
     assert(
       this.#writtenBytes <= this.#sizeBytes,
@@ -299,8 +313,42 @@ export class Segment implements Unloadable {
   /** Fsyncs everything written before the call. Throws DiskError. */
   async datasync(): Promise<void> {
     const { writtenBytes } = this;
-    await must(this.#file, "the segment file must be open for an fsync").datasync();
+    await this.#syncInOrder(must(this.#file, "the segment file must be open for an fsync"));
     this.#flushedBytes = Math.max(this.#flushedBytes, writtenBytes);
+  }
+
+  /**
+   * Fsyncs the segment for a journal checkpoint, which may come after the log was closed without a
+   * flush. It leaves `needsFlush` to the log's writer. Throws DiskError.
+   */
+  async syncForCheckpoint(): Promise<void> {
+    if (this.#flushedBytes === this.#writtenBytes) return;
+    await this.#hold(async () => {
+      const own = this.#isClosed ? null : this.#file;
+      const file = own ?? (await openUnlessMissing(this.#dependencies.disk, this.path(".log")));
+      try {
+        if (file !== null) await this.#syncInOrder(file);
+      } finally {
+        if (own === null) await file?.close();
+      }
+    });
+  }
+
+  /**
+   * Fsyncs the file, and fails if any earlier fsync does. The writer's and a checkpoint's may overlap,
+   * and only one of them may learn of lost pages (rule `fsync-failure-is-final`).
+   */
+  async #syncInOrder(file: DiskFile): Promise<void> {
+    const earlier = this.#syncFailure;
+    const synced = file.datasync();
+    this.#syncFailure = synced.then(
+      () => earlier,
+      (error: unknown) =>
+        error instanceof DiskError && !isResourceExhausted(error) ? error : earlier,
+    );
+    await synced;
+    const failure = await earlier;
+    if (failure !== null) throw failure;
   }
 
   /**
