@@ -12,7 +12,7 @@ const MIN_SILENCE_MS = 500;
 const MAX_SUSPICIOUS_READS = 2;
 
 /** The reason logged when a connection is closed for trickling. */
-export const SLOWLORIS_REASON = `its first request is arriving too slowly (fewer than ${MIN_READ_BYTES} bytes per ${MIN_SILENCE_MS} ms)`;
+export const SLOWLORIS_REASON = `its request is arriving too slowly (fewer than ${MIN_READ_BYTES} bytes per ${MIN_SILENCE_MS} ms)`;
 
 /**
  * Detects a client that keeps a request incomplete by sending a few bytes at a time (Slowloris;

@@ -11,7 +11,7 @@ export const TARPIT_INTERVAL_MS = 20;
 export const TARPIT_CAPACITY = 16_384;
 
 /**
- * A connection that is no longer served because it sent invalid data or trickled its first request.
+ * A connection that is no longer served because it sent invalid data or trickled a request.
  */
 export interface TarpitConnection {
   readonly clientHost: string;
