@@ -22,7 +22,6 @@ import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
 import { RequestStats } from "./request-stats.ts";
 import { FRAME_SIZE_BYTES } from "../../protocol/frame.ts";
 import type { TokenResult } from "../security/sasl/session.ts";
-import { UNRESTRICTED } from "../security/acl/access.ts";
 import type { Authorizer } from "../security/acl/authorizer.ts";
 
 const NOTHING: RequestOutcome = { kind: "none" };
@@ -55,7 +54,7 @@ export class Dispatcher {
       readonly clock: Pick<Clock, "nowMs">;
       readonly logger: Logger;
       readonly quotas?: ClientQuotas;
-      readonly authorizer?: Authorizer;
+      readonly authorizer: Authorizer;
     },
     interceptor?: Interceptor,
   ) {
@@ -67,7 +66,7 @@ export class Dispatcher {
     );
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
-    this.#authorizer = dependencies.authorizer ?? (() => UNRESTRICTED);
+    this.#authorizer = dependencies.authorizer;
     this.#quietLogger = new RateLimitedLogger(dependencies);
     this.#quotas = dependencies.quotas;
     this.#interceptor = interceptor;
@@ -130,17 +129,35 @@ export class Dispatcher {
       );
     }
     stats.countRequest(apiVersion);
-    const access = this.#authorizer(connection.principal, connection.clientHost);
+    const context = this.#contextOf(frame, header, connection, hooks);
     const interceptor = this.#interceptor;
-    const meter = this.#quotas?.meter(header, frame.length, connection);
-    const respond = () =>
-      handler.respond(
-        frame,
-        header.bodyOffset,
-        contextOf(header, connection, hooks, { access, meter }),
-        interceptor && ((call: Call) => interceptor(call, connection)),
-      );
-    return meter === undefined ? respond() : meter.timed(respond);
+    const intercept = interceptor && ((call: Call) => interceptor(call, connection));
+    const { bodyOffset } = header;
+    if (context.meter === undefined) return handler.respond(frame, bodyOffset, context, intercept);
+    return context.meter.timed(() => handler.respond(frame, bodyOffset, context, intercept));
+  }
+
+  #contextOf(
+    frame: Buffer,
+    header: DecodedRequestHeader,
+    connection: ConnectionInfo,
+    hooks: RequestHooks,
+  ): RequestContext {
+    return {
+      access: this.#authorizer(connection.principal, connection.clientHost),
+      apiVersion: header.apiVersion,
+      correlationId: header.correlationId,
+      clientId: header.clientId,
+      clientHost: connection.clientHost,
+      connectionId: connection.connectionId,
+      listenerName: connection.listenerName,
+      principal: connection.principal,
+      sasl: connection.sasl,
+      meter: this.#quotas?.meter(header, frame.length, connection),
+      onClose: (callback) => hooks.onClose(callback),
+      onSending: (callback) => hooks.onSending(callback),
+      onSent: (callback) => hooks.onSent(callback),
+    };
   }
 
   #recordLatency({ apiKey }: DecodedRequestHeader, startMs: number): void {
@@ -182,29 +199,6 @@ function outcomeOf(reply: Reply): RequestOutcome {
   if (reply === NO_RESPONSE) return NOTHING;
   if (reply === CLOSE_CONNECTION) return CLOSE;
   return { kind: "response", chunks: reply };
-}
-
-function contextOf(
-  header: DecodedRequestHeader,
-  connection: ConnectionInfo,
-  hooks: RequestHooks,
-  { access, meter }: Pick<RequestContext, "access" | "meter">,
-): RequestContext {
-  return {
-    access,
-    apiVersion: header.apiVersion,
-    correlationId: header.correlationId,
-    clientId: header.clientId,
-    clientHost: connection.clientHost,
-    connectionId: connection.connectionId,
-    listenerName: connection.listenerName,
-    principal: connection.principal,
-    sasl: connection.sasl,
-    meter,
-    onClose: (callback) => hooks.onClose(callback),
-    onSending: (callback) => hooks.onSending(callback),
-    onSent: (callback) => hooks.onSent(callback),
-  };
 }
 
 /**

@@ -5,6 +5,7 @@ import { APIS } from "../../../src/protocol/apis.ts";
 import { handlerFor } from "../../../src/server/api/api-handler.ts";
 import { PUBLIC } from "../../../src/server/api/authorization.ts";
 import { Dispatcher } from "../../../src/server/api/dispatch.ts";
+import { UNRESTRICTED } from "../../../src/server/security/acl/access.ts";
 import { saslHandshakeHandler } from "../../../src/server/api/handlers/17-sasl-handshake.ts";
 import { saslAuthenticateHandler } from "../../../src/server/api/handlers/36-sasl-authenticate.ts";
 import { SCRAM_MECHANISMS } from "../../../src/server/config/scram.ts";
@@ -66,7 +67,11 @@ export async function saslWorld({ failureDelayMs = 0, maxConnections = 100 } = {
   };
   const mechanisms = mechanismsOf(clock, scramUsers);
   listeners.sasl = new Map([[LISTENER.name, { mechanisms, failureDelayMs, stats }]]);
-  const dispatcher = new Dispatcher(handlersOf(served), { clock, logger });
+  const dispatcher = new Dispatcher(handlersOf(served), {
+    clock,
+    logger,
+    authorizer: () => UNRESTRICTED,
+  });
   await listeners.serve((...request) => dispatcher.start(...request));
 
   /** Opens a connection. `split` cuts what the client writes into the chunks that the broker reads. */

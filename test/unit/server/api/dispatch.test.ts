@@ -13,6 +13,7 @@ import {
   type RequestContext,
 } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apiVersionsHandler } from "../../../../src/server/api/handlers/18-api-versions.ts";
 import type { RequestOutcome } from "../../../../src/server/network/connection.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
@@ -54,7 +55,11 @@ function setUp(heartbeatFunction: HeartbeatFunction = () => ({ errorCode: 0 })) 
     clusterId: "this-cluster",
     nodeId: 3,
   });
-  const dispatcher = new Dispatcher([...others, versions], { clock: { nowMs: () => 0 }, logger });
+  const dispatcher = new Dispatcher([...others, versions], {
+    clock: { nowMs: () => 0 },
+    logger,
+    authorizer: () => UNRESTRICTED,
+  });
   const start = (frame: Buffer, onClose: (callback: () => void) => void = () => undefined) =>
     dispatcher.start(
       frame,

@@ -8,6 +8,7 @@ import { FrameDecoder } from "../../../../src/protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../../../../src/protocol/header.ts";
 import { handlerFor, NO_RESPONSE } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { FaultInjector } from "../../../../src/server/faults/injector.ts";
 import type { RequestFaultHost, RequestRule } from "../../../../src/server/faults/rules.ts";
 import { ClientConnection } from "../../../../src/server/network/connection.ts";
@@ -67,7 +68,11 @@ function setUp(action: Action) {
     ...{ host, clock, budget, fetchSessions: newFetchSessions() },
     topicNameOf: () => undefined,
   });
-  const dispatcher = new Dispatcher([handler], { clock, logger }, injector.intercept);
+  const dispatcher = new Dispatcher(
+    [handler],
+    { clock, logger, authorizer: () => UNRESTRICTED },
+    injector.intercept,
+  );
 
   const connect = (options: { acks?: number; clientId?: string } = {}) => {
     const socket = new MemoryConnection();
