@@ -4,11 +4,11 @@ import { ZERO_UUID } from "../../../src/base/ids.ts";
 import { TcpClient } from "../../../src/cluster/tcp-client.ts";
 import { createBroker } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
+import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
 import {
   aclConfig,
   allow,
   denialsIn,
-  EVERY_ACL,
   grant,
   logIn,
   type Right,
@@ -186,7 +186,7 @@ async function runTool(admin: TcpClient, port: number): Promise<string[][]> {
         .sort(),
     );
     await until(async () => {
-      const { resources } = await admin.request(APIS.describeAcls, 3, EVERY_ACL);
+      const { resources } = await admin.request(APIS.describeAcls, 3, ANY_ACL);
       return resources.flatMap((resource) => resource.acls).length === aclCount;
     }, `the broker has ${aclCount} ACLs`);
   }

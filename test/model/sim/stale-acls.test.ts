@@ -7,7 +7,8 @@ import { PERMISSION_TYPES } from "../../../src/server/security/acl/binding.ts";
 import { SimClient } from "../../../src/sim/clients/client.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { allow, type Client, errorsIn, EVERY_ACL, grant } from "../../support/acls/clients.ts";
+import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
+import { allow, type Client, errorsIn, grant } from "../../support/acls/clients.ts";
 import { Requests } from "../../support/acls/requests.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
@@ -82,6 +83,6 @@ async function denyEverything(world: ClusterWorld): Promise<void> {
 }
 
 async function send(client: Client, api: Api, topic: string): Promise<string[]> {
-  const values = { topicId: ZERO_UUID, timeoutMs: 2000, filters: [EVERY_ACL] };
+  const values = { topicId: ZERO_UUID, timeoutMs: 2000, filters: [ANY_ACL] };
   return errorsIn(await new Requests().send(client, { api, values }, api.maxVersion, [topic]));
 }

@@ -1,11 +1,10 @@
 import { expect } from "vitest";
+import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
 import type { TcpClient } from "../../../src/cluster/tcp-client.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/server/config/keys-authorizer.ts";
 import {
-  type AclFilter,
-  ANY,
   CLUSTER_NAME,
   OPERATIONS,
   PATTERN_TYPES,
@@ -21,16 +20,6 @@ export type Client = Pick<TcpClient, "request">;
 type Creation = CreateAclsRequest["creations"][number];
 
 export type Right = `${keyof typeof OPERATIONS} ${ResourceType}`;
-
-export const EVERY_ACL: AclFilter = {
-  resourceTypeFilter: ANY,
-  resourceNameFilter: null,
-  patternTypeFilter: ANY,
-  principalFilter: null,
-  hostFilter: null,
-  operation: ANY,
-  permissionType: ANY,
-};
 
 /** The config of a broker on which PLAINTEXT clients are super users, and `users` log in with PLAIN. */
 export function aclConfig(users: readonly string[]): Record<string, string> {
@@ -75,7 +64,7 @@ export async function grant(admin: Client, ...creations: Creation[]): Promise<vo
 }
 
 export async function revokeAll(admin: Client): Promise<void> {
-  expect(errorsIn(await admin.request(APIS.deleteAcls, 3, { filters: [EVERY_ACL] }))).toEqual([]);
+  expect(errorsIn(await admin.request(APIS.deleteAcls, 3, { filters: [ANY_ACL] }))).toEqual([]);
 }
 
 /** Lists the errors at any depth of a response, in order. */

@@ -3,7 +3,8 @@ import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import { type Field, type Fields, includesVersion } from "../../../src/protocol/codec/schema.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import type { Struct } from "../../../src/server/api/layout.ts";
-import { allow, type Client, errorsIn, EVERY_ACL, type Right } from "./clients.ts";
+import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
+import { allow, type Client, errorsIn, type Right } from "./clients.ts";
 
 /** One way to use an API, and the rights that it needs. */
 export interface Usage {
@@ -88,10 +89,10 @@ export const USAGES: readonly Usage[] = [
   usage("endTxn", [TRANSACT]),
   usage("writeTxnMarkers", ["Alter Cluster"]),
   usage("txnOffsetCommit", [TRANSACT, "Read Group", "Read Topic"]),
-  usage("describeAcls", ["Describe Cluster"], { ...EVERY_ACL, principalFilter: "User:other" }),
+  usage("describeAcls", ["Describe Cluster"], { ...ANY_ACL, principalFilter: "User:other" }),
   usage("createAcls", ["Alter Cluster"], { creations: [allow("other", "Read Topic")] }),
   usage("deleteAcls", ["Alter Cluster"], {
-    filters: [{ ...EVERY_ACL, principalFilter: "User:other" }],
+    filters: [{ ...ANY_ACL, principalFilter: "User:other" }],
   }),
   usage("describeConfigs", ["DescribeConfigs Topic"], TOPIC_CONFIG),
   usage("describeConfigs", ["DescribeConfigs Group"], GROUP_CONFIG),

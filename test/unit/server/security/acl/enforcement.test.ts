@@ -4,7 +4,8 @@ import { APIS } from "../../../../../src/protocol/apis.ts";
 import { errorCode } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch } from "../../../../../src/protocol/records/batch-builder.ts";
 import { ANY } from "../../../../../src/server/security/acl/binding.ts";
-import { allow, errorsIn, EVERY_ACL, grant, revokeAll } from "../../../../support/acls/clients.ts";
+import { ANY_ACL } from "../../../../../src/cluster/security/acls.ts";
+import { allow, errorsIn, grant, revokeAll } from "../../../../support/acls/clients.ts";
 import { BATCH, TRANSACTIONAL_BATCH } from "../../../../support/acls/requests.ts";
 import { type AclBroker, startAclBroker, stateOf } from "./support.ts";
 
@@ -227,7 +228,7 @@ describe("managing ACLs", () => {
 
   test("reports a deleted ACL for each valid filter that matches it", async () => {
     await grant(admin, acl);
-    const filters = [EVERY_ACL, { ...EVERY_ACL, operation: 0 }, EVERY_ACL];
+    const filters = [ANY_ACL, { ...ANY_ACL, operation: 0 }, ANY_ACL];
     const { filterResults } = await admin.request(APIS.deleteAcls, 3, { filters });
     expect(filterResults.map(({ matchingAcls }) => matchingAcls.length)).toEqual([1, 0, 1]);
     expect(errorsIn(filterResults)).toEqual(["INVALID_REQUEST"]);
@@ -238,7 +239,7 @@ describe("managing ACLs", () => {
       allow(`u${index}`, "Read Topic"),
     );
     await grant(admin, ...creations.slice(0, 101).map((each) => ({ ...each, host: "127.0.0.2" })));
-    const filters = Array.from({ length: 100 }, () => EVERY_ACL);
+    const filters = Array.from({ length: 100 }, () => ANY_ACL);
     const responses = [
       await admin.request(APIS.createAcls, 3, { creations }),
       await admin.request(APIS.deleteAcls, 3, { filters }),
@@ -252,7 +253,7 @@ describe("managing ACLs", () => {
     for (const api of ["describeAcls", "createAcls", "deleteAcls"] as const) {
       const response = await open.send(open.alice, api, ["x"], {
         creations: [acl],
-        filters: [EVERY_ACL],
+        filters: [ANY_ACL],
       });
       expect(errorsIn(response)).toEqual(["SECURITY_DISABLED"]);
     }
