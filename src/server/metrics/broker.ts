@@ -172,13 +172,13 @@ export class BrokerMetrics {
     text.family(
       name,
       "gauge",
-      "Time to fsync a partition's log in milliseconds, over the last one to two minutes. 0 if there was no fsync.",
+      "Time to fsync a partition's log or the journal in milliseconds, over the last one to two minutes. 0 if there was no fsync.",
     );
     this.#quantiles(text, name, flushTimes, {});
     text.single(
       `${name}_count`,
       "counter",
-      "Number of fsyncs of partitions' logs.",
+      "Number of fsyncs of partitions' logs and of the journal.",
       flushTimes.count,
     );
   }

@@ -1,0 +1,195 @@
+import { describe, expect, test } from "vitest";
+import { must } from "../../../../src/base/assert.ts";
+import type { Uuid } from "../../../../src/base/ids.ts";
+import { SeededRandom } from "../../../../src/base/random.ts";
+import { isJournalFileName } from "../../../../src/storage/journal/format.ts";
+import {
+  BYTES_PER_FSYNC,
+  MAX_FILE_BYTES,
+  MIN_CHECKPOINT_BYTES,
+} from "../../../../src/storage/journal/journal.ts";
+import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
+import { LogManager } from "../../../../src/storage/manager/log-manager.ts";
+import { settle } from "../../../support/manual-clock.ts";
+import { batchOf, CLIENT, CONFIG, logWorld } from "../support/log-world.ts";
+import { ScriptedDisk } from "../support/scripted-disk.ts";
+
+const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
+const SEGMENT = "/data/topic-0/00000000000000000000.log";
+const LARGE_BYTES = BYTES_PER_FSYNC - 1024;
+
+async function open(disk: ScriptedDisk, count = 2, config: Partial<LogConfig> = {}) {
+  const { clock, dependencies } = logWorld(disk);
+  const manager = await LogManager.open(
+    { ...dependencies, random: new SeededRandom(7) },
+    { logDirs: ["/data"], nodeId: 1, clusterId: null },
+  );
+  const logConfig = { ...CONFIG, segmentBytes: 2 ** 30, flushMessages: 1, ...config };
+  const logs = await Promise.all(
+    Array.from({ length: count }, (_, partitionIndex) =>
+      manager.openLog({ topic: "topic", partitionIndex, topicId: TOPIC_ID }, logConfig),
+    ),
+  );
+  return { disk, clock, manager, logs, first: must(logs[0], "there must be a log") };
+}
+
+/** Opens logs that have two records each, after which their writes can use the journal. */
+async function started(count = 2, config: Partial<LogConfig> = {}) {
+  const world = await open(new ScriptedDisk(), count, config);
+  await appendToEach(world.logs);
+  await appendToEach(world.logs);
+  world.disk.calls.length = 0;
+  return world;
+}
+
+async function appendToEach(logs: readonly Log[], valueBytes = 20): Promise<void> {
+  for (const log of logs) log.append(batchOf(1, valueBytes), CLIENT);
+  await settle();
+}
+
+const journalsOf = (disk: ScriptedDisk) => disk.names("/data").filter(isJournalFileName);
+const safeEndsOf = (logs: readonly Log[]) => logs.map((log) => log.safeEndOffset);
+
+describe("a commit", () => {
+  test("makes a write to each of 100 partitions durable with one fsync", async () => {
+    const { disk, logs } = await started(100);
+    const release = disk.hold("datasync", ".journal");
+    await appendToEach(logs);
+    expect(new Set(safeEndsOf(logs))).toEqual(new Set([2]));
+    release();
+    await settle();
+    expect(new Set(logs.map((log) => log.flushedEndOffset))).toEqual(new Set([3]));
+    expect([disk.count("writev", ".journal"), disk.count("datasync")]).toEqual([1, 1]);
+  });
+
+  test.each([
+    { name: "a single active partition", count: 1, config: {}, valueBytes: 20 },
+    { name: "large writes", count: 2, config: {}, valueBytes: BYTES_PER_FSYNC },
+    {
+      name: "topics without a flush policy",
+      count: 2,
+      config: { flushMessages: Infinity },
+      valueBytes: 20,
+    },
+    {
+      name: "a flush that covers earlier writes",
+      count: 2,
+      config: { flushMessages: 2 },
+      valueBytes: 20,
+    },
+  ])("is not used for $name", async ({ count, config, valueBytes }) => {
+    const { disk, logs, first } = await started(count, config);
+    for (let round = 0; round < 4; round += 1) await appendToEach(logs, valueBytes);
+    expect(disk.count("writev", ".journal")).toBe(0);
+    expect(first.safeEndOffset).toBe(6);
+  });
+
+  test("counts only after the log's own earlier fsync", async () => {
+    const { disk, logs } = await started();
+    const release = disk.hold("datasync", SEGMENT);
+    await appendToEach(logs, BYTES_PER_FSYNC);
+    await appendToEach(logs);
+    expect(safeEndsOf(logs)).toEqual([2, 4]);
+    release();
+    await settle();
+    expect(safeEndsOf(logs)).toEqual([4, 4]);
+  });
+
+  test("counts only after the commits of the previous file", async () => {
+    const { disk, clock, logs } = await started();
+    const release = disk.hold("datasync", must(journalsOf(disk)[0], "there must be a journal"));
+    await appendToEach(logs);
+    await clock.jump(60_000);
+    await appendToEach(logs);
+    expect(journalsOf(disk)).toHaveLength(2);
+    expect(safeEndsOf(logs)).toEqual([2, 2]);
+    release();
+    await settle();
+    expect(safeEndsOf(logs)).toEqual([4, 4]);
+  });
+
+  test("takes the directory offline and acknowledges nothing if its fsync fails", async () => {
+    const { disk, manager, logs } = await started();
+    disk.fail("datasync", ".journal", "EIO");
+    await appendToEach(logs);
+    expect(safeEndsOf(logs)).toEqual([2, 2]);
+    expect(manager.directories).toMatchObject([{ isOnline: false }]);
+    await manager.close(null);
+    expect([journalsOf(disk).length, disk.openFiles.size]).toEqual([1, 0]);
+  });
+});
+
+describe("a checkpoint", () => {
+  test("keeps the journal small, and a clean shutdown leaves none", async () => {
+    const { disk, manager, logs } = await started();
+    const [oldest] = journalsOf(disk);
+    for (let bytes = 0; bytes < 1.5 * MIN_CHECKPOINT_BYTES; bytes += 2 * LARGE_BYTES) {
+      await appendToEach(logs, LARGE_BYTES);
+    }
+    expect(journalsOf(disk)).toHaveLength(1);
+    expect(journalsOf(disk)).not.toContain(oldest);
+    expect(disk.count("datasync", ".log")).toBe(2);
+    await manager.close(null);
+    expect(journalsOf(disk)).toEqual([]);
+  });
+
+  test("that stalls lets the journal grow no further than the replay can read", async () => {
+    const { disk, logs, first } = await started(10);
+    const before = disk.content(SEGMENT);
+    disk.hold("datasync", ".log");
+    while (first.safeEndOffset === first.logEndOffset) await appendToEach(logs, LARGE_BYTES);
+    const sizes = journalsOf(disk).map((name) => disk.content(`/data/${name}`).length);
+    expect(Math.max(...sizes)).toBeGreaterThan(MAX_FILE_BYTES - BYTES_PER_FSYNC);
+    const crashed = disk.clone();
+    crashed.put(SEGMENT, before);
+    expect((await open(crashed, 1)).first.logEndOffset).toBe(first.safeEndOffset);
+  });
+
+  test("is shared by the truncations of many logs, which a replay does not undo", async () => {
+    const { disk, logs } = await started(10);
+    await appendToEach(logs);
+    await Promise.all(logs.map((log) => log.truncateTo(2)));
+    expect(disk.count("remove", ".journal")).toBe(1);
+    expect(new Set(safeEndsOf((await open(disk.clone(), 10)).logs))).toEqual(new Set([2]));
+  });
+});
+
+describe("the replay", () => {
+  /** Returns a disk on which only the journal has the last record of partition 0. */
+  async function afterPowerLoss() {
+    const { disk, logs } = await started();
+    const synced = disk.content(SEGMENT);
+    await appendToEach(logs);
+    const crashed = disk.clone();
+    crashed.put(SEGMENT, synced);
+    return { crashed, synced, complete: disk.content(SEGMENT) };
+  }
+
+  test("completes the segments and deletes the journal", async () => {
+    const { crashed, complete } = await afterPowerLoss();
+    await open(crashed);
+    expect(crashed.content(SEGMENT)).toEqual(complete);
+    expect(journalsOf(crashed)).toEqual([]);
+  });
+
+  test.each([0, 8, 11, 12, 40])(
+    "continues after a commit that is corrupt at byte %i",
+    async (at) => {
+      const { crashed, complete } = await afterPowerLoss();
+      const path = `/data/${journalsOf(crashed).join()}`;
+      const bytes = crashed.content(path);
+      bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+      crashed.put(path, bytes);
+      await open(crashed);
+      expect(crashed.content(SEGMENT)).toEqual(complete);
+    },
+  );
+
+  test("ignores a journal that another program's clean shutdown has left", async () => {
+    const { crashed, synced } = await afterPowerLoss();
+    crashed.put("/data/.kafka_cleanshutdown", Buffer.alloc(0));
+    await open(crashed);
+    expect(crashed.content(SEGMENT)).toEqual(synced);
+    expect(journalsOf(crashed)).toEqual([]);
+  });
+});
