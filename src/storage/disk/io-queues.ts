@@ -1,4 +1,5 @@
 import { DiskError } from "../../base/disk.ts";
+import { WriteStalls } from "./write-stalls.ts";
 
 /** Max number of operations in flight per log directory. Fsyncs have their own limit. */
 const MAX_OPERATIONS = 8;
@@ -36,11 +37,7 @@ class IoQueue {
 export class DirectoryQueues {
   readonly operations = new IoQueue(MAX_OPERATIONS);
   readonly syncs = new IoQueue(MAX_SYNCS);
-  /**
-   * Until this time, writes use the thread pool, because a recent synchronous write blocked the
-   * event loop.
-   */
-  asyncUntilMs = 0;
+  readonly writeStalls = new WriteStalls();
 
   async sync(
     operation: string,

@@ -25,15 +25,6 @@ const MAX_VECTORS = 1024;
  * Writing 2 MiB blocks the loop for about a millisecond.
  */
 const SYNCHRONOUS_WRITE_BYTES = 2 * 1024 * 1024;
-/**
- * A synchronous write slower than this is assumed to be blocked by kernel writeback. CPU contention
- * alone can add up to 10 ms, and the thread pool would be no faster then.
- */
-const SLOW_WRITE_MS = 10;
-/**
- * After a slow synchronous write, all writes to that directory use the thread pool for this long.
- */
-const SLOW_PAUSE_MS = 500;
 
 export interface NodeDiskDependencies {
   /** Used to detect slow synchronous writes. */
@@ -316,7 +307,7 @@ class NodeFile implements DiskFile {
   }
 
   #canWriteSynchronously(): boolean {
-    return this.#queues.asyncUntilMs <= this.#clock.nowMs();
+    return !this.#queues.writeStalls.isBlocking(this.#clock.nowMs());
   }
 
   #writeNow(buffers: readonly Uint8Array[], position: number): number {
@@ -327,8 +318,7 @@ class NodeFile implements DiskFile {
       if (codeOf(error) === "EINTR") return 0;
       throw toDiskError(error, "write", this.path);
     } finally {
-      const endMs = this.#clock.nowMs();
-      if (endMs - startMs > SLOW_WRITE_MS) this.#queues.asyncUntilMs = endMs + SLOW_PAUSE_MS;
+      this.#queues.writeStalls.record(startMs, this.#clock.nowMs());
     }
   }
 

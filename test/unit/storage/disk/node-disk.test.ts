@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fc } from "../../../support/fast-check.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DiskError } from "../../../../src/base/disk.ts";
 import { NodeDisk } from "../../../../src/storage/disk/node-disk.ts";
@@ -24,6 +25,19 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
 }
 
 describe("NodeDisk", () => {
+  test("keeps writing synchronously after one slow write, but not while writes keep blocking", async () => {
+    const clock = new ManualClock();
+    const file = await new NodeDisk({ clock }).open(join(directory, "file"), { create: true });
+    const tryWrite = () => file.tryWritev?.([Buffer.from("record")], 0);
+    clock.tickMs = 30;
+    expect(Array.from({ length: 5 }, tryWrite)).toEqual([true, true, true, true, false]);
+    await clock.jump(500);
+    expect(tryWrite()).toBe(true);
+    expect(await file.size()).toBe(6);
+    await file.close();
+    expect(tryWrite()).toBe(false);
+  });
+
   test("mkdir creates missing parents, accepts an existing directory and never hangs", async () => {
     const disk = new NodeDisk();
     await disk.mkdir(join(directory, "a/b/c"));
