@@ -1,4 +1,4 @@
-import protobuf, { type Field, type INamespace, type Reader, type Type } from "protobufjs/light.js";
+import protobuf, { type INamespace, type Reader, type Type } from "protobufjs/light.js";
 import { assert } from "../base/assert.ts";
 import { type Uuid, UUID_BYTES, uuidFromBytes } from "../base/ids.ts";
 
@@ -25,20 +25,41 @@ const MAX_EMBEDDED_MESSAGES = 2 * MAX_FIELDS;
 /** The max value of a uint32 field. These fields hold ids and epochs, which Kafka stores as int32. */
 const MAX_INT32 = 2 ** 31 - 1;
 const MAX_UINT32 = 2 ** 32 - 1;
+const MAX_VARINT_BYTES = 10;
 
 const WIRE_TYPE = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as const;
 const VARINT_TYPES: ReadonlySet<string> = new Set(["uint32", "uint64", "bool"]);
 const PLAIN_OBJECT = { longs: Number, defaults: true };
 
+/**
+ * What the checks need to know about a message type. They run for every replicated batch, and
+ * protobufjs's reflection objects are too slow to consult that often.
+ */
+interface Layout {
+  readonly type: Type;
+  readonly fields: Field[];
+  readonly fieldsById: (Field | undefined)[];
+}
+
+interface Field {
+  readonly name: string;
+  readonly isRepeated: boolean;
+  readonly isVarint: boolean;
+  readonly isUint64: boolean;
+  /** The layout of an embedded message, or null for a scalar. */
+  readonly embedded: Layout | null;
+}
+
 /** Returns a factory for the codecs of a schema. Each is compiled on first use, to keep startup fast. */
 export function codecFactory(schema: INamespace): <T>(name: string) => MessageCodec<T> {
   let root: protobuf.Root | undefined;
   return <T>(name: string): MessageCodec<T> => {
-    let cached: Type | undefined;
-    const type = (): Type => (cached ??= (root ??= loadSchema(schema)).lookupType(name));
+    let cached: Layout | undefined;
+    const layout = (): Layout =>
+      (cached ??= layoutOf((root ??= loadSchema(schema)).lookupType(name)));
     return {
-      encode: (message) => encode(type(), message as Record<string, unknown>),
-      decode: (bytes) => decode(type(), bytes) as T,
+      encode: (message) => encode(layout(), message as Record<string, unknown>),
+      decode: (bytes) => decode(layout(), bytes) as T,
     };
   };
 }
@@ -60,36 +81,56 @@ function loadSchema(schema: INamespace): protobuf.Root {
   return root;
 }
 
-function encode(type: Type, message: Record<string, unknown>): Buffer {
-  assertEncodable(type, message);
+/** Builds the layout of a type. `known` ends the recursion for a message that embeds itself. */
+function layoutOf(type: Type, known = new Map<Type, Layout>()): Layout {
+  const layout: Layout = { type, fields: [], fieldsById: [] };
+  known.set(type, layout);
+  for (const { id, name, repeated, type: typeName, resolvedType } of type.fieldsArray) {
+    const isMessage = resolvedType instanceof protobuf.Type;
+    const field = {
+      name,
+      isRepeated: repeated,
+      isVarint: VARINT_TYPES.has(typeName),
+      isUint64: typeName === "uint64",
+      embedded: isMessage ? (known.get(resolvedType) ?? layoutOf(resolvedType, known)) : null,
+    };
+    layout.fields.push(field);
+    layout.fieldsById[id] = field;
+  }
+  return layout;
+}
+
+function encode(layout: Layout, message: Record<string, unknown>): Buffer {
+  assertEncodable(layout, message);
   // Under Node, protobufjs writes into a Buffer.
-  return type.encode(message).finish() as Buffer;
+  return layout.type.encode(message).finish() as Buffer;
 }
 
 /** protobufjs would silently wrap an integer that does not fit its field, and omit an inherited property. */
-function assertEncodable(type: Type, message: Record<string, unknown>): void {
-  for (const field of type.fieldsArray) {
+function assertEncodable({ fields }: Layout, message: Record<string, unknown>): void {
+  for (const field of fields) {
     const value = message[field.name];
     if (value === undefined || value === null) continue;
     assert(Object.hasOwn(message, field.name), "a field is an own property");
-    if (!field.repeated) assertValueEncodable(field, value);
+    if (!field.isRepeated) assertValueEncodable(field, value);
     else for (const element of value as readonly unknown[]) assertValueEncodable(field, element);
   }
 }
 
 function assertValueEncodable(field: Field, value: unknown): void {
-  if (field.resolvedType instanceof protobuf.Type) {
-    assertEncodable(field.resolvedType, value as Record<string, unknown>);
+  if (field.embedded !== null) {
+    assertEncodable(field.embedded, value as Record<string, unknown>);
   } else if (typeof value === "number") {
-    const max = field.type === "uint32" ? MAX_UINT32 : Number.MAX_SAFE_INTEGER;
+    const max = field.isUint64 ? Number.MAX_SAFE_INTEGER : MAX_UINT32;
     assert(Number.isInteger(value) && value >= 0 && value <= max, "an integer fits its field");
   }
 }
 
-function decode(type: Type, bytes: Buffer): unknown {
+function decode(layout: Layout, bytes: Buffer): unknown {
+  const { type } = layout;
   try {
-    validate(type, bytes, { embeddedCount: 0 });
-    return type.toObject(type.decode(bytes), PLAIN_OBJECT);
+    validate(layout, readerOf(bytes), { embeddedCount: 0 });
+    return type.toObject(type.decode(readerOf(bytes)), PLAIN_OBJECT);
   } catch (error) {
     if (error instanceof ProtobufError) throw error;
     // protobufjs reports malformed input as a plain Error or RangeError.
@@ -97,17 +138,37 @@ function decode(type: Type, bytes: Buffer): unknown {
   }
 }
 
+/** Returns a reader that decodes a uint64 as a number. protobufjs would allocate three objects for it. */
+function readerOf(bytes: Uint8Array): Reader {
+  return Object.assign(protobuf.Reader.create(bytes), { uint64: readUint64 });
+}
+
+/** Reads a varint. The result is exact up to 2^53 - 1, and is never rounded down into that range. */
+function readUint64(this: Reader): number {
+  const end = Math.min(this.len, this.pos + MAX_VARINT_BYTES);
+  for (let value = 0, scale = 1; this.pos < end; scale *= 0x80) {
+    const byte = this.buf[this.pos] ?? 0;
+    this.pos += 1;
+    value += (byte & 0x7f) * scale;
+    if (byte < 0x80) return value;
+  }
+  throw new ProtobufError("a varint is truncated or too long");
+}
+
 /**
  * Scans a message before the decoder allocates anything for it. The decoder alone would build any
  * number of objects, ignore wire types, and round integers above 2^53.
  */
-function validate(type: Type, bytes: Uint8Array, total: { embeddedCount: number }): void {
-  const reader = protobuf.Reader.create(bytes);
+function validate(
+  { type, fieldsById }: Layout,
+  reader: Reader,
+  total: { embeddedCount: number },
+): void {
   let fieldCount = 0;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
     if (tag >>> 3 === 0) throw new ProtobufError(`${type.name} has a field with number 0`);
-    const field = type.fieldsById[tag >>> 3];
+    const field = fieldsById[tag >>> 3];
     if (field === undefined) skipUnknown(reader, tag & 7);
     fieldCount += field === undefined ? 1 : validateField(field, tag & 7, reader, total);
     if (fieldCount > MAX_FIELDS) {
@@ -123,9 +184,9 @@ function validateField(
   reader: Reader,
   total: { embeddedCount: number },
 ): number {
-  const isVarint = VARINT_TYPES.has(field.type);
-  if (isVarint && field.repeated && wireType === WIRE_TYPE.lengthDelimited) {
-    const packed = protobuf.Reader.create(reader.bytes());
+  const { isVarint } = field;
+  if (isVarint && field.isRepeated && wireType === WIRE_TYPE.lengthDelimited) {
+    const packed = readerOf(reader.bytes());
     let count = 0;
     for (; packed.pos < packed.len && count <= MAX_FIELDS; count += 1)
       validateVarint(field, packed);
@@ -136,12 +197,18 @@ function validateField(
   }
   if (isVarint) {
     validateVarint(field, reader);
-  } else if (field.resolvedType instanceof protobuf.Type) {
+  } else if (field.embedded !== null) {
     total.embeddedCount += 1;
     if (total.embeddedCount > MAX_EMBEDDED_MESSAGES) {
       throw new ProtobufError(`more than ${MAX_EMBEDDED_MESSAGES} embedded messages`);
     }
-    validate(field.resolvedType, reader.bytes(), total);
+    const outerEnd = reader.len;
+    const sizeBytes = reader.uint32();
+    if (reader.pos + sizeBytes > outerEnd)
+      throw new ProtobufError(`field ${field.name} is truncated`);
+    reader.len = reader.pos + sizeBytes;
+    validate(field.embedded, reader, total);
+    reader.len = outerEnd;
   } else {
     reader.skip(reader.uint32());
   }
@@ -150,11 +217,11 @@ function validateField(
 
 /** Reads with the same method as the decoder, so that both agree on where the next field starts. */
 function validateVarint(field: Field, reader: Reader): void {
-  if (field.type !== "uint64") {
+  if (!field.isUint64) {
     if (reader.uint32() > MAX_INT32) {
       throw new ProtobufError(`field ${field.name} is larger than 2^31 - 1`);
     }
-  } else if (reader.uint64().high >>> 21 !== 0) {
+  } else if (readUint64.call(reader) > Number.MAX_SAFE_INTEGER) {
     throw new ProtobufError(`field ${field.name} is larger than 2^53 - 1`);
   }
   if (reader.pos > reader.len) throw new ProtobufError(`field ${field.name} is truncated`);

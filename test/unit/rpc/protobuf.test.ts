@@ -82,6 +82,8 @@ describe("a protobuf codec", () => {
     ["a truncated uint32", "0880"],
     ["a truncated uint64", "18808080"],
     ["a truncated bytes field", "220561"],
+    ["a truncated embedded message", "2a040801"],
+    ["an integer that runs past its embedded message", "2a0418808080" + "0801"],
     ["a truncated fixed64", "3101"],
     ["the integer 2^53", "188080808080808010"],
     ["the integer 2^64 - 1", "18ffffffffffffffffff01"],
