@@ -110,10 +110,15 @@ export class FollowedPartition implements FollowedLog {
     const { logStartOffset, logEndOffset, latestLeaderEpoch } = this.#log;
     // If the log is empty, its latest epoch says nothing about where it diverges.
     const lastFetchedEpoch = logEndOffset > logStartOffset ? latestLeaderEpoch : -1;
-    // Report the durable log start offset: the leader passes it on to clients, so a crash must not
-    // undo it.
-    const durableStart = this.#dependencies.logStarts.durableStartOf(this.#log);
-    return { fetchOffset: logEndOffset, lastFetchedEpoch, logStartOffset: durableStart };
+    return { fetchOffset: logEndOffset, lastFetchedEpoch, logStartOffset: this.durableStartOffset };
+  }
+
+  get logEndOffset(): number {
+    return this.#log.logEndOffset;
+  }
+
+  get durableStartOffset(): number {
+    return this.#dependencies.logStarts.durableStartOf(this.#log);
   }
 
   get receivedOffset(): number {

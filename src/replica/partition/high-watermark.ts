@@ -18,13 +18,11 @@ export interface IsrSizes {
  */
 export function nextHighWatermark(
   highWatermark: number,
-  inSyncSafeEndOffsets: readonly number[],
+  minSafeEndOffset: number,
   sizes: IsrSizes,
 ): number {
   if (!hasEnoughInsyncReplicas(sizes)) return highWatermark;
-  let minOffset = Infinity;
-  for (const endOffset of inSyncSafeEndOffsets) minOffset = Math.min(minOffset, endOffset);
-  return minOffset === Infinity ? highWatermark : Math.max(highWatermark, minOffset);
+  return Math.max(highWatermark, minSafeEndOffset);
 }
 
 /** Whether the committed ISR is large enough to accept acks=all writes (rule `strict-min-isr`). */

@@ -38,8 +38,6 @@ export interface IsrProposal {
   readonly members: readonly IsrMember[];
 }
 
-const NO_OFFSETS: readonly number[] = [];
-
 interface FollowerState {
   readonly brokerEpoch: number;
   isConnected: boolean;
@@ -201,20 +199,19 @@ export class IsrState {
   }
 
   /**
-   * Returns the safe offset (written, or fsynced if the flush policy requires it) of each follower
-   * in the ISR or the pending ISR, with -1 for one that has not reported (invariant `high-
-   * watermark-covers-pending-isr`).
+   * Returns the min safe offset (written, or fsynced if the flush policy requires it) of the
+   * followers in the ISR or the pending ISR (invariant `high-watermark-covers-pending-isr`). It is -1
+   * if one of them has not reported, and Infinity if there are none.
    */
-  followerSafeOffsets(): readonly number[] {
+  minFollowerSafeOffset(): number {
     const { isr } = this.#committed;
-    if (isr.length <= 1 && this.#pending.size === 0) return NO_OFFSETS;
-    const members = this.#pending.size === 0 ? isr : new Set([...isr, ...this.#pending]);
-    const safeOffsets: number[] = [];
+    const members = this.#pending.size === 0 ? isr : [...isr, ...this.#pending];
+    let minOffset = Infinity;
     for (const brokerId of members) {
       if (brokerId === this.#nodeId) continue;
-      safeOffsets.push(this.#followers.get(brokerId)?.safeOffset ?? -1);
+      minOffset = Math.min(minOffset, this.#followers.get(brokerId)?.safeOffset ?? -1);
     }
-    return safeOffsets;
+    return minOffset;
   }
 
   /**

@@ -646,7 +646,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const { safeEndOffset, logStartOffset, logEndOffset } = this.log;
     const highWatermark = nextHighWatermark(
       Math.max(this.#highWatermark, logStartOffset),
-      [safeEndOffset, ...this.#isr.followerSafeOffsets()],
+      Math.min(safeEndOffset, this.#isr.minFollowerSafeOffset()),
       this.#isrSizes,
     );
     const bytes = this.#setHighWatermark(highWatermark, logEndOffset);

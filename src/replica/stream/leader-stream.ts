@@ -52,7 +52,13 @@ interface Followed {
    */
   state: "pending" | "active" | "reconciling";
   session: number;
-  reported: Required<Omit<Progress, "slot" | "session">>;
+  /** The values in the last progress report. */
+  reported: {
+    receivedOffset: number;
+    safeOffset: number;
+    logStartOffset: number;
+    isThrottled: boolean;
+  };
   /**
    * Sizes of the frames that have been appended but not yet written. They still hold flow control
    * credit.
@@ -284,9 +290,9 @@ export class LeaderStream {
     followed.backoffMs = 0;
     if (sizeBytes === 0) return;
     followed.mismatchCount = 0;
-    const { fetchOffset } = followed.log.position;
-    followed.inFlight.add(fetchOffset, sizeBytes);
-    if (fetchOffset < highWatermark) this.#pausedLogs.record(followed.log, sizeBytes);
+    const { logEndOffset } = followed.log;
+    followed.inFlight.add(logEndOffset, sizeBytes);
+    if (logEndOffset < highWatermark) this.#pausedLogs.record(followed.log, sizeBytes);
     // The log has just scheduled its write. If that completes in this tick, so does the report.
     this.#wake();
   }
@@ -296,7 +302,7 @@ export class LeaderStream {
     const { log, reported } = followed;
     this.#isReportDue ||=
       log.safeOffset > reported.safeOffset ||
-      log.position.logStartOffset !== reported.logStartOffset ||
+      log.durableStartOffset !== reported.logStartOffset ||
       this.#pausedLogs.has(log) !== reported.isThrottled;
     this.#progressed.add(followed);
     this.#wake();
@@ -486,12 +492,15 @@ export class LeaderStream {
     const receivedOffset = Math.max(reported.receivedOffset, log.receivedOffset);
     const safeOffset = Math.max(reported.safeOffset, Math.min(log.safeOffset, receivedOffset));
     this.#consumedBytes += followed.inFlight.takeUpTo(receivedOffset);
-    const { logStartOffset } = log.position;
+    const logStartOffset = log.durableStartOffset;
     const isThrottled = this.#pausedLogs.has(log);
     const isNewStart = logStartOffset !== reported.logStartOffset;
     const hasMoved = receivedOffset > reported.receivedOffset || safeOffset > reported.safeOffset;
-    followed.reported = { receivedOffset, safeOffset, logStartOffset, isThrottled };
     if (!hasMoved && !isNewStart && isThrottled === reported.isThrottled) return null;
+    reported.receivedOffset = receivedOffset;
+    reported.safeOffset = safeOffset;
+    reported.logStartOffset = logStartOffset;
+    reported.isThrottled = isThrottled;
     const report = { slot, session, receivedOffset, safeOffset, isThrottled };
     return isNewStart ? { logStartOffset, ...report } : report;
   }

@@ -89,6 +89,9 @@ export interface FollowedLog {
   readonly directory: string;
   /** The replica's current fetch offset, last epoch and log start offset. */
   readonly position: ReplicaPosition;
+  readonly logEndOffset: number;
+  /** The checkpointed log start offset. The leader passes it on to clients, so a crash must not undo it. */
+  readonly durableStartOffset: number;
   /** End offset of the records written to the OS. See Progress for this and `safeOffset`. */
   readonly receivedOffset: number;
   readonly safeOffset: number;

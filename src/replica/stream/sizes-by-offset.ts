@@ -1,10 +1,20 @@
+interface Entry {
+  endOffset: number;
+  sizeBytes: number;
+  next: Entry | null;
+}
+
 /**
  * A FIFO queue of byte sizes, keyed by increasing end offset. It counts the bytes above the high
  * watermark, and the bytes sent to a follower that it has not confirmed yet.
+ *
+ * It is a linked list because most queues alternate between zero entries and one, which makes an
+ * array reallocate its storage for every batch.
  */
 export class SizesByOffset {
-  readonly #endOffsets: number[] = [];
-  readonly #sizesBytes: number[] = [];
+  #first: Entry | null = null;
+  #last: Entry | null = null;
+  #count = 0;
   readonly #maxCount: number;
   #totalBytes = 0;
 
@@ -24,36 +34,44 @@ export class SizesByOffset {
   /** Adds an entry. `endOffset` must be beyond all earlier entries. */
   add(endOffset: number, sizeBytes: number): void {
     this.#totalBytes += sizeBytes;
-    let entryBytes = sizeBytes;
-    if (this.#endOffsets.length === this.#maxCount) {
-      this.#endOffsets.pop();
-      entryBytes += this.#sizesBytes.pop() ?? 0;
+    if (this.#last !== null && this.#count === this.#maxCount) {
+      this.#last.endOffset = endOffset;
+      this.#last.sizeBytes += sizeBytes;
+      return;
     }
-    this.#endOffsets.push(endOffset);
-    this.#sizesBytes.push(entryBytes);
+    const entry = { endOffset, sizeBytes, next: null };
+    if (this.#last === null) this.#first = entry;
+    else this.#last.next = entry;
+    this.#last = entry;
+    this.#count += 1;
   }
 
   /** Removes the entries that end at or before `offset`, and returns their total size. */
   takeUpTo(offset: number): number {
-    let count = 0;
     let bytes = 0;
-    for (const endOffset of this.#endOffsets) {
-      if (endOffset > offset) break;
-      bytes += this.#sizesBytes[count] ?? 0;
-      count += 1;
+    while (this.#first !== null && this.#first.endOffset <= offset) {
+      const entry: Entry = this.#first;
+      bytes += entry.sizeBytes;
+      this.#first = entry.next;
+      // A dead entry in V8's old generation would keep all later ones alive until a full collection.
+      entry.next = null;
+      this.#count -= 1;
     }
-    if (count === 0) return 0;
-    this.#endOffsets.splice(0, count);
-    this.#sizesBytes.splice(0, count);
+    if (this.#first === null) this.#last = null;
     this.#totalBytes -= bytes;
     return bytes;
   }
 
   /** Removes the entries that end beyond `endOffset`, after a log truncation. */
   truncateTo(endOffset: number): void {
-    const count = this.#endOffsets.findLastIndex((each) => each <= endOffset) + 1;
-    this.#endOffsets.length = count;
-    for (const sizeBytes of this.#sizesBytes.splice(count)) this.#totalBytes -= sizeBytes;
+    let entry = this.#first;
+    this.#first = null;
+    this.#last = null;
+    this.#count = 0;
+    this.#totalBytes = 0;
+    for (; entry !== null && entry.endOffset <= endOffset; entry = entry.next) {
+      this.add(entry.endOffset, entry.sizeBytes);
+    }
   }
 
   /** Removes all entries and returns their total size. */

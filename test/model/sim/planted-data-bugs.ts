@@ -160,8 +160,8 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "the high watermark ignores pending ISR members",
     file: "replica/partition/isr-state.ts",
-    from: "new Set([...isr, ...this.#pending])",
-    to: "new Set(isr)",
+    from: "[...isr, ...this.#pending]",
+    to: "isr",
   },
   {
     name: "a follower joins the ISR before it reaches the start of the leader epoch",

@@ -10,24 +10,19 @@ const SINGLE_REPLICA = { committedIsrSize: 1, minInsyncReplicas: 1, replicationF
 
 describe("the high watermark", () => {
   test("equals the safe offset of a single replica", () => {
-    expect(nextHighWatermark(0, [7], SINGLE_REPLICA)).toBe(7);
-  });
-
-  test("is the min safe offset of all in-sync replicas", () => {
-    const sizes = { committedIsrSize: 3, minInsyncReplicas: 2, replicationFactor: 3 };
-    expect(nextHighWatermark(0, [9, 4, 6], sizes)).toBe(4);
+    expect(nextHighWatermark(0, 7, SINGLE_REPLICA)).toBe(7);
   });
 
   test("never decreases", () => {
     fc.assert(
       fc.property(
         fc.nat(),
-        fc.array(fc.nat()),
+        fc.integer({ min: -1 }),
         fc.nat(5),
         fc.nat(5),
-        (highWatermark, endOffsets, committedIsrSize, minInsyncReplicas) => {
+        (highWatermark, endOffset, committedIsrSize, minInsyncReplicas) => {
           const sizes = { committedIsrSize, minInsyncReplicas, replicationFactor: 3 };
-          const next = nextHighWatermark(highWatermark, endOffsets, sizes);
+          const next = nextHighWatermark(highWatermark, endOffset, sizes);
           expect(next).toBeGreaterThanOrEqual(highWatermark);
         },
       ),
@@ -36,17 +31,13 @@ describe("the high watermark", () => {
 
   test("does not advance below min ISR", () => {
     const sizes = { committedIsrSize: 1, minInsyncReplicas: 2, replicationFactor: 3 };
-    expect(nextHighWatermark(0, [7], sizes)).toBe(0);
+    expect(nextHighWatermark(0, 7, sizes)).toBe(0);
     expect(hasEnoughInsyncReplicas(sizes)).toBe(false);
   });
 
   test("caps min.insync.replicas at the replication factor", () => {
-    expect(nextHighWatermark(0, [7], { ...SINGLE_REPLICA, minInsyncReplicas: 2 })).toBe(7);
+    expect(nextHighWatermark(0, 7, { ...SINGLE_REPLICA, minInsyncReplicas: 2 })).toBe(7);
     expect(effectiveMinInsyncReplicas(2, 1)).toBe(1);
     expect(effectiveMinInsyncReplicas(2, 3)).toBe(2);
-  });
-
-  test("is unchanged when no offsets are known", () => {
-    expect(nextHighWatermark(5, [], SINGLE_REPLICA)).toBe(5);
   });
 });

@@ -47,18 +47,18 @@ const members = (proposal: ReturnType<typeof propose>) =>
 
 describe("IsrState: offsets that bound the high watermark", () => {
   test("includes only ISR members", () => {
-    expect(state().followerSafeOffsets()).toEqual([100]);
+    expect(state().minFollowerSafeOffset()).toBe(100);
   });
 
   test("ignores records that are received but not safe", () => {
     const isr = state();
     isr.connect(two, offsets(), 0);
     isr.progress(two, at(100, 70), offsets(), 0);
-    expect(isr.followerSafeOffsets()).toEqual([70]);
+    expect(isr.minFollowerSafeOffset()).toBe(70);
   });
 
   test("uses -1 for a member that has not reported in this epoch", () => {
-    expect(new IsrState(1, COMMITTED, 0).followerSafeOffsets()).toEqual([-1]);
+    expect(new IsrState(1, COMMITTED, 0).minFollowerSafeOffset()).toBe(-1);
   });
 
   test("includes a proposed member until the proposal is rejected", () => {
@@ -66,9 +66,9 @@ describe("IsrState: offsets that bound the high watermark", () => {
     isr.progress(three, at(60), offsets(), 1);
     const proposal = propose(isr, 1)!;
     expect(members(proposal)).toEqual([1, 2, 3]);
-    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
+    expect(isr.minFollowerSafeOffset()).toBe(60);
     isr.settle(proposal, "rejected");
-    expect(isr.followerSafeOffsets()).toEqual([100]);
+    expect(isr.minFollowerSafeOffset()).toBe(100);
   });
 
   test.each(["unknown", "accepted"] as const)(
@@ -77,9 +77,9 @@ describe("IsrState: offsets that bound the high watermark", () => {
       const isr = state();
       isr.progress(three, at(60), offsets(), 1);
       isr.settle(propose(isr, 1)!, outcome);
-      expect(isr.followerSafeOffsets()).toEqual([100, 60]);
+      expect(isr.minFollowerSafeOffset()).toBe(60);
       isr.update({ ...COMMITTED, partitionEpoch: 11 }, 2);
-      expect(isr.followerSafeOffsets()).toEqual([100]);
+      expect(isr.minFollowerSafeOffset()).toBe(100);
     },
   );
 
@@ -88,7 +88,7 @@ describe("IsrState: offsets that bound the high watermark", () => {
     isr.progress(three, at(60), offsets(), 1);
     isr.settle(propose(isr, 1)!, "unknown");
     isr.settle(propose(isr, 2)!, "rejected");
-    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
+    expect(isr.minFollowerSafeOffset()).toBe(60);
   });
 
   test("keeps a disconnected member with an unknown outcome until the partition epoch advances", () => {
@@ -97,9 +97,9 @@ describe("IsrState: offsets that bound the high watermark", () => {
     isr.settle(propose(isr, 1)!, "unknown");
     isr.disconnect(three, offsets(), 2);
     expect(members(propose(isr, 2))).toEqual([1, 2]);
-    expect(isr.followerSafeOffsets()).toEqual([100, 60]);
+    expect(isr.minFollowerSafeOffset()).toBe(60);
     isr.update({ ...COMMITTED, partitionEpoch: 11 }, 3);
-    expect(isr.followerSafeOffsets()).toEqual([100]);
+    expect(isr.minFollowerSafeOffset()).toBe(100);
     expect(propose(isr, 4)).toBeNull();
   });
 
@@ -107,25 +107,25 @@ describe("IsrState: offsets that bound the high watermark", () => {
     const isr = state();
     const proposal = propose(isr, 1_000, { writtenEndOffset: 101 })!;
     expect(members(proposal)).toEqual([1]);
-    expect(isr.followerSafeOffsets()).toEqual([100]);
+    expect(isr.minFollowerSafeOffset()).toBe(100);
     isr.update({ ...COMMITTED, partitionEpoch: 11, isr: [1] }, 1_001);
-    expect(isr.followerSafeOffsets()).toEqual([]);
+    expect(isr.minFollowerSafeOffset()).toBe(Infinity);
   });
 
   test("ignores progress from an older leader epoch", () => {
     const isr = state();
     isr.update({ ...COMMITTED, leaderEpoch: 5, partitionEpoch: 11 }, 1);
-    expect(isr.followerSafeOffsets()).toEqual([-1]);
+    expect(isr.minFollowerSafeOffset()).toBe(-1);
     isr.progress(two, at(100), offsets(), 2);
-    expect(isr.followerSafeOffsets()).toEqual([-1]);
+    expect(isr.minFollowerSafeOffset()).toBe(-1);
   });
 
   test("discards progress when the follower's broker epoch changes", () => {
     const isr = state();
     isr.connect({ ...two, brokerEpoch: 21 }, offsets(), 1);
-    expect(isr.followerSafeOffsets()).toEqual([-1]);
+    expect(isr.minFollowerSafeOffset()).toBe(-1);
     isr.progress(two, at(100), offsets(), 2);
-    expect(isr.followerSafeOffsets()).toEqual([-1]);
+    expect(isr.minFollowerSafeOffset()).toBe(-1);
   });
 });
 

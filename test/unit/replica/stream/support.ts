@@ -328,6 +328,14 @@ export class TestFollowerLog implements FollowedLog {
     return { fetchOffset: logEndOffset, lastFetchedEpoch: lastEpoch, logStartOffset };
   }
 
+  get logEndOffset(): number {
+    return this.position.fetchOffset;
+  }
+
+  get durableStartOffset(): number {
+    return this.position.logStartOffset;
+  }
+
   appendFrame(frame: Frame): "appended" | "failed" | Promise<void> {
     if (this.isReconciling) this.problems.push("Frame arrived during a truncation");
     if (this.isFailed) return "failed";
