@@ -221,13 +221,14 @@ export class LogDirectory {
    */
   async load(limiter: Limiter): Promise<void> {
     const { disk } = this.#dependencies;
-    this.#cleanShutdown = await takeCleanShutdown(disk, this.path);
+    this.#cleanShutdown = await readCleanShutdown(disk, this.path);
     await replayJournal(
       { ...this.#dependencies, limiter },
       this.path,
       this.#cleanShutdown !== null,
     );
-    // Make both deletions durable, and also `meta.properties`, whose writer may have crashed
+    if (this.#cleanShutdown !== null) await this.#removeCleanShutdown();
+    // Make the deletions durable, and also `meta.properties`, whose writer may have crashed
     // before the fsync. A power loss must not leave logs without that file.
     await this.sync.sync();
     const names = await disk.list(this.path);
@@ -340,6 +341,17 @@ export class LogDirectory {
     await this.#lock.release();
   }
 
+  /**
+   * Deletes the clean shutdown marker. The caller must fsync the directory before any append, or a
+   * power loss could bring the marker back and hide an unclean shutdown (rule `restart-fencing`).
+   */
+  async #removeCleanShutdown(): Promise<void> {
+    // Only the marker shows that a journal is stale, so the journal's deletion must be durable
+    // first, even if an earlier process deleted it.
+    await this.sync.sync();
+    await removeFile(this.#dependencies.disk, `${this.path}/${CLEAN_SHUTDOWN}`);
+  }
+
   async #findVanished(limiter: Limiter): Promise<StoredPartition[]> {
     const emptied = await Promise.all(
       [...this.partitions].map(async ([key, partition]) => {
@@ -402,16 +414,11 @@ async function ensureNoPartitions(disk: Disk, path: string): Promise<void> {
   );
 }
 
-/**
- * Reads and deletes the clean shutdown marker. Returns null if there is none. The caller must fsync
- * the directory before any append, or a power loss could bring the marker back and hide an unclean
- * shutdown (rule `restart-fencing`).
- */
-async function takeCleanShutdown(disk: Disk, directory: string): Promise<CleanShutdown | null> {
+/** Reads the clean shutdown marker. Returns null if there is none. */
+async function readCleanShutdown(disk: Disk, directory: string): Promise<CleanShutdown | null> {
   const path = `${directory}/${CLEAN_SHUTDOWN}`;
   const bytes = await readUnlessMissing(disk, path);
   if (bytes === null) return null;
-  await removeFile(disk, path);
   // As in Kafka, an unparsable marker counts as a clean shutdown without a broker epoch.
   const match = /^\{"version":0,"brokerEpoch":(\d{1,15})\}$/.exec(bytes.toString("utf8").trim());
   return { brokerEpoch: match === null ? null : Number(match[1]) };

@@ -505,7 +505,7 @@ describe("clean shutdown", () => {
     expect(again.previousBrokerEpoch).toBe(11);
     expect(world.disk.exists("/data/.kafka_cleanshutdown")).toBe(false);
     const calls = world.disk.calls.map(({ operation, path }) => `${operation} ${path}`);
-    expect(calls.indexOf("syncDir /data")).toBeGreaterThan(
+    expect(calls.lastIndexOf("syncDir /data")).toBeGreaterThan(
       calls.indexOf("remove /data/.kafka_cleanshutdown"),
     );
     const unclean = await managerWorld(world.disk.clone()).start();
