@@ -71,6 +71,16 @@ export class DirectoryHealth {
     else if (!HARMLESS_CODES.has(error.code)) this.#becomeOffline(directory, error);
   }
 
+  /**
+   * Records a disk error of the directory's journal. No error is confined to one log here: without
+   * checkpoints, the other logs in the journal could never be truncated, compacted or deleted.
+   */
+  journalFailed(directory: LogDirectory, error: DiskError): void {
+    if (directory.failure !== null) return;
+    if (isResourceExhausted(error)) this.#becomeFull(directory, error);
+    else this.#becomeOffline(directory, error);
+  }
+
   /** Stops probing, and resolves once no probe is running. */
   async close(): Promise<void> {
     this.#isClosed = true;

@@ -605,7 +605,7 @@ export class LogManager {
   }
 
   #startDirectory(directory: LogDirectory): void {
-    directory.onJournalFailure = (error) => this.#health.failed(directory, error);
+    directory.onJournalFailure = (error) => this.#health.journalFailed(directory, error);
     if (this.#options.remembersVanishedLogs !== true) directory.checkpoints.forgetMissing();
     this.#background.start(async () => {
       await this.#health.guard(directory, () =>
