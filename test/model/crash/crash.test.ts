@@ -125,6 +125,19 @@ describe("power loss model", () => {
     expect(facts).toEqual(["retried"]);
   });
 
+  test("after a failed fsync, only the part that is written again becomes durable", async () => {
+    const events = await recorded(async (disk) => {
+      const file = await disk.open("/file", { create: true });
+      await disk.syncDir("/");
+      await file.writev([Buffer.from("ab")], 0);
+      disk.fault = { operation: "datasync", path: /file/ };
+      await expect(file.datasync()).rejects.toThrow("EIO");
+      await file.writev([Buffer.from("a")], 0);
+      await file.datasync();
+    });
+    expect(contentsOf(imagesAfter(events), "/file")).toEqual(["a", "ab"]);
+  });
+
   test("a rename is atomic, and a lost directory entry loses the directory's contents", async () => {
     const events = await recorded(async (disk) => {
       await disk.open("/old", { create: true });
@@ -151,12 +164,19 @@ describe("crash explorer", () => {
     expect(hashes[0]).toBe(hashes[1]);
   });
 
-  test.each(["append", "group-commit"])("finds no violation in the %s workload", async (name) => {
-    const recording = await one(name, 0);
-    const found = await explore(recording, { limit: 10, maxViolations: 1, prober: proberOf(name) });
-    expect(found.violations).toEqual([]);
-    expect(found.hashes.size).toBeGreaterThan(50);
-  });
+  test.each(["append", "group-commit", "journal-checkpoint"])(
+    "finds no violation in the %s workload",
+    async (name) => {
+      const recording = await one(name, 0);
+      const found = await explore(recording, {
+        limit: 10,
+        maxViolations: 1,
+        prober: proberOf(name),
+      });
+      expect(found.violations).toEqual([]);
+      expect(found.hashes.size).toBeGreaterThan(50);
+    },
+  );
 
   test("explores every state of a short trace and of the recoveries from it", async () => {
     const prober = proberOf("short-truncate");

@@ -51,7 +51,7 @@ function failing(
  * Extends a workload with a kill and a restart. The new process finds data in the page cache that
  * never reached the disk (rule `fsync-failure-is-final`).
  */
-function killed(workload: Workload): Workload {
+export function killed(workload: Workload): Workload {
   return {
     ...workload,
     name: `${workload.name}-killed`,
@@ -88,7 +88,8 @@ async function appended(world: World, id: Parameters<World["append"]>[0]): Promi
   world.append(id);
 }
 
-async function expectStorageError(promise: Promise<void>): Promise<void> {
+/** Throws unless the promise rejects with KAFKA_STORAGE_ERROR. */
+export async function expectStorageError(promise: Promise<void>): Promise<void> {
   try {
     await promise;
   } catch (error) {

@@ -11,6 +11,7 @@ import { decodeOffsetCheckpoint } from "../../../src/storage/format/checkpoint.t
 import {
   EPOCH_CHECKPOINT,
   offsetFileName,
+  parentDirectory,
   parsePartitionDirectoryName,
   PARTITION_METADATA,
   PURGE_CHECKPOINT,
@@ -151,6 +152,17 @@ export function cleanEndViolations({ files }: Image): string[] {
           `atomic-segment-changes: ${path} does not end at a batch boundary after a clean shutdown`,
       );
   });
+}
+
+/**
+ * Checks that a clean shutdown leaves no journal. Kafka would ignore the file and change the
+ * segments, and a replay after a later crash would corrupt them.
+ */
+export function cleanJournalViolations({ files }: Image, stalePath: string | undefined): string[] {
+  return [...files.keys()]
+    .filter((path) => path.endsWith(".journal") && path !== stalePath)
+    .filter((path) => files.has(`${parentDirectory(path)}/.kafka_cleanshutdown`))
+    .map((path) => `atomic-segment-changes: ${path} was left behind by a clean shutdown`);
 }
 
 function endsWithBatch(bytes: Buffer): boolean {

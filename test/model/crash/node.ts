@@ -29,6 +29,8 @@ export interface Setup {
    * this set, the log must cope without that help.
    */
   readonly isEpochKept?: boolean;
+  /** The path of a journal file that the workload has put next to a clean shutdown marker. */
+  readonly staleJournal?: string;
 }
 
 export const NODE_ID = 1;

@@ -40,6 +40,8 @@ interface FileState {
    * durable versions.
    */
   syncCount: number;
+  /** The end positions of the writes that no successful fsync has covered yet. */
+  writeEnds: Version<number>[];
 }
 
 /** An unsynced create, rename or delete of a directory entry. */
@@ -281,6 +283,7 @@ export class PowerModel {
       bytes.copy(value, Math.max(0, position - start), Math.max(0, start - position));
       versions.push({ at, value });
     }
+    file.writeEnds.push({ at, value: end });
     const { lengths } = file;
     // A write that ends at an unsynced length dirties that length again.
     const isRepeated = end === latest(lengths) && lengths.length > 1;
@@ -303,6 +306,7 @@ export class PowerModel {
     const file = must(this.#files.get(node), "a datasync must target a file");
     file.syncCount += 1;
     const lostBefore = this.#failed.get(node) ?? 0;
+    settleWriteEnds(file, coveredEvents, lostBefore);
     settle(file.lengths, coveredEvents, lostBefore);
     for (const versions of file.pages.values()) settle(versions, coveredEvents, lostBefore);
   }
@@ -476,7 +480,7 @@ function durableFile(content: Buffer): FileState {
     content.copy(value, 0, page * PAGE_BYTES);
     pages.set(page, [{ at: -1, value }]);
   }
-  return { lengths: [{ at: -1, value: content.length }], pages, syncCount: 0 };
+  return { lengths: [{ at: -1, value: content.length }], pages, syncCount: 0, writeEnds: [] };
 }
 
 function versionsOf(file: FileState, page: number): Versions<Buffer> {
@@ -500,6 +504,20 @@ function latest<T>(versions: Versions<T>): T {
 function settle<T>(versions: Versions<T>, coveredEvents: number, lostBefore = 0): void {
   const index = versions.findLastIndex(({ at }) => at < coveredEvents);
   if (index > 0 && (versions[index]?.at ?? 0) >= lostBefore) versions.splice(0, index);
+}
+
+/**
+ * Makes the file durably long enough for the writes that an fsync covers. This matters only after a
+ * failed fsync, if just the first part of the lost data has been written again.
+ */
+function settleWriteEnds(file: FileState, coveredEvents: number, lostBefore: number): void {
+  for (const write of file.writeEnds) {
+    if (write.at < lostBefore || write.at >= coveredEvents) continue;
+    for (const [index, { at, value }] of file.lengths.entries()) {
+      if (at < write.at && value < write.value) file.lengths[index] = { at, value: write.value };
+    }
+  }
+  file.writeEnds = file.writeEnds.filter(({ at }) => at >= coveredEvents);
 }
 
 function applyTo(directories: Map<NodeId, Map<string, NodeId>>, { sets }: NameChange): void {

@@ -16,6 +16,7 @@ import {
   checkFiles,
   checkFlushedFiles,
   cleanEndViolations,
+  cleanJournalViolations,
   decodeOrNothing,
   strayViolations,
 } from "./file-invariants.ts";
@@ -125,6 +126,7 @@ export class Prober {
         ...differences(found, next.found),
         ...strayViolations(image, this.#setup.known ?? []),
         ...cleanEndViolations(image),
+        ...cleanJournalViolations(image, this.#setup.staleJournal),
         ...(await checkFlushedFiles(image, found)),
       ];
       return { ...found, violations };

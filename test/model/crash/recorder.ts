@@ -20,13 +20,15 @@ interface Name {
 }
 
 /**
- * Makes the first matching disk call fail with EIO. A failed write still writes half of its bytes.
+ * Makes the first matching disk call fail. A failed write still writes half of its bytes.
  */
 export interface FaultRule {
   readonly operation: "write" | "datasync" | "syncDir";
   readonly path: RegExp;
   /** Number of matching calls that succeed first. Defaults to 0. */
   readonly skipCount?: number;
+  /** The error code. Defaults to EIO. */
+  readonly code?: string;
 }
 
 interface PendingCall {
@@ -205,13 +207,13 @@ export class RecordingDisk implements Disk {
         const where = caller(`write ${path}`);
         this.#noteRetry("write", node, where);
         return this.#later(async () => {
-          const isFailing = this.#isFailing("write", path, node);
+          const error = this.#injectedError("write", path, node);
           const all = Buffer.concat(buffers);
-          const bytes = isFailing ? all.subarray(0, all.length / 2) : all;
+          const bytes = error === null ? all : all.subarray(0, all.length / 2);
           this.onWrite(path, bytes);
           await inner.writev([bytes], position);
           if (bytes.length > 0) this.events.push({ kind: "write", node, position, bytes, where });
-          if (isFailing) throw new DiskError("EIO", path, "write");
+          if (error !== null) throw error;
         });
       },
       truncate: (length) => {
@@ -238,9 +240,10 @@ export class RecordingDisk implements Disk {
     const syncedPath = kind === "datasync" ? path : null;
     return this.#later(() => {
       const node = find();
-      if (this.#isFailing(kind, path, node)) {
+      const error = this.#injectedError(kind, path, node);
+      if (error !== null) {
         this.events.push({ kind: "failed-sync", node, where });
-        return Promise.reject(new DiskError("EIO", path, kind));
+        return Promise.reject(error);
       }
       if (!isSuppressed) this.events.push({ kind, node, coveredEvents, where });
       if (kind === "syncDir") this.onSyncDir(path);
@@ -257,17 +260,17 @@ export class RecordingDisk implements Disk {
     this.events.push({ kind: "fact", fact: { kind: "retried", what: where() }, where });
   }
 
-  #isFailing(operation: FaultRule["operation"], path: string, node: NodeId): boolean {
-    if (this.fault?.operation !== operation || !this.fault.path.test(path)) return false;
-    const { skipCount = 0 } = this.fault;
+  #injectedError(operation: FaultRule["operation"], path: string, node: NodeId): DiskError | null {
+    if (this.fault?.operation !== operation || !this.fault.path.test(path)) return null;
+    const { skipCount = 0, code = "EIO" } = this.fault;
     if (this.#skippedCount < skipCount) {
       this.#skippedCount += 1;
-      return false;
+      return null;
     }
     this.fault = null;
     this.faultCount += 1;
     this.#failed.set(node, operation);
-    return true;
+    return new DiskError(code, path, operation);
   }
 
   #link(parent: Name, name: string, isDirectory: boolean, where: () => string): void {

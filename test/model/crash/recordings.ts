@@ -7,11 +7,17 @@ import { newestOf, PowerModel } from "./power-model.ts";
 import type { Image, TraceEvent } from "./trace.ts";
 import type { Workload } from "./workload.ts";
 import { FAULT_WORKLOADS } from "./fault-workloads.ts";
+import { JOURNAL_WORKLOADS } from "./journal-workloads.ts";
 import { LONG_WORKLOADS } from "./long-workloads.ts";
 import { SHORT_WORKLOADS } from "./short-workloads.ts";
 import { Interrupted, World } from "./world.ts";
 
-const WORKLOADS: readonly Workload[] = [...SHORT_WORKLOADS, ...FAULT_WORKLOADS, ...LONG_WORKLOADS];
+const WORKLOADS: readonly Workload[] = [
+  ...SHORT_WORKLOADS,
+  ...FAULT_WORKLOADS,
+  ...LONG_WORKLOADS,
+  ...JOURNAL_WORKLOADS,
+];
 
 /** A workload's trace, to be explored from `firstEvent` on. */
 export interface Recording {

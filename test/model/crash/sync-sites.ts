@@ -43,7 +43,21 @@ const QUORUM_SITES: ReadonlySet<string> = new Set([
  * Functions that share one fsync among several callers. Each call to them is a site that can be
  * skipped.
  */
-const SHARED: ReadonlySet<string> = new Set(["DirectorySync.sync"]);
+const SHARED: ReadonlySet<string> = new Set([
+  "DirectorySync.sync",
+  "Journal.checkpoint",
+  "Journal.evict",
+]);
+
+/** Journal checkpoints on which no crash state depends. */
+const OPTIONAL_SITES: ReadonlySet<string> = new Set([
+  // This one only bounds the size of the journal.
+  "src/storage/journal/journal.ts #checkpointInBackground checkpoint",
+  // These precede a recovery within a running process, which truncates journaled batches only if
+  // the segment has also been corrupted.
+  "src/storage/log/changes.ts recover evict",
+  "src/storage/log/log.ts open evict",
+]);
 
 /**
  * Finds every call of `datasync` and `syncDir` in src/storage and src/raft, and every call of a
@@ -70,7 +84,7 @@ export function findSyncSites(root: string): PlacedSite[] {
     forEachCall(file, (call) => {
       const declaration = declarationOf(checker, call);
       const isShared = declaration !== null && SHARED.has(nameOf(declaration));
-      const isHelped = declaration !== null && helpers.has(declaration);
+      const isHelped = declaration !== null && (helpers.has(declaration) || isWrapper(declaration));
       const isLeaf = isSync(call) && !isHelped;
       if (!isLeaf && !isShared && !isHelped) return;
       if (declaration !== null && saysNotSynced(declaration, call)) return;
@@ -79,7 +93,7 @@ export function findSyncSites(root: string): PlacedSite[] {
       const count = (counts.get(baseId) ?? 0) + 1;
       counts.set(baseId, count);
       const id = count === 1 ? baseId : `${baseId} (${count})`;
-      if (QUORUM_SITES.has(id)) return;
+      if (QUORUM_SITES.has(id) || OPTIONAL_SITES.has(id)) return;
       const range = { start: call.getStart(), end: call.getEnd() };
       sites.push({ id, isSkipped: isLeaf || isShared, path: file.fileName, line, ...range });
     });
@@ -145,6 +159,11 @@ function forEachCall(file: ts.SourceFile, visit: (call: ts.CallExpression) => vo
 
 function isSync(call: ts.CallExpression): boolean {
   return ts.isPropertyAccessExpression(call.expression) && SYNCS.has(call.expression.name.text);
+}
+
+/** Whether the declaration is a method like `Segment.datasync`, whose bookkeeping must still run. */
+function isWrapper(declaration: ts.Node): boolean {
+  return ts.isMethodDeclaration(declaration) && SYNCS.has(declaration.name.getText());
 }
 
 function calleeText({ expression }: ts.CallExpression): string {
