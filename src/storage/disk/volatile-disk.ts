@@ -73,6 +73,9 @@ export class VolatileDisk implements Disk {
       dirtyBytes: () => this.#dirtyBytes,
       onDirtyBytes: (change: number) => this.#onDirtyBytes(change),
       onDirty: () => this.#armWriteback(),
+      // Above half of the capacity, `#admit` must start the writeback.
+      hasSpareCapacity: (bytes: number) =>
+        this.#dirtyBytes + bytes <= options.capacityBytes / 2 && this.#waitingWriters.length === 0,
       admit: (write: () => void) => this.#admit(write),
     };
     this.#roots = options.directories.map(

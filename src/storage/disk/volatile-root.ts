@@ -37,6 +37,8 @@ export interface VolatileRootDependencies {
     onDirtyBytes(change: number): void;
     /** Reports that file data or a directory entry has become dirty. */
     onDirty(): void;
+    /** Whether a write of this size may bypass `admit`. */
+    hasSpareCapacity(bytes: number): boolean;
     /** Runs `write` once the cache has capacity for more dirty data. */
     admit(write: () => void): Promise<void>;
   };
@@ -295,13 +297,18 @@ export class VolatileRoot {
    * DiskError ENOSPC.
    */
   #admitBytes(path: string, bytes: number): Promise<void> | null {
-    if (this.#allowance.untilMs < this.#nowMs()) void this.#refreshAllowance();
-    // With a page cache file, the bytes are on the disk twice until that file is compacted.
-    this.#allowance.bytes -= this.#pageCacheFile === null ? bytes : 2 * bytes;
-    if (this.#allowance.bytes >= 0) return null;
+    if (this.#takeAllowance(bytes)) return null;
     return this.#refreshAllowance().then((usableBytes) => {
       if (usableBytes < bytes) throw new DiskError("ENOSPC", path, "write");
     });
+  }
+
+  /** Counts a write against the allowance. Returns false if the free space must be checked first. */
+  #takeAllowance(bytes: number): boolean {
+    if (this.#allowance.untilMs < this.#nowMs()) void this.#refreshAllowance();
+    // With a page cache file, the bytes are on the disk twice until that file is compacted.
+    this.#allowance.bytes -= this.#pageCacheFile === null ? bytes : 2 * bytes;
+    return this.#allowance.bytes >= 0;
   }
 
   async #refreshAllowance(): Promise<number> {
@@ -547,6 +554,12 @@ export class VolatileRoot {
         const admitted = this.#admitBytes(path, bytes);
         if (admitted !== null) await admitted;
         await owner.admit(() => this.#write(node, use("write"), buffers, position));
+      },
+      tryWritev: (buffers, position) => {
+        const bytes = buffers.reduce((sum, { length }) => sum + length, 0);
+        if (isClosed || !owner.hasSpareCapacity(bytes) || !this.#takeAllowance(bytes)) return false;
+        this.#write(node, file, buffers, position);
+        return true;
       },
       datasync: async () => use("datasync").flush({ kind: "sync" }),
       truncate: async (length) => {

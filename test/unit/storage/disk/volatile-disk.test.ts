@@ -50,6 +50,26 @@ describe("VolatileDisk", () => {
     expect(await textOf(volatile(), "/data/logs/a")).toBe("durable");
   });
 
+  test("writes synchronously unless the write needs writeback or a free space check", async () => {
+    const MIB = 1024 * 1024;
+    for (const [capacityBytes, usableBytes] of [
+      [MIB, 100 * MIB],
+      [Infinity, 3 * MIB],
+    ] as const) {
+      const inner = new MemoryDisk();
+      inner.statfs = () => Promise.resolve({ totalBytes: 100 * MIB, usableBytes });
+      const { volatile } = await mounted(inner, { ...OFF, capacityBytes });
+      const disk = volatile();
+      const file = await disk.open("/data/logs/a", { create: true });
+      await disk.syncDir("/data/logs");
+      await write(file, "one");
+      expect(file.tryWritev?.([Buffer.from(" two")], 3)).toBe(true);
+      expect(file.tryWritev?.([Buffer.alloc(MIB)], 7)).toBe(false);
+      expect(await textOf(disk, "/data/logs/a")).toBe("one two");
+      expect(await textOf(volatile(), "/data/logs/a")).toBe("");
+    }
+  });
+
   test("opens the new file if a rename replaces the old one during the call", async () => {
     const { inner, volatile } = await mounted();
     await write(await inner.open("/data/logs/a", { create: true }), "old");
