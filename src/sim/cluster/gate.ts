@@ -139,6 +139,7 @@ function gatedFile(file: DiskFile, later: Gate["later"]): DiskFile {
     path: file.path,
     read: (target, position) => later(file.read(target, position)),
     writev: (buffers, position) => later(file.writev(buffers, position)),
+    tryWritev: (buffers, position) => file.tryWritev?.(buffers, position) === true,
     datasync: () => later(file.datasync()),
     truncate: (length) => later(file.truncate(length)),
     size: () => later(file.size()),

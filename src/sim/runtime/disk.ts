@@ -163,9 +163,9 @@ interface ProcessDiskOptions {
 }
 
 /**
- * One process's view of a disk, on which every call takes effect after a delay. After `kill`, no
- * call settles, each write in flight is applied fully, partly or not at all, and files and locks
- * are released.
+ * One process's view of a disk, on which every asynchronous call takes effect after a delay. After
+ * `kill`, no call settles, each write in flight is applied fully, partly or not at all, and files
+ * and locks are released.
  */
 export class ProcessDisk implements Disk {
   readonly #inner: Disk;
@@ -252,6 +252,11 @@ export class ProcessDisk implements Disk {
           return inner.writev(buffers, position);
         });
       },
+      // NodeDisk writes most batches synchronously, and the others on the thread pool.
+      tryWritev: (buffers, position) =>
+        !this.#isDead &&
+        randomBelow(this.#options.random, 3) > 0 &&
+        inner.tryWritev?.(buffers, position) === true,
       // The fsync starts immediately, so that it covers no later write. Only its completion is
       // delayed.
       datasync: () => this.#alive(inner.datasync()).then((value) => this.#later(() => value)),

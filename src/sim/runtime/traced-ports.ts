@@ -100,6 +100,11 @@ function tracedFile(file: DiskFile, trace: Trace): DiskFile {
     },
     writev: (buffers, position) =>
       traceCall(trace, () => file.writev(buffers, position), "writev", path, position, ...buffers),
+    tryWritev: (buffers, position) => {
+      const isWritten = file.tryWritev?.(buffers, position) === true;
+      if (isWritten) trace.add("tryWritev", path, position, ...buffers);
+      return isWritten;
+    },
     datasync: () => traceCall(trace, () => file.datasync(), "datasync", path),
     truncate: (length) => traceCall(trace, () => file.truncate(length), "truncate", path, length),
     size: () => traceCall(trace, () => file.size(), "size", path),
