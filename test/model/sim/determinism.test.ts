@@ -70,12 +70,12 @@ describe("a simulator run", () => {
   });
 });
 
-/** Wraps a disk so that fsync of a topic's log segment reports success and does nothing. */
+/** Wraps a disk so that fsync of a topic's segment or a journal reports success and does nothing. */
 function withoutFsync(disk: Disk): Disk {
   return {
     open: async (path, options) => {
       const file = await disk.open(path, options);
-      return /\/topic-\d+-\d+\/\d+\.log$/.test(path)
+      return /\/topic-\d+-\d+\/\d+\.log$|\.journal$/.test(path)
         ? { ...file, datasync: () => Promise.resolve() }
         : file;
     },

@@ -1,4 +1,10 @@
 import { must } from "../../../base/assert.ts";
+import {
+  batchBaseOffset,
+  batchSizeBytes,
+  completeBatchesBytes,
+  isBatchCrcValid,
+} from "../../../protocol/records/batch.ts";
 import { decodeOffsetCheckpoint } from "../../../storage/format/checkpoint.ts";
 import {
   offsetOfFileName,
@@ -6,6 +12,7 @@ import {
   partitionDirectoryName,
 } from "../../../storage/format/file-names.ts";
 import { waitFor } from "../../cluster/convergence.ts";
+import { journalPaths, replayedSegments } from "../../cluster/durable-journal.ts";
 import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { SECOND_DIRECTORY } from "../../cluster/plan.ts";
@@ -23,6 +30,13 @@ interface StoredLog {
 /** The files to remove, and the offsets that are lost with them. */
 interface Removal extends Pick<Loss, "offset" | "endOffset"> {
   readonly paths: readonly string[];
+}
+
+/** The batch from which a segment file depends on the journal. */
+interface JournaledTail {
+  readonly path: string;
+  readonly position: number;
+  readonly offset: number;
 }
 
 /** Selects files of a log, or returns null if it has no such files. */
@@ -73,6 +87,8 @@ export function lostFileFaults(losses: LossChecks): Readonly<Record<string, Faul
     ...Object.fromEntries(ofLogs),
     "lost checkpoints": (schedule) =>
       whileDown(schedule, (node) => loseCheckpoints(schedule, losses, node)),
+    "lost journal": (schedule) =>
+      whileDown(schedule, (node) => loseJournals(schedule.world, losses, node)),
     "wiped data disk": (schedule) =>
       whileDown(schedule, (node) => wipeDataDisk(schedule.world, losses, node)),
   };
@@ -144,6 +160,49 @@ function loseCheckpoints(schedule: FaultSchedule, losses: LossChecks, node: Clus
   const chosen = paths.filter((path) => node.disk.durable.contentOf(path) && schedule.below(2));
   remove(world, node, chosen);
   for (const loss of all) losses.onLoss(loss);
+}
+
+/** Removes a broker's journal files, and with them the end of each log that only they hold. */
+function loseJournals(world: ClusterWorld, losses: LossChecks, node: ClusterNode): void {
+  const { durable } = node.disk;
+  const tails: (JournaledTail & Loss)[] = [];
+  for (const partition of replicasOn(world, node)) {
+    const name = partitionDirectoryName(partition.topic, partition.partitionIndex);
+    const [tail] = logDirectoriesOf(node).flatMap(
+      (each) => journaledTail(node, `${each}/${name}`) ?? [],
+    );
+    if (tail === undefined) continue;
+    const log = storedLog(world, node, partition);
+    if (log === null) return;
+    const recoveryPoint = recoveryPointOf(node, log, partition);
+    tails.push({ ...tail, node, partition, endOffset: Infinity, recoveryPoint });
+  }
+  if (tails.length === 0 || !tails.every((loss) => losses.leavesSoundCopy(loss))) return;
+  remove(
+    world,
+    node,
+    logDirectoriesOf(node).flatMap((each) => journalPaths(durable, each)),
+  );
+  for (const tail of tails) {
+    // Drop the unsynced pages that the power loss spared, so that the loss is one range of offsets.
+    durable.openNow(tail.path).truncateNow(tail.position);
+    losses.onLoss(tail);
+  }
+}
+
+/** Finds the first batch of a partition that is durable in the journal but not in its segment. */
+function journaledTail({ disk }: ClusterNode, directory: string): JournaledTail | null {
+  for (const [path, bytes] of replayedSegments(disk.durable, directory)) {
+    const stored = must(disk.durable.contentOf(path), "a listed segment must exist");
+    const end = completeBatchesBytes(bytes);
+    for (let position = 0; position < end && isBatchCrcValid(bytes, position);) {
+      const next = position + batchSizeBytes(bytes, position);
+      if (!bytes.subarray(position, next).equals(stored.subarray(position, next)))
+        return { path, position, offset: batchBaseOffset(bytes, position) };
+      position = next;
+    }
+  }
+  return null;
 }
 
 /**

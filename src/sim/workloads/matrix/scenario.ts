@@ -20,6 +20,7 @@ import {
 import { type PartitionObservation, successorOf } from "../../../lab/matrix/check-run.ts";
 import type { CellTopic } from "../../../lab/matrix/grid.ts";
 import type { RunHistory } from "../../../lab/matrix/results.ts";
+import { replayedSegments } from "../../cluster/durable-journal.ts";
 import type { MemoryDisk } from "../../runtime/memory-disk.ts";
 import { DEFAULT_CLIENT_CONFIG } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
@@ -385,8 +386,7 @@ function replicaOf(brokerId: number): Replica {
  */
 function syncedEndOffset(durable: MemoryDisk, directory: string): number {
   let endOffset = 0;
-  for (const [path, bytes] of durable.files()) {
-    if (!path.startsWith(`${directory}/`) || !path.endsWith(".log")) continue;
+  for (const bytes of replayedSegments(durable, directory).values()) {
     const end = completeBatchesBytes(bytes);
     for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
       if (!isBatchCrcValid(bytes, position)) break;

@@ -18,6 +18,7 @@ import {
   pick,
 } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
+import { journalPaths } from "../../cluster/durable-journal.ts";
 import type { GroupHistory } from "../../clients/group-history.ts";
 import { SimProducer } from "../../clients/producer.ts";
 import { FINAL_READER } from "../../clients/recorder.ts";
@@ -386,9 +387,12 @@ function groupConfig(random: Random, plan: GroupPlan): Record<string, string> {
 
 /**
  * Checks that after a clean shutdown every segment on disk consists of complete, valid batches with
- * increasing offsets (invariants `offsets-increase` and `batch-checksum-valid`).
+ * increasing offsets (invariants `offsets-increase` and `batch-checksum-valid`), and that no journal
+ * is left.
  */
-function checkSegments({ disk }: ClusterNode, result: CheckResult): void {
+function checkSegments({ disk, options }: ClusterNode, result: CheckResult): void {
+  for (const path of journalPaths(disk.durable, options.logDirectory))
+    result.report("recovery-yields-prefix", `${path} is left after a clean shutdown`);
   for (const [path, bytes] of disk.durable.files()) {
     // Stray directories and those awaiting deletion are not recovered, so they may still have torn
     // writes.
