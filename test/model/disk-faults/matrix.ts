@@ -62,7 +62,7 @@ function targetsOf(calls: readonly RecordedCall[]): Target[] {
     const path = exact
       .replace(/[a-z]-\d\.[0-9a-f]+-(delete|future)/, "*-$1")
       .replace(/\/[a-z]-\d(?=\/|$)/, "/?-?")
-      .replace(/\d{20}/, "*");
+      .replace(/\d{20}|[0-9a-f]{16}(?=\.journal)/, "*");
     const key = `${site} ${operation} ${path.replace(/^\/[ab]/, "")} ${stage}`;
     if (!targets.has(key) || path.startsWith("/b")) {
       targets.set(key, { site, operation, path, stage, boot });
@@ -125,6 +125,15 @@ export async function describeMatrix(part: number): Promise<void> {
     expect(sites.length).toBeGreaterThan(50);
     expect(sites.filter(({ id }) => !reached.has(id))).toEqual([]);
     expect([...reached].filter((id) => !known.has(id))).toEqual([]);
+  });
+
+  test("the workload has a journal to checkpoint or replay in each stage that does so", () => {
+    const removals = targets.filter(
+      ({ operation, path }) => operation === "remove" && path.endsWith(".journal"),
+    );
+    expect(removals.map(({ stage }) => stage)).toEqual(
+      expect.arrayContaining(["maintenance", "deletion", "checkpoint", "stop", "recovery"]),
+    );
   });
 
   const outcomes = new Map<string, number>();

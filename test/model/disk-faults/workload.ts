@@ -5,11 +5,13 @@ import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import { batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { buildBatch, type NewBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { batchBody, iterateRecords } from "../../../src/protocol/records/record.ts";
+import { replayedSegments } from "../../../src/sim/cluster/durable-journal.ts";
 import { CopyAbortedError } from "../../../src/storage/manager/log-copy.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment/log-config.ts";
 import { DirectoryError, type PartitionId } from "../../../src/storage/manager/log-manager.ts";
 import { repairLog } from "../../../src/storage/cleaner/log-repair.ts";
+import { whenFlushed } from "../../support/when-flushed.ts";
 import { DIRECTORIES, type StorageProcess, type Machine } from "./machine.ts";
 
 const CONFIG: LogConfig = {
@@ -31,7 +33,15 @@ const PRODUCER_ID = 7;
  * The stages of the script. The same disk call is tested in each, because its failure has different
  * consequences.
  */
-export type Stage = "first start" | "service" | "maintenance" | "stop" | "restart" | "recovery";
+export type Stage =
+  | "first start"
+  | "service"
+  | "maintenance"
+  | "deletion"
+  | "checkpoint"
+  | "stop"
+  | "restart"
+  | "recovery";
 
 /** One of the workload's partitions, with its producer state and acknowledged records. */
 interface TestPartition {
@@ -50,8 +60,8 @@ function uuid(index: number): Uuid {
 
 /**
  * A script that exercises every storage operation across three process runs: create, append, roll,
- * flush, checkpoint, truncate, compact, move and delete, then a clean restart, a power loss and
- * recovery. Any step may fail with a disk error; `afterStep` then checks the consequences.
+ * flush, journal, checkpoint, truncate, compact, move and delete, then a clean restart, a power loss
+ * and recovery. Any step may fail with a disk error; `afterStep` then checks the consequences.
  */
 export class Workload {
   readonly machine: Machine;
@@ -97,13 +107,18 @@ export class Workload {
     await this.#transactions();
     await this.#pass(5_000);
     await this.#compaction();
+    await this.fillJournals("x");
     this.stage = "maintenance";
     await this.#structure();
     await this.#repairs();
     await this.#moves();
+    await this.fillJournals("d");
     await this.#deletion();
+    await this.fillJournals("d");
+    this.stage = "checkpoint";
     await this.#pass(60_000);
-    await this.#appendAll("t");
+    this.stage = "maintenance";
+    await this.fillJournals("d");
     this.stage = "stop";
     await this.#step(() => this.stop());
     this.stage = "restart";
@@ -175,13 +190,23 @@ export class Workload {
     });
     partition.sequence += 1;
     try {
-      await this.machine.run(log.flush());
+      await this.machine.run(whenFlushed(log));
     } catch (error) {
       // The batch may or may not be stored, so start a new producer epoch instead of retrying.
       this.#beginEpoch(partition);
       throw error;
     }
     if (partition.id.topic === "t") partition.acked.set(baseOffset, value);
+  }
+
+  /** Appends to topic t and another in turn, so that their last batches are durable only in the journals. */
+  async fillJournals(topic: string): Promise<void> {
+    // A segment holds three batches. The first is fsynced with the new file, and not journaled.
+    for (const { log } of [...this.#of("t"), ...this.#of(topic)])
+      await this.#step(() => Promise.resolve(void log?.rollSegment()));
+    for (let round = 0; round < 3; round += 1) {
+      for (const each of ["t", topic]) await this.#appendAll(each);
+    }
   }
 
   async propose(): Promise<void> {
@@ -351,6 +376,7 @@ export class Workload {
 
   async #deletion(): Promise<void> {
     for (const partition of this.#of("d")) {
+      this.stage = "deletion";
       await this.#step(async () => {
         if (this.running === null) return;
         const { topic, partitionIndex } = partition.id;
@@ -358,6 +384,7 @@ export class Workload {
         await this.machine.run(this.running.manager.deleteLog(topic, partitionIndex));
         await this.machine.ticks(60);
       });
+      this.stage = "maintenance";
       const again = this.#addPartition("d", partition.id.partitionIndex, CONFIG);
       this.partitions.splice(this.partitions.indexOf(partition), 1);
       await this.#step(() => this.open(again));
@@ -372,7 +399,8 @@ export class Workload {
     this.running?.manager.finishStart();
     // Write several segments past the recovery point.
     for (let round = 0; round < 5; round += 1) await this.#appendAll("t");
-    for (const topic of ["x", "c"]) await this.#appendAll(topic);
+    await this.fillJournals("x");
+    await this.#appendAll("c");
     await this.#step(() => this.propose());
     for (const partition of this.#of("d")) await this.#step(() => this.#deleteUnsynced(partition));
     await this.#step(() => this.powerOff());
@@ -429,7 +457,10 @@ export class Workload {
         .at(-1);
       if (last === undefined) continue;
       const file = this.machine.device.openNow(last);
-      file.writeNow([torn], this.machine.device.files().get(last)?.length ?? 0);
+      file.writeNow(
+        [torn],
+        replayedSegments(this.machine.device, directory).get(last)?.length ?? 0,
+      );
       // A newer segment whose name became durable before the previous segment was complete.
       const base = String(Number(last.slice(-24, -4)) + 50).padStart(20, "0");
       this.machine.device.openNow(`${directory}/${base}.log`, { create: true }).writeNow([torn], 0);
