@@ -3,6 +3,7 @@ import { METADATA_PARTITION } from "../../../src/raft/log/metadata-log.ts";
 import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
 import { batchNextOffset, batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { DirectoryError, type LogManager } from "../../../src/storage/manager/log-manager.ts";
+import { offsetsLostWithJournal } from "./journal.ts";
 import { BROKER_EPOCH, CONFIG, type Files, Machine, PARTITIONS } from "./machine.ts";
 import { appendMore, type Observation, observe } from "./observation.ts";
 
@@ -201,9 +202,11 @@ function isHeldBack(firstUnstable: string | undefined, rejected: readonly number
 
 /**
  * Returns the offset range of the batch that contains the flipped bit, or null if the bit is not in
- * this partition's segments.
+ * this partition's segments. For a bit in the journal, it is the batches that have no other copy.
  */
 function corruptOffsets(flipped: Flip, name: string, files: Files) {
+  if (flipped.path.endsWith(".journal"))
+    return offsetsLostWithJournal(files, flip(files, flipped), name);
   if (!flipped.path.includes(`/${name}/`) || !flipped.path.endsWith(".log")) return null;
   const bytes = files.get(flipped.path) ?? Buffer.alloc(0);
   for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {

@@ -1,3 +1,4 @@
+import type { Disk } from "../../../src/base/disk.ts";
 import { SILENT_LOGGER, type Logger } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
@@ -62,9 +63,10 @@ export class Machine {
     return copy;
   }
 
-  async openLogs(): Promise<LogManager> {
+  async openLogs(disk: Disk = this.disk): Promise<LogManager> {
     const options = { logDirs: [LOG_DIR], nodeId: NODE_ID, clusterId: null };
-    const logs = await LogManager.open(this, options);
+    const { clock, timers, random, logger } = this;
+    const logs = await LogManager.open({ disk, clock, timers, random, logger }, options);
     logs.setReplicaRoleSource(() => "leader");
     return logs;
   }

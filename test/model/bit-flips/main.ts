@@ -4,9 +4,9 @@ import { run } from "./run.ts";
 /**
  * Usage: npm run test:model:bit-flips -- [--flips N] [--seed S] [--only K]
  *
- * Flips one bit at a time in a cleanly closed log directory and starts the storage layer on it.
- * Everything that a client can read must be unchanged or rejected. `--only K` reruns flip K of the
- * seed.
+ * Flips one bit at a time in a cleanly closed log directory, or in the journal of a crashed one, and
+ * starts the storage layer on it. Everything that a client can read must be unchanged or rejected.
+ * `--only K` reruns flip K of the seed.
  */
 const { values } = parseArgs({
   options: {

@@ -1,5 +1,7 @@
+import { must } from "../../../src/base/assert.ts";
 import { randomBelow, SeededRandom } from "../../../src/base/random.ts";
-import { check, type Flip, type Outcome, start } from "./check.ts";
+import { check, type Flip, type Outcome, type Start, start } from "./check.ts";
+import { crashedDirectories } from "./journal.ts";
 import { closedDirectory, type Files } from "./machine.ts";
 import { harmlessReason, kindOf } from "./kinds.ts";
 
@@ -31,22 +33,31 @@ export async function run(options: {
   const startedMs = performance.now();
   const closed = await closedDirectory();
   const killed = new Map([...closed].filter(([path]) => !path.endsWith(".kafka_cleanshutdown")));
-  const expected = { closed: await start(closed), killed: await start(killed) };
-  const byKind = pathsByKind(closed, options.kinds);
+  const crashed = await crashedDirectories(closed);
+  const journals = new Map([
+    ["journal after kill -9", crashed.killed],
+    ["journal after power loss", crashed.poweredOff],
+  ]);
+  const expected = new Map<Files, Start>();
+  for (const files of [closed, killed, ...journals.values()])
+    expected.set(files, await start(files));
+  const byKind = pathsByKind(closed);
+  for (const kind of journals.keys()) byKind.set(kind, [crashed.journalPath]);
   const counts = new Map<string, number>();
   const violations: string[] = [];
   const random = new SeededRandom(options.seed);
-  const kinds = [...byKind.keys()];
+  const kinds = options.kinds ?? [...byKind.keys()];
   for (let index = 0; index < options.flips; index += 1) {
     const kind = kinds[index % kinds.length] ?? "";
-    const flipped = choose(closed, byKind.get(kind) ?? [], random);
     const isKilled = index % UNCLEAN_EVERY === 0 && kind !== "clean shutdown marker";
+    const files = journals.get(kind) ?? (isKilled ? killed : closed);
+    const flipped = choose(files, byKind.get(kind) ?? [], random);
     if (options.only !== undefined && options.only !== null && options.only !== index) continue;
     try {
       const outcome = await inTime(
         check(
-          isKilled ? killed : closed,
-          isKilled ? expected.killed : expected.closed,
+          files,
+          must(expected.get(files), "each directory must have been started intact"),
           flipped,
           index % RESTART_EVERY === 0,
         ),
@@ -60,7 +71,7 @@ export async function run(options: {
     } catch (error) {
       const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
       const location = `${flipped.path} byte ${flipped.bit >> 3} bit ${flipped.bit & 7}`;
-      violations.push(`#${index} ${isKilled ? "(killed) " : ""}${location}: ${text}`);
+      violations.push(`#${index} ${files === killed ? "(killed) " : ""}${location}: ${text}`);
       count(counts, `${kind}|violation`);
     }
   }
@@ -68,11 +79,11 @@ export async function run(options: {
   return { violations, table: formatTable(kinds, counts), seconds };
 }
 
-function pathsByKind(files: Files, only?: readonly string[]): Map<string, string[]> {
+function pathsByKind(files: Files): Map<string, string[]> {
   const byKind = new Map<string, string[]>();
   for (const [path, content] of files) {
     const kind = kindOf(path);
-    if (content.length === 0 || (only !== undefined && !only.includes(kind))) continue;
+    if (content.length === 0) continue;
     byKind.set(kind, [...(byKind.get(kind) ?? []), path]);
   }
   return byKind;
