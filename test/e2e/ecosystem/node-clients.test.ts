@@ -19,7 +19,8 @@ let newestNode: string;
 beforeAll(async () => {
   await outputOf("bash", [`${FOLDER}/install.sh`]);
   newestNode = join((await outputOf("bash", ["test/e2e/install-newest-node.sh"])).trim(), "node");
-  cluster = await startCluster(WAIT);
+  // `storedCodecs` reads segment files, which lag behind under the emulated page cache.
+  cluster = await startCluster({ ...WAIT, config: { "holdfast.disk.page.cache": "os" } });
 });
 
 afterAll(() => cluster.close());

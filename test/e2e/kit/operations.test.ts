@@ -306,7 +306,7 @@ describe("disk and clock", () => {
     await sendOnce(node, "disk", "a");
     const slow = await node.injectDiskFault({
       fault: { kind: "delay", ms: 1 },
-      operation: "datasync",
+      operation: "writev",
       path: "disk-0/*.log",
       times: 1,
     });

@@ -136,7 +136,11 @@ export class Pipeline implements AsyncDisposable {
 
   async readTransactionLog(): Promise<Transition[]> {
     const coordinator = await this.cluster.leaderOf(TRANSACTION_STATE_TOPIC, 0, WAIT);
-    return readTransactionLog(`${coordinator.dataDir}/${TRANSACTION_STATE_TOPIC}-0`);
+    // While the node runs, its newest records may be only in the journal and the emulated page cache.
+    await coordinator.stop();
+    const log = readTransactionLog(`${coordinator.dataDir}/${TRANSACTION_STATE_TOPIC}-0`);
+    await coordinator.start(WAIT);
+    return log;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
