@@ -79,7 +79,11 @@ function findHoleAtStart(options: LogOptions, { segmentBases, epochs }: SegmentE
   const [endOffset = 0] = segmentBases;
   if (replicaRole === "sole" || endOffset <= logStartOffset) return [];
   // The placeholder may start below the log start offset, which can lie inside a batch.
-  const offset = firstEpochOffset(options, epochs, endOffset);
+  let offset = firstEpochOffset(options, epochs, endOffset);
+  // A replica that fetched a compacted log has its first epoch at the first batch that was left. A
+  // placeholder there would advance the log start offset.
+  if (options.config.cleanupPolicy.compacts && offset < endOffset)
+    offset = Math.min(offset, Math.max(logStartOffset, endOffset - MAX_RELATIVE_OFFSET));
   return offset < endOffset ? [{ offset, endOffset }] : [];
 }
 

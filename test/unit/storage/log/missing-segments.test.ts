@@ -241,3 +241,10 @@ describe("an offset gap in a compacted log", () => {
     }
   });
 });
+
+test("a compacted log keeps its start offset if the first missing batch was above it", async () => {
+  const { open, disk } = await logWithout(0);
+  disk.put(EPOCHS, encodeEpochCheckpoint([{ epoch: CLIENT.leaderEpoch, startOffset: 2 }]));
+  const log = await open(COMPACTED, CLEAN);
+  expect([log.logStartOffset, holesOf(log)]).toEqual([0, [[0, 4]]]);
+});
