@@ -249,6 +249,7 @@ export class ProducerState {
    * calls.
    */
   firstUnstableOffset(highWatermark: number): number | null {
+    if (this.#open.size === 0 && this.#unreplicated.length === 0) return null;
     this.removeCompletedBelow(highWatermark);
     let first = firstKey(this.#open) ?? Infinity;
     for (const { firstOffset } of this.#unreplicated) first = Math.min(first, firstOffset);
@@ -257,6 +258,7 @@ export class ProducerState {
 
   /** Drops the completed transactions whose markers are below the high watermark. */
   removeCompletedBelow(highWatermark: number): void {
+    if (this.#unreplicated.length === 0) return;
     const keptIndex = this.#unreplicated.findIndex(({ lastOffset }) => lastOffset >= highWatermark);
     this.#unreplicated = keptIndex === -1 ? [] : this.#unreplicated.slice(keptIndex);
   }
@@ -458,15 +460,12 @@ function findDuplicate(
   baseSequence: number,
   lastSequence: number,
 ): DuplicateBatch | undefined {
-  const found = producer.batches.find(
-    (batch) => batch.lastSequence === lastSequence && firstSequence(batch) === baseSequence,
-  );
-  if (found === undefined) return undefined;
-  return {
-    baseOffset: found.lastOffset - found.offsetDelta,
-    lastOffset: found.lastOffset,
-    timestampMs: found.timestampMs,
-  };
+  for (const batch of producer.batches) {
+    if (batch.lastSequence !== lastSequence || firstSequence(batch) !== baseSequence) continue;
+    const { lastOffset, offsetDelta, timestampMs } = batch;
+    return { baseOffset: lastOffset - offsetDelta, lastOffset, timestampMs };
+  }
+  return undefined;
 }
 
 function firstSequence(batch: StoredBatch): number {

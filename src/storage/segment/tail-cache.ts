@@ -19,6 +19,8 @@ const SLAB_GROWTH = 1 / 8;
 /** The share of the capacity that may wait in free slabs for a log that needs their size. */
 const MAX_FREE_SHARE = 1 / 16;
 
+const RECENT_BATCH_COUNT = 4;
+
 const NO_BYTES = Buffer.alloc(0);
 
 /** Max size of the idle read buffers kept for reuse. */
@@ -38,6 +40,9 @@ interface Slab {
   readonly tail: LogTail;
   readonly bytes: Buffer;
   readonly baseOffset: number;
+  /** The last entries of `endOffsets` and `endPositions`, which every append needs. */
+  endOffset: number;
+  usedBytes: number;
   /** The offset after each batch, ascending. `endPositions` holds the matching byte positions. */
   readonly endOffsets: number[];
   readonly endPositions: number[];
@@ -109,6 +114,8 @@ export class TailCache {
       tail,
       bytes,
       baseOffset,
+      endOffset: baseOffset,
+      usedBytes: 0,
       endOffsets: [],
       endPositions: [],
       readerCount: 0,
@@ -258,9 +265,11 @@ export class LogTail {
   add(batch: Buffer, endOffset: number): Buffer {
     const slab = this.#slabFor(batch);
     if (slab === null) return Buffer.from(batch);
-    const position = slab.endPositions.at(-1) ?? 0;
+    const position = slab.usedBytes;
     const end = position + batch.length;
     slab.bytes.set(batch, position);
+    slab.endOffset = endOffset;
+    slab.usedBytes = end;
     slab.endOffsets.push(endOffset);
     slab.endPositions.push(end);
     return slab.bytes.subarray(position, end);
@@ -277,7 +286,7 @@ export class LogTail {
     if (offset < this.#validFrom) return null;
     let index = this.#slabs.findLastIndex(({ baseOffset }) => baseOffset <= offset);
     const first = this.#slabs[index];
-    if (first === undefined || endOffsetOf(first) <= offset) return null;
+    if (first === undefined || first.endOffset <= offset) return null;
     const found = readSlab(first, options);
     if (found.records.length === 0) return found;
     const parts = [found.records];
@@ -314,12 +323,12 @@ export class LogTail {
   /** Stops serving batches below `offset`, because compaction or repair has rewritten them. */
   invalidateBelow(offset: number): void {
     this.#validFrom = Math.max(this.#validFrom, offset);
-    while ((this.#slabs[0]?.endOffsets.at(-1) ?? Infinity) <= offset) this.#evict(0);
+    while ((this.#slabs[0]?.endOffset ?? Infinity) <= offset) this.#evict(0);
   }
 
   /** Evicts one of this tail's slabs, unless it has readers or is still being written to the file. */
   maybeEvict(slab: Slab): boolean {
-    if (slab.readerCount > 0 || endOffsetOf(slab) > this.#writtenEndOffset()) return false;
+    if (slab.readerCount > 0 || slab.endOffset > this.#writtenEndOffset()) return false;
     this.#evict(this.#slabs.indexOf(slab));
     return true;
   }
@@ -334,7 +343,7 @@ export class LogTail {
   #evict(index: number): void {
     const [slab] = this.#slabs.splice(index, 1);
     if (slab === undefined) return;
-    this.#cache.evict(slab, endOffsetOf(slab) <= this.#writtenEndOffset());
+    this.#cache.evict(slab, slab.endOffset <= this.#writtenEndOffset());
     this.#heldBytes -= slab.bytes.length;
   }
 
@@ -342,10 +351,8 @@ export class LogTail {
   #slabFor(batch: Buffer): Slab | null {
     const baseOffset = batchBaseOffset(batch);
     const last = this.#slabs.at(-1);
-    if (last !== undefined && endOffsetOf(last) === baseOffset) {
-      const position = last.endPositions.at(-1) ?? 0;
-      if (last.bytes.length - position >= batch.length) return last;
-    }
+    if (last?.endOffset === baseOffset && last.usedBytes + batch.length <= last.bytes.length)
+      return last;
     const minBytes = Math.max(batch.length, Math.min(this.#heldBytes * SLAB_GROWTH, SLAB_BYTES));
     const slab = this.#cache.allocate(this, baseOffset, minBytes);
     if (slab === null) return null;
@@ -371,14 +378,12 @@ function readSlab(
   };
 }
 
-function endOffsetOf(slab: Slab): number {
-  return slab.endOffsets.at(-1) ?? slab.baseOffset;
-}
-
 /** Counts the values in a sorted array that are at or below `limit`. */
 function countUpTo(ascending: readonly number[], limit: number): number {
-  let low = 0;
   let high = ascending.length;
+  // Most reads are for the newest batches, so look there first.
+  const recent = Math.max(0, high - RECENT_BATCH_COUNT);
+  let low = (ascending[recent] ?? Infinity) <= limit ? recent : 0;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((ascending[middle] ?? Infinity) <= limit) low = middle + 1;
