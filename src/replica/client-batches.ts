@@ -1,10 +1,11 @@
-import { type Clock, nextPoll } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import type { CompressionType, Offload } from "../base/offload.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { batchCompression, stampMaxTimestamp, withBody } from "../protocol/records/batch.ts";
 import { batchBody } from "../protocol/records/record.ts";
 import { type RecordRules, validateRecords } from "../protocol/records/validate-records.ts";
 import { Limiter } from "../base/limiter.ts";
+import { TickBudget } from "../base/time-slice.ts";
 import type { LogConfig } from "../storage/segment/log-config.ts";
 
 /**
@@ -26,11 +27,13 @@ const MAX_CONCURRENT_DECOMPRESSIONS = 4;
 export class ClientBatches {
   readonly #clock: Clock;
   readonly #offload: Offload;
+  readonly #budget: TickBudget;
   readonly #decompressions = new Limiter(MAX_CONCURRENT_DECOMPRESSIONS);
 
   constructor(dependencies: { readonly clock: Clock; readonly offload: Offload }) {
     this.#clock = dependencies.clock;
     this.#offload = dependencies.offload;
+    this.#budget = new TickBudget(dependencies.clock);
   }
 
   /**
@@ -57,7 +60,7 @@ export class ClientBatches {
     to: CompressionType,
   ): Promise<Buffer> {
     // Yield to the event loop: queued batches run back to back, and each may take milliseconds.
-    await nextPoll(this.#clock);
+    while (this.#budget.isOver) await this.#budget.next();
     const { type: from, body: compressed } = batchBody(batch, 0);
     const body = from === "none" ? compressed : await this.#decompress(from, compressed);
     const validated = this.#validate(batch, body, config);

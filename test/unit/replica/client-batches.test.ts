@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import type { CompressionType, Offload } from "../../../src/base/offload.ts";
+import { SLICE_MS } from "../../../src/base/time-slice.ts";
 import {
   BATCH_OVERHEAD,
   batchCompression,
@@ -189,12 +190,17 @@ describe("ClientBatches with recompression", () => {
     }
   });
 
-  test("yields to the event loop before decompressing", async () => {
+  test("decompresses any number of batches in one tick, until its time budget is spent", async () => {
+    const ownClock = new ManualClock();
+    const batches = new ClientBatches({ clock: ownClock, offload: offload() });
+    const decompress = async () => await batches.prepare(sent("lz4"), LOG_CONFIG);
     const order: string[] = [];
     setImmediate(() => order.push("event loop tick"));
-    await prepare(sent("gzip"), { compressionType: "lz4" });
-    order.push("decompressed");
-    expect(order).toEqual(["event loop tick", "decompressed"]);
+    await Promise.all(Array.from({ length: 100 }, decompress));
+    order.push("within the budget");
+    ownClock.advanceSync(SLICE_MS);
+    await decompress();
+    expect(order).toEqual(["within the budget", "event loop tick"]);
   });
 });
 
