@@ -36,10 +36,13 @@ export interface VerificationStats {
 
 type Response = Awaited<ReturnType<TransactionPeer["addPartitionsToTxn"]>>;
 
+/** Returns the coordinator's result for one of the writes in a request. */
+type Results = (write: TransactionalWrite) => ErrorName;
+
 /** The writes of one transaction that go to the coordinator in one request. */
 interface OpenRequest {
   readonly partitionsByTopic: Map<string, Set<number>>;
-  readonly response: Promise<Response>;
+  readonly results: Promise<Results>;
 }
 
 /** Coordinator errors that a producer does not expect from a write, and what it gets instead. */
@@ -101,10 +104,11 @@ export class TransactionVerifier {
     if (isOpen) return guard;
     const { clock } = this.#dependencies;
     const startMs = clock.nowMs();
-    const result = this.#knowsOnlyOldCoordinator(partition, write)
-      ? Promise.resolve<ErrorName>("COORDINATOR_NOT_AVAILABLE")
+    const results = this.#knowsOnlyOldCoordinator(partition, write)
+      ? Promise.resolve<Results>(() => "COORDINATOR_NOT_AVAILABLE")
       : this.#request(write);
-    return result.then((error) => {
+    return results.then((resultOf) => {
+      const error = resultOf(write);
       this.stats.count += 1;
       this.stats.totalTimeMs += clock.nowMs() - startMs;
       if (error === "NONE") return guard;
@@ -125,8 +129,8 @@ export class TransactionVerifier {
     return known !== null && known.leaderEpoch < coordinatorEpoch;
   }
 
-  /** Returns the coordinator's result for one write. The partitions of a Produce share a request. */
-  async #request(write: TransactionalWrite): Promise<ErrorName> {
+  /** Sends a write to the coordinator. The partitions of a Produce share a request. */
+  #request(write: TransactionalWrite): Promise<Results> {
     const { transactionalId, producerId, producerEpoch, addsPartition, topic } = write;
     const key = `${producerId}/${producerEpoch}/${addsPartition}/${transactionalId}`;
     let request = this.#openRequests.get(key);
@@ -136,17 +140,12 @@ export class TransactionVerifier {
         this.#openRequests.delete(key);
         return this.#send(write, partitionsByTopic);
       });
-      request = { partitionsByTopic, response };
+      request = { partitionsByTopic, results: response.then(resultsOf, resultsOfFailure) };
       this.#openRequests.set(key, request);
     }
     const partitions = request.partitionsByTopic.get(topic) ?? new Set();
     request.partitionsByTopic.set(topic, partitions.add(write.partitionIndex));
-    try {
-      return resultOf(await request.response, write);
-    } catch (error) {
-      if (error instanceof KafkaError) return error.errorName;
-      throw error;
-    }
+    return request.results;
   }
 
   #send(
@@ -180,14 +179,22 @@ export function transactionCoordinatorOf(
   return partition === undefined || partition.leader === NO_LEADER ? null : partition;
 }
 
-function resultOf(
-  { errorCode = 0, resultsByTransaction }: Response,
-  { topic, partitionIndex }: TransactionalWrite,
-): ErrorName {
-  if (errorCode !== 0) return errorName(errorCode);
-  const result = resultsByTransaction[0]?.topicResults
-    .find(({ name }) => name === topic)
-    ?.resultsByPartition.find((each) => each.partitionIndex === partitionIndex);
-  // A partition that the response leaves out has not been verified.
-  return result === undefined ? "NETWORK_EXCEPTION" : errorName(result.partitionErrorCode);
+function resultsOf({ errorCode = 0, resultsByTransaction }: Response): Results {
+  if (errorCode !== 0) return () => errorName(errorCode);
+  const codes = new Map<string, number>();
+  for (const { name, resultsByPartition } of resultsByTransaction[0]?.topicResults ?? []) {
+    for (const { partitionIndex, partitionErrorCode } of resultsByPartition) {
+      codes.set(`${name}-${partitionIndex}`, partitionErrorCode);
+    }
+  }
+  return ({ topic, partitionIndex }) => {
+    const code = codes.get(`${topic}-${partitionIndex}`);
+    // A partition that the response leaves out has not been verified.
+    return code === undefined ? "NETWORK_EXCEPTION" : errorName(code);
+  };
+}
+
+function resultsOfFailure(error: unknown): Results {
+  if (error instanceof KafkaError) return () => error.errorName;
+  throw error;
 }
