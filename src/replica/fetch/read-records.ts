@@ -30,13 +30,14 @@ export interface ConsumerRead extends LogReadResult {
  * the read needs more than the tail cache.
  */
 export function readCached(
-  log: Pick<PartitionLog, "readCached">,
+  log: Pick<PartitionLog, "readCached" | "mayHaveAbortFrom">,
   options: LogReadOptions,
   isReadCommitted: boolean,
 ): ConsumerRead | null {
   const found = log.readCached(options);
   if (found === null) return null;
-  const needsAborted = isReadCommitted && hasTransactionalBatch(found.records);
+  const needsAborted =
+    isReadCommitted && hasTransactionalBatch(found.records) && log.mayHaveAbortFrom(options.offset);
   if (!needsAborted && !hasEmptyBatch(found.records)) return found;
   found.release?.();
   return null;

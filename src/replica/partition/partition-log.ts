@@ -24,6 +24,7 @@ export type PartitionLog = Pick<
   | "leaderEpochAt"
   | "logEndOffset"
   | "logStartOffset"
+  | "mayHaveAbortFrom"
   | "mayHaveForgottenProducer"
   | "maxSafeEndOffset"
   | "producerEntries"

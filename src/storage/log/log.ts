@@ -449,6 +449,12 @@ export class Log {
     return await this.#reads.abortedTransactions(startOffset, endOffset);
   }
 
+  /** Whether `abortedTransactions` may find any from `startOffset` on. Performs no I/O. */
+  mayHaveAbortFrom(startOffset: number): boolean {
+    const { active } = this.segments;
+    return startOffset < active.baseOffset || active.mayHaveAbortFrom(startOffset);
+  }
+
   /** The largest producer id that the log's producer state has seen since it was loaded, or -1. */
   get maxProducerId(): number {
     return this.#state.producers.maxProducerId;

@@ -509,6 +509,13 @@ export class Segment implements Unloadable {
     return this.#isTxnIndexVerified;
   }
 
+  /** Whether the segment may have an abort marker at or after `offset`. Performs no I/O. */
+  mayHaveAbortFrom(offset: number): boolean {
+    if (!this.#isTxnIndexVerified || this.corruptRanges.all.length > 0) return true;
+    const { entries } = must(this.#txns, "the transaction index must be loaded");
+    return (entries.at(-1)?.lastOffset ?? -1) >= offset;
+  }
+
   /**
    * Returns the transactions whose abort marker is in this segment. The first call scans a segment
    * that an earlier process or the cleaner has written. Throws DiskError.

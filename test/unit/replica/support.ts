@@ -231,6 +231,10 @@ export class FakeLog implements PartitionLog {
     return this.unstableOffset;
   }
 
+  mayHaveAbortFrom(startOffset: number): boolean {
+    return this.aborted.some(({ lastOffset }) => lastOffset >= startOffset);
+  }
+
   async abortedTransactions(startOffset: number, endOffset: number) {
     await Promise.resolve();
     return this.aborted.filter(

@@ -498,6 +498,17 @@ describe("read_committed", () => {
     expect(errorName((await leader.fetchCommitted(0)).errorCode)).toBe("OFFSET_OUT_OF_RANGE");
   });
 
+  test("needs no lookup of aborted transactions past the active segment's last abort", async () => {
+    const leader = await lead({ segmentMs: Infinity });
+    const log = leader.running.logs.log("t", 0)!;
+    await leader.produceVerified();
+    expect(log.mayHaveAbortFrom(0)).toBe(false);
+    await leader.writeMarker({ isCommit: false });
+    expect([0, 1, 2].map((offset) => log.mayHaveAbortFrom(offset))).toEqual([true, true, false]);
+    log.rollSegment();
+    expect([0, 1, 2].map((offset) => log.mayHaveAbortFrom(offset))).toEqual([true, true, false]);
+  });
+
   test("withholds only the transaction whose marker is corrupt", async () => {
     const disk = new HeldDisk();
     const before = await lead({ segmentMs: Infinity }, disk);
@@ -521,6 +532,7 @@ describe("read_committed", () => {
       return await stateOf(readWithAborted(leader.partition.log, options));
     };
     expect([await read(0), await read(1)]).toEqual(["resolved", "CORRUPT_MESSAGE"]);
+    expect(leader.partition.log.mayHaveAbortFrom(1)).toBe(true);
   });
 
   test("keeps an open transaction through producer expiry and a restart", async () => {
