@@ -51,6 +51,11 @@ export class AckQueue {
   /** Settles, successfully, all waiters at or below `endOffset`. */
   release(endOffset: number): void {
     if (!this.isDue(endOffset)) return;
+    // The usual case with many partitions. `splice` would allocate an array for it.
+    if (this.#waiters.length === 1) {
+      this.#waiters.pop()?.settle(null);
+      return;
+    }
     const released = this.#waiters.splice(0, this.#countUpTo(endOffset));
     for (const waiter of released) waiter.settle(null);
   }

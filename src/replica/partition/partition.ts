@@ -325,21 +325,22 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Appends the batch that `prepare` returns, which may need asynchronous validation or
+   * Appends what `prepare` makes of a batch, which may need asynchronous validation or
    * recompression. Batches are appended in call order, and synchronously if there is nothing to
    * wait for. Throws (or rejects with) the errors of `append` and `prepare`.
    */
   appendPrepared(
-    prepare: (config: LogConfig) => Buffer | Promise<Buffer>,
+    batch: Buffer,
+    prepare: (batch: Buffer, config: LogConfig) => Buffer | Promise<Buffer>,
     options: AppendOptions,
   ): LogAppendResult | Promise<LogAppendResult> {
     this.#checkAppendable(options);
     if (this.#appendQueue.depth > 0) {
       return this.#appendQueue.run(async () =>
-        this.append(await prepare(this.#config.log), options),
+        this.append(await prepare(batch, this.#config.log), options),
       );
     }
-    const prepared = prepare(this.#config.log);
+    const prepared = prepare(batch, this.#config.log);
     if (!(prepared instanceof Promise)) return this.append(prepared, options);
     // `append` checks leadership again once the batch is ready.
     return this.#appendQueue.run(async () => this.append(await prepared, options));

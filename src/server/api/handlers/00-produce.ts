@@ -22,7 +22,7 @@ import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
 import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import type { Traffic } from "../../../replica/partition/traffic.ts";
-import type { LogAppendResult, LogConfig } from "../../../storage/log/log.ts";
+import type { LogAppendResult } from "../../../storage/log/log.ts";
 import {
   CLOSE_CONNECTION,
   handlerFor,
@@ -165,7 +165,7 @@ function addLeaderHints(
 /** The state of one Produce request: its appends and the acknowledgements it waits for. */
 class ProduceAppend {
   readonly #replicas: ReplicaManager;
-  readonly #clientBatches: ClientBatches;
+  readonly #prepare: ClientBatches["prepare"];
   readonly #verifier: ProduceDependencies["verifier"];
   readonly #request: ProduceRequest;
   readonly #context: RequestContext;
@@ -185,7 +185,7 @@ class ProduceAppend {
     context: RequestContext,
   ) {
     this.#replicas = dependencies.replicas;
-    this.#clientBatches = dependencies.clientBatches;
+    this.#prepare = (batch, config) => dependencies.clientBatches.prepare(batch, config);
     this.#verifier = dependencies.verifier;
     this.#request = request;
     this.#context = context;
@@ -275,20 +275,26 @@ class ProduceAppend {
       found = partition;
       partition.traffic.produceRequests += 1;
       const result = this.#append(partition, request.records);
-      if (result instanceof Promise) {
-        this.#appending.push(
-          result.then(
-            (appended) => this.#appended(response, partition, appended),
-            (error: unknown) => this.#reject(response, toKafkaError(error), partition, request),
-          ),
-        );
-      } else {
-        this.#appended(response, partition, result);
-      }
+      if (result instanceof Promise) this.#awaitAppend(result, response, partition, request);
+      else this.#appended(response, partition, result);
     } catch (error) {
       this.#reject(response, toKafkaError(error), found, request);
     }
     return response;
+  }
+
+  #awaitAppend(
+    result: Promise<LogAppendResult>,
+    response: PartitionResponse,
+    partition: Partition,
+    request: PartitionRequest,
+  ): void {
+    this.#appending.push(
+      result.then(
+        (appended) => this.#appended(response, partition, appended),
+        (error: unknown) => this.#reject(response, toKafkaError(error), partition, request),
+      ),
+    );
   }
 
   #find(topic: HostedTopic | undefined, request: PartitionRequest, isById: boolean): Partition {
@@ -303,16 +309,21 @@ class ProduceAppend {
     records: Buffer | null,
   ): LogAppendResult | Promise<LogAppendResult> {
     const requiredAcks = requiredAcksOf(this.#request.acks);
-    validateClientBatch(records, { maxMessageBytes: partition.maxMessageBytes });
+    validateClientBatch(records, partition);
     this.#checkBatch(records);
-    const prepare = (config: LogConfig) => this.#clientBatches.prepare(records, config);
-    if (!isTransactional(records)) {
-      return partition.appendPrepared(prepare, { requiredAcks, origin: "client" });
-    }
+    if (isTransactional(records)) return this.#appendVerified(partition, records, requiredAcks);
+    return partition.appendPrepared(records, this.#prepare, { requiredAcks, origin: "client" });
+  }
+
+  #appendVerified(
+    partition: Partition,
+    records: Buffer,
+    requiredAcks: RequiredAcks,
+  ): LogAppendResult | Promise<LogAppendResult> {
     const write = this.#transactionalWrite(partition, records);
     const restartsSequence = write.addsPartition;
     return this.#verifier.appendVerified(partition, write, (guard) =>
-      partition.appendPrepared(prepare, {
+      partition.appendPrepared(records, this.#prepare, {
         requiredAcks,
         origin: "client",
         guard,

@@ -259,10 +259,10 @@ describe("Partition.appendPrepared", () => {
     const { log, partition } = lead();
     const [first, second] = [later(), later()];
     const results = [
-      partition.appendPrepared(first.prepare, CLIENT_ONE),
-      partition.appendPrepared(() => batch(2), CLIENT_ONE),
-      partition.appendPrepared(second.prepare, CLIENT_ALL),
-      partition.appendPrepared(() => batch(4), CLIENT_ALL),
+      partition.appendPrepared(batch(), first.prepare, CLIENT_ONE),
+      partition.appendPrepared(batch(), () => batch(2), CLIENT_ONE),
+      partition.appendPrepared(batch(), second.prepare, CLIENT_ALL),
+      partition.appendPrepared(batch(), () => batch(4), CLIENT_ALL),
     ].map(async (result) => await result);
     second.ready(batch(3));
     await settle();
@@ -274,17 +274,20 @@ describe("Partition.appendPrepared", () => {
 
   test("appends synchronously when no earlier batch is waiting", () => {
     const { log, partition } = lead();
-    expect(partition.appendPrepared(() => batch(2), CLIENT_ONE)).toMatchObject({ baseOffset: 0 });
+    expect(partition.appendPrepared(batch(), () => batch(2), CLIENT_ONE)).toMatchObject({
+      baseOffset: 0,
+    });
     expect(log.batches).toHaveLength(1);
   });
 
   test("continues with later batches after one is rejected", async () => {
     const { partition } = lead();
     const rejected = partition.appendPrepared(
+      batch(),
       () => Promise.reject(new KafkaError("INVALID_RECORD")),
       CLIENT_ONE,
     );
-    const next = partition.appendPrepared(() => batch(1), CLIENT_ONE);
+    const next = partition.appendPrepared(batch(), () => batch(1), CLIENT_ONE);
     await expect(rejected).rejects.toMatchObject({ errorName: "INVALID_RECORD" });
     expect(await next).toMatchObject({ baseOffset: 0 });
   });
@@ -294,8 +297,8 @@ describe("Partition.appendPrepared", () => {
     const options = { producerId: 9, producerEpoch: 0, baseSequence: 0 };
     const first = later();
     const results = [
-      partition.appendPrepared(first.prepare, CLIENT_ALL),
-      partition.appendPrepared(() => batch(2, options), CLIENT_ALL),
+      partition.appendPrepared(batch(), first.prepare, CLIENT_ALL),
+      partition.appendPrepared(batch(), () => batch(2, options), CLIENT_ALL),
     ].map(async (result) => await result);
     first.ready(batch(2, options));
     expect(await Promise.all(results)).toMatchObject([
@@ -312,8 +315,8 @@ describe("Partition.appendPrepared", () => {
     const world = lead();
     const first = later();
     const results = [
-      world.partition.appendPrepared(first.prepare, CLIENT_ALL),
-      world.partition.appendPrepared(() => batch(1), CLIENT_ALL),
+      world.partition.appendPrepared(batch(), first.prepare, CLIENT_ALL),
+      world.partition.appendPrepared(batch(), () => batch(1), CLIENT_ALL),
     ];
     end(world);
     first.ready(batch(1));
@@ -324,7 +327,7 @@ describe("Partition.appendPrepared", () => {
   test("does not prepare a batch that cannot be appended", () => {
     const { partition } = lead({ replicas: [1, 2], minInsyncReplicas: 2 });
     const prepare = vi.fn(() => batch(1));
-    expect(() => partition.appendPrepared(prepare, CLIENT_ALL)).toThrow(
+    expect(() => partition.appendPrepared(batch(), prepare, CLIENT_ALL)).toThrow(
       expect.objectContaining({ errorName: "NOT_ENOUGH_REPLICAS" }),
     );
     expect(prepare).not.toHaveBeenCalled();
@@ -335,8 +338,8 @@ describe("Partition.appendPrepared", () => {
     const prepare = vi.fn(() => batch(1));
     const log = { ...LOG_CONFIG, compressionType: "gzip" } as const;
     partition.updateConfig({ ...PARTITION_CONFIG, log });
-    void partition.appendPrepared(prepare, CLIENT_ALL);
-    expect(prepare).toHaveBeenCalledWith(log);
+    void partition.appendPrepared(batch(), prepare, CLIENT_ALL);
+    expect(prepare).toHaveBeenCalledWith(batch(), log);
   });
 });
 

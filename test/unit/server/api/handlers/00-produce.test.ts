@@ -16,6 +16,7 @@ import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/server/api/api
 import { produceHandler } from "../../../../../src/server/api/handlers/00-produce.ts";
 import { InlineOffload } from "../../../../../src/server/process/offload.ts";
 import { settle } from "../../../../support/manual-clock.ts";
+import { countPromises } from "../../../../support/promise-count.ts";
 import {
   assignmentOf,
   batch,
@@ -520,4 +521,19 @@ test("an error includes the log start offset only if a well-framed batch was inv
   const error = "INVALID_RECORD";
   expect(await rejected(batch(1, { baseOffset: 1 }))).toMatchObject({ error, logStartOffset: 0 });
   expect(await rejected(batch().subarray(0, -1))).toMatchObject({ error, logStartOffset: -1 });
+});
+
+test("creates as many promises for 100 partitions as for one", async () => {
+  const node = new Node();
+  const indexes = Array.from({ length: 100 }, (_, index) => index);
+  for (const partitionIndex of indexes) await node.lead({ partitionIndex });
+  const produce = async (to: readonly number[]): Promise<void> => {
+    const sent = send(
+      node,
+      to.map((index) => ["t", index, batch()]),
+    );
+    for (const index of to) node.log("t", index).makeSafe();
+    expect(await partitionsOf(sent)).toMatchObject(to.map(() => ({ error: "NONE" })));
+  };
+  expect(await countPromises(() => produce(indexes))).toBe(await countPromises(() => produce([0])));
 });
