@@ -5,19 +5,27 @@ import { fileURLToPath } from "node:url";
 /**
  * Makes stack traces point into the TypeScript sources, like Node's --enable-source-maps. Unlike that flag, it
  * loads a source map only when a stack trace first needs it, which saves a seventh of the startup time.
- *
- * System errors are not mapped. Node's streams read the stack of every error that closes a socket, and loading
- * the map would block the event loop for 100 ms or more just when a peer has crashed or a client has disconnected.
  */
 export function enableLazySourceMaps(): void {
   const maps = new Map<string, SourceMap | null>();
   Error.prepareStackTrace = (error, frames) => {
-    const isSystemError = "syscall" in error;
+    const isRoutine = isRoutineError(error);
     const locations = frames.map((frame: Frame) =>
-      isSystemError ? String(frame) : mapFrame(frame, maps),
+      isRoutine ? String(frame) : mapFrame(frame, maps),
     );
     return [String(error), ...locations.map((location) => `    at ${location}`)].join("\n");
   };
+}
+
+/**
+ * Whether a library reads the error's stack in normal operation. Loading the map for it would block the event loop
+ * for 100 ms or more just when a peer has crashed or a client has disconnected, and take 70 MiB of heap for good.
+ *
+ * Node's streams read the stack of every system error that closes a socket. For every failed call, grpc-js reads
+ * those of a status such as "14 UNAVAILABLE: …" and of an error without a message, which records the caller.
+ */
+function isRoutineError(error: Error): boolean {
+  return "syscall" in error || error.message === "" || /^\d+ [A-Z_]+: /.test(error.message);
 }
 
 /** A V8 stack frame. Node's type declarations omit its `toString`. */

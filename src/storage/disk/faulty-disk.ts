@@ -312,9 +312,10 @@ const FRAME =
 /**
  * Identifies the code that called the disk, as "<file> <function>", for example "segment.ts
  * datasync". It omits line numbers so that it is the same in `src` and `dist`. An unnamed function
- * is "(anonymous)", and a caller outside this program is "unknown".
+ * is "(anonymous)", and a caller outside this program is "unknown". The error needs its message:
+ * the broker applies no source map to an error without one.
  */
-export function callSite(stack: string | undefined = new Error().stack): string {
+export function callSite(stack: string | undefined = new Error("Disk call").stack): string {
   for (const line of (stack ?? "").split("\n")) {
     const match = FRAME.exec(line);
     const file = match?.[2];

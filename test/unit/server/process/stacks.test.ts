@@ -35,3 +35,10 @@ test("does not load a source map for a system error such as EPIPE", () => {
   const error = Object.assign(new Error("write EPIPE"), { code: "EPIPE", syscall: "write" });
   expect(locationOf(error)).toBe("program.js:1:1");
 });
+
+test.each(["14 UNAVAILABLE: No connection established", ""])(
+  "does not load a source map for the error %j of a failed gRPC call",
+  (message) => {
+    expect(locationOf(new Error(message))).toBe("program.js:1:1");
+  },
+);
