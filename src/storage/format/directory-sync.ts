@@ -1,10 +1,19 @@
 import { type Disk, DiskError, isResourceExhausted } from "../../base/disk.ts";
+import { Limiter } from "../../base/limiter.ts";
+
+const MAX_CONCURRENT_CREATIONS = 32;
 
 /**
  * Coalesces fsyncs of one directory. Callers that arrive while an fsync is running share the next
- * one, so creating hundreds of partitions at once costs two fsyncs of the log directory.
+ * one, so partitions that are created together share the fsyncs of the log directory.
  */
 export class DirectorySync {
+  /**
+   * Limits how many partition directories are created in this directory at once. The disk's queues
+   * are FIFO, so the first write to thousands of partitions would otherwise hold up the metadata log
+   * until the quorum loses its leader.
+   */
+  readonly creations = new Limiter(MAX_CONCURRENT_CREATIONS);
   readonly #disk: Pick<Disk, "syncDir">;
   readonly #path: string;
   #running: Promise<void> | null = null;

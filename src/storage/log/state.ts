@@ -228,8 +228,13 @@ export class LogState {
     const { disk, parentSync } = this.#dependencies;
     const directory = this.#directory;
     // Segments are only created in a durable directory, so an existing segment implies one.
-    if (this.#isDirectoryDurable || this.#hasFiles) await disk.syncDir(directory);
-    else await createPartitionDirectory(disk, directory, { topicId: this.#topicId, parentSync });
+    if (this.#isDirectoryDurable || this.#hasFiles) {
+      await disk.syncDir(directory);
+    } else {
+      await parentSync.creations.run(async () => {
+        await createPartitionDirectory(disk, directory, { topicId: this.#topicId, parentSync });
+      });
+    }
     this.#isDirectoryDurable = true;
   }
 

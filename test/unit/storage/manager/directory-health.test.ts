@@ -469,6 +469,21 @@ test("finishes an interrupted deletion at the next startup", async () => {
   await next.close(null);
 });
 
+test("creates at most 32 partition directories at once in a log directory", async () => {
+  const memory = new MemoryDisk();
+  const manager = await world(memory).open(["/a"]);
+  const logs = await Promise.all(
+    Array.from({ length: 100 }, (_, partitionIndex) =>
+      manager.openLog({ topic: "t", partitionIndex, topicId: TOPIC_ID }, CONFIG),
+    ),
+  );
+  const mkdir = vi.spyOn(memory, "mkdir").mockReturnValue(new Promise(() => undefined));
+  for (const log of logs) log.append(batchOf(1), CLIENT);
+  await vi.waitFor(() => expect(mkdir).toHaveBeenCalled());
+  await settle();
+  expect(mkdir).toHaveBeenCalledTimes(32);
+});
+
 test("DirectorySync retries after it failed to open the directory", async () => {
   const syncDir = vi.fn<() => Promise<void>>();
   syncDir.mockRejectedValueOnce(new DiskError("EMFILE", "/a", "open")).mockResolvedValue();
