@@ -2,6 +2,7 @@ import { type Clock, STALL_MS, type Timer } from "../base/clock.ts";
 import { isResourceExhausted } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
+import { parentDirectory } from "../storage/format/file-names.ts";
 import type { Leadership } from "./partition/assignments.ts";
 import { FollowedPartition } from "./partition/followed-partition.ts";
 import { type HostedPartition, OfflinePartition } from "./hosted-topic.ts";
@@ -95,6 +96,10 @@ export class StuckLeaders {
    * one request.
    */
   #requestedCount = 0;
+  /** The logs, led or followed, that were waiting for their first write at the last check. */
+  #newLogs: PartitionLog[] = [];
+  /** The log directories in which a log completed its first write between the last two checks. */
+  #creatingDirectories = new Set<string>();
   #timer: Timer;
   #isClosed = false;
 
@@ -123,9 +128,14 @@ export class StuckLeaders {
    * scheduled only after the request completes.
    */
   async #check(weight: number): Promise<void> {
+    const created = this.#newLogs.filter((log) => !awaitsFirstWrite(log));
+    this.#creatingDirectories = new Set(created.map((log) => parentDirectory(log.directory)));
+    this.#newLogs = [];
     const stuck: AssignedLeader[] = [];
     for (const { partitions } of this.#dependencies.replicas.topics) {
       for (const partition of partitions.values()) {
+        const { log } = partition;
+        if (log !== null && awaitsFirstWrite(log)) this.#newLogs.push(log);
         if (isReplicatedLeader(partition) && this.#isStuck(partition, weight))
           stuck.push(partition);
       }
@@ -140,11 +150,10 @@ export class StuckLeaders {
   #isStuck(partition: AssignedLeader, weight: number): boolean {
     const { log, hasLostRecords } = partition;
     if (log === null) return this.#isOfflineStuck(partition);
-    const { failure, safeEndOffset, logEndOffset } = log;
+    const { failure, safeEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
     const lacksMetadata = this.#lacksMetadata();
-    const isWaiting = safeEndOffset < logEndOffset && this.#dependencies.ignoresDiskStalls !== true;
-    if (failure === null && !isWaiting && !lacksMetadata) {
+    if (failure === null && !this.#mayBeStalled(log) && !lacksMetadata) {
       this.#stalls.delete(log);
       return false;
     }
@@ -156,6 +165,16 @@ export class StuckLeaders {
     return failure === null
       ? lacksMetadata || stall.checkCount > MAX_STALLED_CHECKS
       : isResourceExhausted(failure);
+  }
+
+  #mayBeStalled(log: PartitionLog): boolean {
+    if (log.safeEndOffset >= log.logEndOffset || this.#dependencies.ignoresDiskStalls === true)
+      return false;
+    // The first write creates the partition's directory, and may be queued behind thousands of
+    // others. The disk is healthy as long as that queue moves.
+    return !(
+      awaitsFirstWrite(log) && this.#creatingDirectories.has(parentDirectory(log.directory))
+    );
   }
 
   #lacksMetadata(): boolean {
@@ -221,6 +240,10 @@ export class StuckLeaders {
     const change = { topicId, partitionIndex, proposal: { leaderEpoch, partitionEpoch, members } };
     return hasLostRecords ? { ...change, hasLostRecords } : change;
   }
+}
+
+function awaitsFirstWrite(log: PartitionLog): boolean {
+  return log.logEndOffset > 0 && log.writtenEndOffset === 0;
 }
 
 function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {

@@ -84,6 +84,24 @@ describe("StuckLeaders", () => {
     expect(alterIsr).toHaveBeenCalledOnce();
   });
 
+  test("waits for a partition's first write only while the disk is creating other partitions", async () => {
+    const { node, alterIsr, run } = await startLeader();
+    const writtenOffsets = [];
+    for (let partitionIndex = 1; partitionIndex <= 6; partitionIndex += 1) {
+      const partition = await node.lead({ partitionIndex, replicas: [1, 2], isr: [1, 2] });
+      partition.append(batch(), CLIENT);
+      writtenOffsets.push(vi.spyOn(partition.log, "writtenEndOffset", "get").mockReturnValue(0));
+    }
+    for (const [index, writtenOffset] of writtenOffsets.slice(0, 5).entries()) {
+      await run(2_000);
+      writtenOffset.mockReturnValue(1);
+      node.log("t", index + 1).makeSafe(1);
+    }
+    expect(alterIsr).not.toHaveBeenCalled();
+    await run(500 + RESIGN_AFTER_MS);
+    expect(alterIsr.mock.calls).toMatchObject([[[{ partitionIndex: 6 }]]]);
+  });
+
   test("keeps leading while its disk is slow but making progress", async () => {
     const { partition, log, alterIsr, run } = await startLeader();
     partition.append(batch(), CLIENT);
