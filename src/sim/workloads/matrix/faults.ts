@@ -25,6 +25,12 @@ const SILENT_MS = 5_500;
  * timeout (1.5 s), and needs time to write to the new leader.
  */
 const SLOW_DISK_MS = 6_500;
+/**
+ * Delay of each write and fsync on a disk that is slow but usable. An ack can wait for six of them:
+ * a segment write, a journal write and its fsync, each behind an earlier one. They must fit into the
+ * second in which the scenario looks for acks.
+ */
+const SHORT_STALL_MS = 150;
 /** Duration of a process crash, which is detected immediately (rule `fast-failure-detection`). */
 const DEAD_MS = 2_000;
 /** With the kafka profile, the controller detects a crash only when the session expires. */
@@ -86,7 +92,7 @@ export function inject({ world, random, profile, topics }: Injection, fault: Fau
       return applyDiskFaults(
         world,
         leader,
-        slow(fault.variant === "long" ? 20_000 : 300),
+        slow(fault.variant === "long" ? 20_000 : SHORT_STALL_MS),
         SLOW_DISK_MS,
       );
     case "bit-flip":
