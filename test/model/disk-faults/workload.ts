@@ -116,7 +116,8 @@ export class Workload {
     await this.#deletion();
     await this.fillJournals("d");
     this.stage = "checkpoint";
-    await this.#pass(60_000);
+    // Short steps let `afterStep` check the recovery from a fault before its deadline.
+    for (let step = 0; step < 12; step += 1) await this.#pass(5_000);
     this.stage = "maintenance";
     await this.fillJournals("d");
     this.stage = "stop";
