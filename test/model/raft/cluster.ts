@@ -231,7 +231,8 @@ export class ModelCluster {
     for (const { process } of this.live) {
       if (process === null || process.node.leadingEpoch === null) continue;
       const change = this.#someChange(process.node.voters, random);
-      if (change !== null) process.changeVoters(change);
+      if (change !== null)
+        process.changeVoters(change, (voters) => this.#isTolerable(voters, null));
     }
   }
 

@@ -96,10 +96,15 @@ export class ModelProcess {
     });
   }
 
-  changeVoters(change: VoterChange): void {
+  /**
+   * Proposes the change unless its result is no longer tolerable: a voter may lose its disk while the
+   * request waits for a paused process, and no quorum survives the loss of its majority.
+   */
+  changeVoters(change: VoterChange, isTolerable: (voters: VoterSet) => boolean): void {
     this.#whenRunning(() => {
       const rejection = this.node.validateVoterChange(change, this.#ports.queue.nowMs);
-      if (rejection === null) this.#step({ kind: "proposeVoters", change });
+      if (rejection !== null || !isTolerable(this.node.voters.after(change))) return;
+      this.#step({ kind: "proposeVoters", change });
     });
   }
 
