@@ -36,7 +36,10 @@ export interface FetchPartitions {
    * the events of the idle ones until `endFetch`.
    */
   startPass(fetch: PartitionWatcher, rules: IdleRules): readonly FetchTarget[];
-  /** Makes a partition that the client has read to its end idle, if the client knows its offsets. */
+  /**
+   * Called for a partition that the client has read to its end. Marks it as idle and returns true if
+   * the client already knows its high watermark and log start offset.
+   */
   maybeIdle(target: FetchTarget, replica: ReadablePartition): boolean;
   hasIdle(): boolean;
   endFetch(): void;

@@ -114,7 +114,10 @@ export class SessionPartitions implements FetchPartitions {
     for (const partition of this.#all()) partition.resetReportedOffsets();
   }
 
-  /** Stops watching the replicas. A request in progress makes another pass, and then watches them itself. */
+  /**
+   * Stops watching the replicas. A request in progress is woken whatever its `minBytes`, so that it
+   * makes another pass and then watches them itself.
+   */
   close(): void {
     this.#isClosed = true;
     const { fetch } = this.#activity;

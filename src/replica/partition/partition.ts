@@ -325,8 +325,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Appends what `prepare` makes of a batch, which may need asynchronous validation or
-   * recompression. Batches are appended in call order, and synchronously if there is nothing to
+   * Appends a batch after `prepare` has validated or recompressed it, which may be
+   * asynchronous. Batches are appended in call order, and synchronously if there is nothing to
    * wait for. Throws (or rejects with) the errors of `append` and `prepare`.
    */
   appendPrepared(

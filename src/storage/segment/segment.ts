@@ -295,7 +295,7 @@ export class Segment implements Unloadable {
     this.#wrote(byteCount);
   }
 
-  /** Does the same synchronously, or returns false if it takes `write`. Throws DiskError. */
+  /** A synchronous `write`. Returns false if the caller must use `write` instead. Throws DiskError. */
   tryWrite(buffers: readonly Uint8Array[], byteCount: number): boolean {
     if (this.#file?.tryWritev?.(buffers, this.#writtenBytes) !== true) return false;
     this.#wrote(byteCount);
