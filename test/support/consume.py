@@ -1,13 +1,14 @@
-"""Usage: consume.py BOOTSTRAP TOPIC PARTITION [--keys]
+"""Usage: consume.py BOOTSTRAP TOPIC PARTITION[,PARTITION...] [--keys]
 
-Reads one partition with librdkafka (read_uncommitted), up to the end offset that it had at the start. Prints
+Reads each partition with librdkafka (read_uncommitted), up to the end offset that it had at the start. Prints
 "OFFSET VALUE" for each record, or with --keys "OFFSET KEY VALUE", where "-" is a null value.
+The line "---" separates the partitions.
 """
 import sys
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
-bootstrap, topic, partition = sys.argv[1], sys.argv[2], int(sys.argv[3])
+bootstrap, topic, partitions = sys.argv[1], sys.argv[2], [int(each) for each in sys.argv[3].split(",")]
 consumer = Consumer({
     "bootstrap.servers": bootstrap,
     "group.id": "reader",
@@ -27,19 +28,19 @@ def shown(message):
     return "%s %s" % ((message.key() or b"-").decode(), text) if shows_keys else text
 
 
-
-low, high = consumer.get_watermark_offsets(TopicPartition(topic, partition), timeout=30)
-consumer.assign([TopicPartition(topic, partition, low)])
-position = low
-out = sys.stdout
-while position < high:
+ranges = {each: consumer.get_watermark_offsets(TopicPartition(topic, each), timeout=30) for each in partitions}
+positions = {each: low for each, (low, _) in ranges.items()}
+lines = {each: [] for each in partitions}
+consumer.assign([TopicPartition(topic, each, low) for each, low in positions.items()])
+while any(positions[each] < high for each, (_, high) in ranges.items()):
     for message in consumer.consume(num_messages=10000, timeout=0.2):
-        error = message.error()
+        error, partition = message.error(), message.partition()
         if error is not None and error.code() == KafkaError._PARTITION_EOF:
-            position = max(position, message.offset())
+            positions[partition] = max(positions[partition], message.offset())
         elif error is not None:
             sys.exit("error: %s" % error)
         else:
-            out.write("%d %s\n" % (message.offset(), shown(message)))
-            position = message.offset() + 1
+            lines[partition].append("%d %s\n" % (message.offset(), shown(message)))
+            positions[partition] = message.offset() + 1
 consumer.close()
+sys.stdout.write("---\n".join("".join(lines[each]) for each in partitions))

@@ -1,4 +1,5 @@
 import { runPython } from "../../support/python.ts";
+import { type AckedRun, offsetsOf } from "./ack-log.ts";
 
 /** A record as read by a consumer. `value` is null for a tombstone. */
 export interface ConsumedRecord {
@@ -25,6 +26,17 @@ export interface TopicReport {
 /** Reads partition 0 of a topic from start to end with librdkafka. */
 export async function readLog(bootstrap: string, topic: string): Promise<ConsumedRecord[]> {
   return parseLog(await runPython("test/support/consume.py", bootstrap, topic, "0", "--keys"));
+}
+
+/** Reads the first `count` partitions of a topic, and returns one log per partition. */
+export async function readLogs(
+  bootstrap: string,
+  topic: string,
+  count: number,
+): Promise<ConsumedRecord[][]> {
+  const partitions = Array.from({ length: count }, (_, index) => index).join(",");
+  const text = await runPython("test/support/consume.py", bootstrap, topic, partitions, "--keys");
+  return text.split("---\n").map(parseLog);
 }
 
 /** Parses the output of `consume.py --keys`. */
@@ -55,6 +67,21 @@ export function auditPlain(
       .filter(([value, offset]) => offset >= logStartOffset && valueAt.get(offset) !== value)
       .map(([value]) => value),
     duplicated: duplicates(found),
+    revived: [],
+  };
+}
+
+/** Checks every partition of a non-compacted topic from which no record was deleted. */
+export function auditPartitions(
+  partitions: readonly { runs: readonly AckedRun[]; found: readonly ConsumedRecord[] }[],
+): TopicReport {
+  const reports = partitions.map(({ runs, found }) => auditPlain(offsetsOf(runs), found, 0));
+  const records = partitions.flatMap(({ found }) => found);
+  return {
+    acked: reports.reduce((sum, { acked }) => sum + acked, 0),
+    found: records.length,
+    lost: reports.flatMap(({ lost }) => lost),
+    duplicated: duplicates(records),
     revived: [],
   };
 }

@@ -12,6 +12,8 @@ import type { Servers } from "./servers.ts";
  */
 export interface StockProducer {
   readonly topic: string;
+  /** Each value goes to the partition `value % partitionCount`. */
+  readonly partitionCount: number;
   /** Number of values acknowledged so far. */
   readonly count: number;
   readonly runs: readonly AckedRun[];
@@ -41,12 +43,15 @@ export async function waitForProgress(
 
 export class LibrdkafkaProducer implements StockProducer {
   readonly topic = LIBRDKAFKA;
+  readonly partitionCount: number;
   readonly acks: AckLog;
   readonly #child: ChildProcessWithoutNullStreams;
 
-  constructor({ bootstrap }: Servers, recordsPerSecond: number) {
-    const rate = String(recordsPerSecond);
-    this.#child = spawnPython("test/e2e/kill/producer.py", bootstrap, this.topic, rate);
+  constructor({ bootstrap }: Servers, recordsPerSecond: number, partitionCount: number) {
+    this.partitionCount = partitionCount;
+    const keyCount = 0;
+    const args = [recordsPerSecond, keyCount, partitionCount].map(String);
+    this.#child = spawnPython("test/e2e/kill/producer.py", bootstrap, this.topic, ...args);
     this.acks = new AckLog(this.#child);
   }
 
@@ -73,6 +78,7 @@ export class LibrdkafkaProducer implements StockProducer {
 /** Kafka's Java client, run through kafka-verifiable-producer as in Kafka's system tests. */
 export class JavaProducer implements StockProducer {
   readonly topic = JAVA;
+  readonly partitionCount = 1;
   readonly #tool: VerifiableTool;
 
   constructor(nodes: Servers) {
@@ -122,6 +128,7 @@ export class JavaProducer implements StockProducer {
 /** A kafkajs producer that waits for each acknowledgement before it sends the next value. */
 export class KafkaJsProducer implements StockProducer {
   readonly topic = KAFKAJS;
+  readonly partitionCount = 1;
   readonly runs: AckedRun[] = [];
   #failedCount = 0;
   #isOver = false;

@@ -5,10 +5,9 @@ import { APIS } from "../../../src/protocol/apis.ts";
 import { TcpClient } from "../../unit/server/support/tcp-client.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
-import { offsetsOf } from "./ack-log.ts";
 import { activeControllerOf } from "./active-controller.ts";
-import { auditPlain, readLog, type TopicReport } from "./audit.ts";
-import { historyAnomalies } from "./client-history.ts";
+import { auditPartitions, readLogs, type TopicReport } from "./audit.ts";
+import { historyAnomalies, type PartitionHistory } from "./client-history.ts";
 import {
   waitForProgress,
   JavaProducer,
@@ -46,6 +45,8 @@ export interface ClusterKillPlan {
   /** Number of records to acknowledge between two faults. */
   readonly ackedPerRound: number;
   readonly recordsPerSecond: number;
+  /** Partitions of the librdkafka producer's topic; 1 by default. The other topics have one. */
+  readonly partitionCount?: number;
   readonly onRound?: (gap: Gap) => void;
 }
 
@@ -87,12 +88,13 @@ export async function killClusterRounds(
   nodes: Servers,
   plan: ClusterKillPlan,
 ): Promise<ClusterKillReport> {
+  const { partitionCount = 1 } = plan;
   await nodes.start();
-  await createTopics(nodes);
+  await createTopics(nodes, partitionCount);
   // Other brokers may learn of the new topics slightly later than the one that handled the request.
   await waitForFullIsr(nodes);
   const producers = [
-    new LibrdkafkaProducer(nodes, plan.recordsPerSecond),
+    new LibrdkafkaProducer(nodes, plan.recordsPerSecond, partitionCount),
     new KafkaJsProducer(nodes),
     new JavaProducer(nodes),
   ] as const;
@@ -103,12 +105,8 @@ export async function killClusterRounds(
       Promise.all(producers.map((producer) => producer.end())),
       committer.end(),
     ]);
-    const histories = await Promise.all(
-      producers.map(async ({ topic, runs }) => ({
-        ...{ topic, key: `${topic}-0`, runs },
-        found: await readLog(nodes.bootstrap, topic),
-      })),
-    );
+    const topics = await Promise.all(producers.map((producer) => readHistories(nodes, producer)));
+    const histories = topics.flatMap(({ partitions }) => partitions);
     const wrong = await committer.audit();
     await waitForFullIsr(nodes);
     await nodes.close();
@@ -118,12 +116,10 @@ export async function killClusterRounds(
       crashedProducers: ends.filter(({ isCrashed }) => isCrashed).length,
       // The history checker accepts a record that was read once. This audit also requires it to be
       // in the final log.
-      topics: new Map(
-        histories.map(({ topic, runs, found }) => [topic, auditPlain(offsetsOf(runs), found, 0)]),
-      ),
+      topics: new Map(topics.map(({ topic, partitions }) => [topic, auditPartitions(partitions)])),
       commits: { acked: committer.ackedCount, wrong },
       wrongHistory: historyAnomalies(histories),
-      divergent: await divergentReplicas(nodes),
+      divergent: await divergentReplicas(nodes, histories),
     };
   } finally {
     for (const producer of producers) producer.stop();
@@ -182,11 +178,23 @@ async function runRounds(
   return { rounds: gapsMs.length, gapsMs, ackAgeMs };
 }
 
-async function createTopics(nodes: Servers): Promise<void> {
+/** Pairs each partition's acks with its final log. Throws if a partition was not tested. */
+async function readHistories(nodes: Servers, { topic, partitionCount, runs }: StockProducer) {
+  const logs = await readLogs(nodes.bootstrap, topic, partitionCount);
+  const partitions = Array.from({ length: partitionCount }, (_, index): PartitionHistory => {
+    const key = `${topic}-${index}`;
+    const acked = runs.filter(({ first }) => first % partitionCount === index);
+    if (acked.length === 0) throw new Error(`No record in ${key} was acknowledged`);
+    return { key, runs: acked, found: logs[index] ?? [] };
+  });
+  return { topic, partitions };
+}
+
+async function createTopics(nodes: Servers, partitionCount: number): Promise<void> {
   const admin = kafkaClient(...nodes.bootstrap.split(",")).admin();
   await admin.connect();
   const topics = TOPICS.map((topic) => ({
-    ...{ topic, numPartitions: 1, replicationFactor: 3 },
+    ...{ topic, numPartitions: topic === LIBRDKAFKA ? partitionCount : 1, replicationFactor: 3 },
     configEntries: [{ name: "min.insync.replicas", value: "2" }],
   }));
   // Retry: on a busy machine a broker may be fenced briefly, leaving too few for three replicas.
@@ -275,13 +283,16 @@ async function targetsOf(nodes: Servers, victim: Victim): Promise<readonly numbe
 /**
  * Compares the replicas' log files after all nodes have stopped (invariant `replica-log-matching`).
  */
-async function divergentReplicas(nodes: Servers): Promise<string[]> {
+async function divergentReplicas(
+  nodes: Servers,
+  partitions: readonly PartitionHistory[],
+): Promise<string[]> {
   const divergent: string[] = [];
-  for (const topic of TOPICS) {
+  for (const { key } of partitions) {
     const hashes = await Promise.all(
-      nodes.ids.map((nodeId) => hashOfLog(join(nodes.dataDirectoryOf(nodeId), `${topic}-0`))),
+      nodes.ids.map((nodeId) => hashOfLog(join(nodes.dataDirectoryOf(nodeId), key))),
     );
-    if (new Set(hashes).size !== 1) divergent.push(`${topic}: ${hashes.join(", ")}`);
+    if (new Set(hashes).size !== 1) divergent.push(`${key}: ${hashes.join(", ")}`);
   }
   return divergent;
 }

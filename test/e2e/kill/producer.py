@@ -1,10 +1,11 @@
 """An idempotent librdkafka producer that runs until stdin closes.
 
-    producer.py BOOTSTRAP TOPIC RATE [KEYS]
+    producer.py BOOTSTRAP TOPIC RATE [KEYS [PARTITIONS]]
 
 Sends the padded values 0, 1, 2, ... at RATE records per second. With KEYS, it cycles through that many keys. The
 last tenth of the keys get a tombstone from time to time, and the last twentieth are deleted permanently.
-Prints one line for each acknowledged run of consecutive values and offsets:
+KEYS=0 means no keys. Each value goes to the partition VALUE % PARTITIONS.
+Prints one line for each acknowledged run of consecutive values and offsets in one partition:
 
     MONOTONIC_NS OFFSET FIRST_VALUE..LAST_VALUE
 
@@ -19,6 +20,7 @@ from confluent_kafka import KafkaException, Producer
 
 bootstrap, topic, rate = sys.argv[1], sys.argv[2], int(sys.argv[3])
 keys = int(sys.argv[4]) if len(sys.argv) > 4 else 0
+partitions = int(sys.argv[5]) if len(sys.argv) > 5 else 1
 PADDING = "x" * 80
 producer = Producer({
     "bootstrap.servers": bootstrap,
@@ -63,7 +65,7 @@ def report():
     now = time.monotonic_ns()
     lines, start = [], 0
     for i in range(1, len(run) + 1):
-        if i == len(run) or run[i] != (run[i - 1][0] + 1, run[i - 1][1] + 1):
+        if i == len(run) or partitions > 1 or run[i] != (run[i - 1][0] + 1, run[i - 1][1] + 1):
             lines.append("%d %d %d..%d" % (now, run[start][1], run[start][0], run[i - 1][0]))
             start = i
     run.clear()
@@ -76,7 +78,7 @@ while not stopped:
     while value < due:
         try:
             key, content = key_and_content(value)
-            producer.produce(topic, content, key, partition=0, on_delivery=functools.partial(on_delivery, value))
+            producer.produce(topic, content, key, partition=value % partitions, on_delivery=functools.partial(on_delivery, value))
             value += 1
         except BufferError:
             began = time.monotonic() - value / rate

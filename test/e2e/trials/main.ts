@@ -5,13 +5,13 @@ import { Results, type Stamp } from "./results.ts";
 import { runRounds, summaryOfRounds } from "./rounds.ts";
 
 /**
- * Usage: npm run test:e2e:trials -- [--kill N] [--power N] [--results FOLDER]
+ * Usage: npm run test:e2e:trials -- [--kill N] [--power N] [--partitions N] [--results FOLDER]
  *
  * Runs kill -9 rounds and power loss rounds on real processes (see
  * README.md), resuming from the existing results. Exits with 1 if the results contain a violation,
  * and with 2 on invalid arguments.
  */
-const { rounds, results: folder } = optionsOrExit();
+const { rounds, partitionCount, results: folder } = optionsOrExit();
 
 const stopping = new AbortController();
 const stop = stopping.signal;
@@ -28,9 +28,12 @@ let violations = 0;
 for (const crashKind of ["kill", "power"] as const) {
   const wanted = rounds[crashKind];
   if (wanted === 0) continue;
-  const page = { name: `${crashKind}-rounds`, wanted: `${wanted} rounds` };
+  const suffix = partitionCount === 1 ? "" : `-${partitionCount}-partitions`;
+  const page = { name: `${crashKind}-rounds${suffix}`, wanted: `${wanted} rounds` };
   const results = new Results(folder, page, summaryOfRounds);
-  await runOrReportComplete(results, () => runRounds(results, crashKind, { wanted, stop }));
+  await runOrReportComplete(results, () =>
+    runRounds(results, crashKind, { wanted, partitionCount, stop }),
+  );
   console.log(`${crashKind} rounds of ${wanted}: ${JSON.stringify(results.summary)}`);
   violations += results.summary.violations;
 }

@@ -4,6 +4,8 @@ import { parseArgs } from "node:util";
 export interface TrialOptions {
   /** Total number of rounds of each kind, including those already in the results. */
   readonly rounds: { readonly kill: number; readonly power: number };
+  /** Partitions of the librdkafka producer's topic. */
+  readonly partitionCount: number;
   readonly results: string;
 }
 
@@ -14,6 +16,7 @@ export function parseOptions(args: readonly string[]): TrialOptions {
     options: {
       kill: { type: "string", default: "0" },
       power: { type: "string", default: "0" },
+      partitions: { type: "string", default: "1" },
       results: { type: "string", default: "docs/results" },
     },
   });
@@ -24,10 +27,12 @@ export function parseOptions(args: readonly string[]): TrialOptions {
   if (rounds.kill + rounds.power === 0) {
     throw new TypeError("nothing to run; for example: --kill 500 --power 200");
   }
-  return { rounds, results: values.results };
+  const partitionCount = countOf("--partitions", values.partitions);
+  if (partitionCount === 0) throw new TypeError("--partitions 0: expected at least 1");
+  return { rounds, partitionCount, results: values.results };
 }
 
 function countOf(option: string, text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
-  throw new TypeError(`${option} ${text}: expected a number of rounds`);
+  throw new TypeError(`${option} ${text}: expected a number`);
 }

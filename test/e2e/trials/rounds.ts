@@ -23,6 +23,12 @@ const BATCH_ROUNDS = 25;
 const VICTIMS: readonly Victim[] = ["leader", "all", "follower", "two", "controller"];
 const LOAD = { ackedPerRound: 1_000, recordsPerSecond: 1_000 };
 
+interface Trial {
+  readonly wanted: number;
+  readonly partitionCount: number;
+  readonly stop: AbortSignal;
+}
+
 export interface RoundBatch {
   readonly rounds: number;
   readonly acked: number;
@@ -77,12 +83,13 @@ export function summaryOfRounds(batches: readonly RoundBatch[]): RoundSummary {
 export async function runRounds(
   results: Results<RoundBatch, RoundSummary>,
   crashKind: CrashKind,
-  { wanted, stop }: { readonly wanted: number; readonly stop: AbortSignal },
+  trial: Trial,
 ): Promise<void> {
+  const { wanted, stop } = trial;
   for (;;) {
     const { rounds } = results.summary;
     if (rounds >= wanted || stop.aborted) return;
-    const batch = await runBatch(crashKind, rounds, Math.min(BATCH_ROUNDS, wanted - rounds), stop);
+    const batch = await runBatch(crashKind, rounds, Math.min(BATCH_ROUNDS, wanted - rounds), trial);
     if (batch.rounds === 0 && batch.violations.length === 0) return;
     results.add(batch);
     console.log(textOf(crashKind, batch));
@@ -95,7 +102,7 @@ async function runBatch(
   crashKind: CrashKind,
   first: number,
   count: number,
-  stop: AbortSignal,
+  { partitionCount, stop }: Trial,
 ): Promise<RoundBatch> {
   function* rounds(): Iterable<Round> {
     for (let done = first; done < first + count && !stop.aborted; done += 1) {
@@ -120,7 +127,12 @@ async function runBatch(
         .filter(({ state }) => state === "crashed")
         .map(({ id }) => `node ${id} exited unexpectedly`);
     try {
-      const report = await killClusterRounds(nodes, { ...LOAD, rounds: rounds(), onRound });
+      const report = await killClusterRounds(nodes, {
+        ...LOAD,
+        partitionCount,
+        rounds: rounds(),
+        onRound,
+      });
       return batchOf(report, crashes());
     } catch (error) {
       const refusedStarts = error instanceof ClusterError && error.code === "START_FAILED" ? 1 : 0;
