@@ -2,7 +2,8 @@
 # Benchmarks Holdfast against Apache Kafka, alternating between them with the same clients on the same machine.
 #
 #   npm run bench -- [PART...]      startup throughput tls tail latency synced flush acks memory recovery partitions
-#                                   held connections hostile cluster kit failover transactions rebalance audit; default: all
+#                                   held connections hostile cluster kit failover transactions rebalance audit
+#                                   open-loop; default: all
 #
 # Run `npm run build` and test/bench/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
 # Node binary for Holdfast. Appends one JSON line per measurement to $OUT (default: a temporary file), then prints the table
@@ -15,7 +16,7 @@ root=$(cd "$here/../.." && pwd)
 
 RUNS=${RUNS:-3}
 parts=("$@")
-[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tls tail latency synced flush acks memory recovery partitions held connections hostile cluster kit failover transactions rebalance audit)
+[ ${#parts[@]} -gt 0 ] || parts=(startup throughput tls tail latency synced flush acks memory recovery partitions held connections hostile cluster kit failover transactions rebalance audit open-loop)
 
 part_startup() {
   for round in $(seq "$RUNS"); do
@@ -371,6 +372,14 @@ part_audit() {
     measured=$("${NODE:-node}" "$here/audit.mjs" audit "$peers/rdperf" "$records" 100)
     result audit "\"records\": $records, \"size\": 100" "$measured"
   done
+}
+
+# End-to-end latency at fixed rates on 1 to 5,000 partitions. open-loop/README.md has the options.
+part_open-loop() {
+  local status=0
+  RUNS=$RUNS TMPDIR=$work node --import tsx "$here/open-loop/main.ts" "$OUT" || status=$?
+  node --import tsx "$here/open-loop/report.ts" "$OUT"
+  return $status
 }
 
 # Cover the parts that do not use `measure` or pass no N.

@@ -96,7 +96,9 @@ const FIGURES = [
   ["start_ms", "ms to start"],
 ];
 
-const rows = readRows(process.argv[2]);
+// The part open-loop prints its own tables.
+const rows = readRows(process.argv[2]).filter((row) => row.bench !== "open-loop");
+if (rows.length === 0) process.exit();
 const round = (value) => (value >= 100 ? value.toFixed(0) : value.toPrecision(3));
 
 const groups = Map.groupBy

@@ -4,8 +4,11 @@ import { join } from "node:path";
 import { registerProcess } from "../../support/child-processes.ts";
 import { freePorts } from "../../support/ports.ts";
 import { outputOf, spawnClient } from "../../support/programs.ts";
+import { CLIENT } from "./tools.ts";
 
 export const THIS_CHECKOUT = join(import.meta.dirname, "../../..");
+/** Kafka's default of flush.messages. */
+export const NEVER_FLUSH = "9223372036854775807";
 const KAFKA_SCRIPTS = join(import.meta.dirname, "../kafka");
 const KEPT_OUTPUT_CHARACTERS = 4000;
 
@@ -13,6 +16,7 @@ const KEPT_OUTPUT_CHARACTERS = 4000;
 export interface Cluster {
   readonly brokers: readonly string[];
   readonly pids: readonly number[];
+  readonly logDirectories: readonly string[];
   /** Whether the system stores nothing, so that latency is measured to the acknowledgement. */
   readonly ackOnly: boolean;
   stop(signal: NodeJS.Signals): Promise<void>;
@@ -28,9 +32,9 @@ export async function startHoldfast(
   const children = nodes.map(({ id, directory, configs }) => {
     const overrides = [
       ...configs,
-      `log.dirs=${directory}`,
+      `log.dirs=${directory}/logs`,
       "holdfast.admin.address=127.0.0.1:0",
-      "log.flush.interval.messages=9223372036854775807",
+      `log.flush.interval.messages=${NEVER_FLUSH}`,
     ];
     return spawnClient(process.env["NODE"] ?? process.execPath, [
       ...nodeFlags,
@@ -40,6 +44,25 @@ export async function startHoldfast(
     ]);
   });
   return whenReady(folder, nodes, children);
+}
+
+/** Starts three nodes of Apache Kafka with the JVM flags and the 1 GiB heap of its start script. */
+export async function startKafka(folder: string): Promise<Cluster> {
+  const script = join(KAFKA_SCRIPTS, "node.sh");
+  const nodes = await planNodes(folder);
+  const starts = nodes.map(async ({ id, directory, configs }) => {
+    await outputOf("env", [`EXTRA=${configs.join(" ")}`, script, "format", id, "3", directory]);
+    return spawnClient(script, ["exec", id, "3", directory]);
+  });
+  return whenReady(folder, nodes, await Promise.all(starts));
+}
+
+/** Starts the server that only acknowledges (client/floor.go). */
+export async function startFloor(folder: string, partitions: number): Promise<Cluster> {
+  const nodes = await planNodes(folder);
+  const brokers = nodes.map(({ address }) => address);
+  const child = spawnClient(CLIENT, ["floor", JSON.stringify({ brokers, partitions })]);
+  return { ...(await whenReady(folder, nodes, [child])), ackOnly: true };
 }
 
 async function planNodes(folder: string) {
@@ -54,6 +77,8 @@ async function planNodes(folder: string) {
       `listeners=PLAINTEXT://${address},CONTROLLER://${controllers[index]}`,
       `advertised.listeners=PLAINTEXT://${address}`,
       `controller.quorum.voters=${voters.join(",")}`,
+      // Otherwise the files of a deleted topic would be removed a minute later, during another load.
+      "log.segment.delete.delay.ms=100",
     ],
   }));
 }
@@ -61,7 +86,7 @@ async function planNodes(folder: string) {
 /** Resolves when every node lists three brokers. Prints the last output of a node that crashes. */
 async function whenReady(
   folder: string,
-  nodes: readonly { address: string }[],
+  nodes: readonly { address: string; directory: string }[],
   children: readonly ChildProcessWithoutNullStreams[],
 ): Promise<Cluster> {
   const exits = children.map(async (child) => {
@@ -83,6 +108,7 @@ async function whenReady(
   return {
     brokers,
     pids: children.map((child) => child.pid!),
+    logDirectories: nodes.map(({ directory }) => join(directory, "logs")),
     ackOnly: false,
     async stop(signal) {
       for (const child of children) child.kill(signal);

@@ -6,10 +6,11 @@ import { text } from "node:stream/consumers";
 import { Command } from "commander";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { registerProcess } from "../../support/child-processes.ts";
-import { outputOf, RunningProgram, spawnClient } from "../../support/programs.ts";
+import { RunningProgram, spawnClient } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { type Cluster, startHoldfast, THIS_CHECKOUT } from "./clusters.ts";
-import { buildClient, CLIENT, createTopic } from "./load.ts";
+import { prepareTopic } from "./load.ts";
+import { buildClient, CLIENT, installIfMissing } from "./tools.ts";
 import { cpuMicroseconds, sum } from "./usage.ts";
 
 /** Stops a counter and returns its totals by name. */
@@ -27,16 +28,13 @@ const options = new Command("npm run bench:counts --")
   .parse()
   .opts<{ checkout: string; partitions: number; flush: boolean; steps: number }>();
 
-await outputOf("sh", [
-  "-c",
-  "command -v strace || { apt-get update && apt-get install -y strace; }",
-]);
+await installIfMissing("strace", "strace");
 await buildClient();
 await withTemporaryFolder(async (folder) => {
   process.env["PROBE_FOLDER"] = folder;
   const probe = join(import.meta.dirname, "probe.cjs");
   const cluster = await startHoldfast(folder, options.checkout, ["--require", probe]);
-  await createTopic(cluster, TOPIC, options);
+  await prepareTopic(cluster, TOPIC, options);
   const runSteps = startClient(folder, cluster);
   const count = async (steps: number, stop: StopCounter) => {
     const { batches } = await runSteps(Math.ceil(steps));

@@ -1,14 +1,11 @@
 import { once } from "node:events";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { outputOf, spawnClient } from "../../support/programs.ts";
-import { PEERS_FOLDER } from "../../support/python.ts";
-import type { Cluster } from "./clusters.ts";
+import { type Cluster, NEVER_FLUSH } from "./clusters.ts";
+import { CLIENT } from "./tools.ts";
 import { cpuMicroseconds, peakRssMib, resetPeakRss } from "./usage.ts";
 
-export const CLIENT = join(PEERS_FOLDER, "open-loop-client");
-
-/** Keyed 256-byte records at a fixed rate, to a new topic with three replicas. */
+/** Keyed 256-byte records at a fixed rate, to a topic with three replicas. */
 export interface Load {
   /** Records per second. */
   readonly rate: number;
@@ -36,24 +33,22 @@ interface ClientResult {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly p9999Ms: number;
+  /** This count and the following ones run from the end of the warm-up to the last delivery. */
+  readonly ackedRecords: number;
   readonly batches: number;
   readonly requests: number;
   readonly commits: number;
 }
 
 export interface Measurement extends ClientResult {
+  readonly recordsPerBatch: number;
   /** User and system time of all nodes together, per acknowledged batch. */
   readonly cpuMicrosecondsPerBatch: number;
-  /** The sum of the nodes' peak resident set sizes, from the creation of the topic on. */
+  /** The sum of the nodes' peak resident set sizes, from the preparation of the topic on. */
   readonly peakRssMib: number;
 }
 
-export async function buildClient(): Promise<void> {
-  const source = join(import.meta.dirname, "client");
-  await outputOf("go", ["build", "-C", source, "-buildvcs=false", "-o", CLIENT]);
-}
-
-/** Creates `topic` and runs one load on it. */
+/** Prepares `topic` and runs one load on it. */
 export async function measure(
   cluster: Cluster,
   topic: string,
@@ -62,7 +57,7 @@ export async function measure(
 ): Promise<Measurement> {
   const { brokers, pids, ackOnly } = cluster;
   resetPeakRss(pids);
-  if (!ackOnly) await createTopic(cluster, topic, load);
+  if (!ackOnly) await prepareTopic(cluster, topic, load);
   let cpuAtStart = 0;
   for await (const line of runClient("load", { brokers, topic, ackOnly, ...load, ...timing })) {
     if (line === "start") {
@@ -72,6 +67,7 @@ export async function measure(
     const result = JSON.parse(line) as ClientResult;
     return {
       ...result,
+      recordsPerBatch: Number((result.ackedRecords / result.batches).toFixed(2)),
       cpuMicrosecondsPerBatch: Math.round((cpuMicroseconds(pids) - cpuAtStart) / result.batches),
       peakRssMib: peakRssMib(pids),
     };
@@ -79,13 +75,21 @@ export async function measure(
   throw new Error("The client exited without a result");
 }
 
-export async function createTopic(
+/** Creates the topic, or gives an existing one the partitions and configs of the load. */
+export async function prepareTopic(
   { brokers }: Cluster,
   topic: string,
   { partitions, flush, minIsr = 2 }: Omit<Load, "rate">,
 ): Promise<void> {
-  const configs = { "min.insync.replicas": `${minIsr}`, ...(flush && { "flush.messages": "1" }) };
-  await outputOf(CLIENT, ["create", JSON.stringify({ brokers, topic, partitions, configs })]);
+  const configs = {
+    "min.insync.replicas": `${minIsr}`,
+    "flush.messages": flush ? "1" : NEVER_FLUSH,
+  };
+  await outputOf(CLIENT, ["prepare", JSON.stringify({ brokers, topic, partitions, configs })]);
+}
+
+export async function deleteTopic({ brokers }: Cluster, topic: string): Promise<void> {
+  await outputOf(CLIENT, ["delete", JSON.stringify({ brokers, topic })]);
 }
 
 async function* runClient(command: string, options: object): AsyncGenerator<string> {

@@ -1,7 +1,8 @@
 import { Command } from "commander";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { startHoldfast, THIS_CHECKOUT } from "./clusters.ts";
-import { buildClient, type Load, measure, type Timing } from "./load.ts";
+import { type Load, measure, type Timing } from "./load.ts";
+import { buildClient } from "./tools.ts";
 
 const command = new Command("npm run bench:load --")
   .description("Start three Holdfast nodes, run one open-loop load, and print the result")

@@ -1,11 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"log"
+	"maps"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -30,41 +31,33 @@ func runLoad(o options) {
 	s.start = time.Now()
 	go produce(o, producer, s, &counts)
 	time.Sleep(time.Until(s.due(s.firstMeasured)))
-	batches, requests, commits := counts.batches.Load(), counts.requests.Load(), counts.commits.Load()
+	counts.take()
 	fmt.Println("start")
 	result := s.await(time.Duration(o.DrainSeconds * float64(time.Second)))
-	result["batches"] = counts.batches.Load() - batches
-	result["requests"] = counts.requests.Load() - requests
-	result["commits"] = counts.commits.Load() - commits
+	maps.Copy(result, counts.take())
 	printResult(result)
 }
 
 // startConsumer first passes one record without a key through every partition, so that the load does not
 // begin while the brokers still create logs.
 func startConsumer(o options, receive func(*kgo.Record, time.Time)) {
-	timeout := time.AfterFunc(setupTimeout, func() { log.Fatalf("Topic %s is not ready after %v", o.Topic, setupTimeout) })
-	defer timeout.Stop()
-	writeToEveryPartition(o)
-	var primed sync.WaitGroup
-	primed.Add(int(o.Partitions))
+	defer exitAfterTimeout("the topic to be ready").Stop()
+	writeToPartitions(o, 0, o.Partitions)
+	var allPrimed sync.WaitGroup
+	allPrimed.Add(int(o.Partitions))
+	primed := make([]sync.Once, o.Partitions)
 	go consume(o, func(record *kgo.Record, now time.Time) {
+		if !bytes.Equal(record.Value, value) {
+			return
+		}
 		if record.Key == nil {
-			primed.Done()
+			primed[record.Partition].Do(allPrimed.Done)
 		} else {
 			receive(record, now)
 		}
 	})
-	primed.Wait()
-}
-
-func writeToEveryPartition(o options) {
-	client := newClient(o, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
-	defer client.Close()
-	var records []*kgo.Record
-	for partition := range o.Partitions {
-		records = append(records, &kgo.Record{Topic: o.Topic, Partition: partition})
-	}
-	check(client.ProduceSync(context.Background(), records...).FirstErr(), "write to every partition")
+	allPrimed.Wait()
+	awaitFullISR(o)
 }
 
 func consume(o options, receive func(*kgo.Record, time.Time)) {
@@ -100,8 +93,6 @@ func newProducer(o options, counts *traffic, extra ...kgo.Opt) *kgo.Client {
 
 func produce(o options, producer *kgo.Client, s *schedule, counts *traffic) {
 	ctx := context.Background()
-	value := make([]byte, valueBytes)
-	rand.Read(value)
 	var firstError sync.Once
 	onAck := func(record *kgo.Record, err error) {
 		if err != nil {
@@ -140,10 +131,21 @@ func indexOf(record *kgo.Record) int {
 	return int(binary.BigEndian.Uint64(record.Key))
 }
 
-// traffic counts acknowledged batches, Produce requests and commits. Its methods are franz-go hooks.
-type traffic struct{ batches, requests, commits atomic.Int64 }
+// traffic counts acknowledged records and batches, Produce requests and commits through franz-go's hooks.
+type traffic struct{ records, batches, requests, commits atomic.Int64 }
 
-func (t *traffic) OnProduceBatchWritten(kgo.BrokerMetadata, string, int32, kgo.ProduceBatchMetrics) {
+// take returns the counts since the previous call.
+func (t *traffic) take() map[string]any {
+	return map[string]any{
+		"ackedRecords": t.records.Swap(0),
+		"batches":      t.batches.Swap(0),
+		"requests":     t.requests.Swap(0),
+		"commits":      t.commits.Swap(0),
+	}
+}
+
+func (t *traffic) OnProduceBatchWritten(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.ProduceBatchMetrics) {
+	t.records.Add(int64(batch.NumRecords))
 	t.batches.Add(1)
 }
 

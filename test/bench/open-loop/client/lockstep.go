@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"log"
 	"sync"
 	"time"
 
@@ -19,7 +18,7 @@ func runLockstep(o options) {
 	startConsumer(o, func(*kgo.Record, time.Time) { unconsumed.Done() })
 	var counts traffic
 	producer := newProducer(o, &counts, kgo.ManualFlushing(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	key, value := make([]byte, 8), make([]byte, valueBytes)
+	key := make([]byte, 8)
 	onAck := func(_ *kgo.Record, err error) { check(err, "produce") }
 	for {
 		var steps int
@@ -27,7 +26,7 @@ func runLockstep(o options) {
 			return
 		}
 		for range steps {
-			timeout := time.AfterFunc(setupTimeout, func() { log.Fatalf("A step did not end within %v", setupTimeout) })
+			timeout := exitAfterTimeout("a step to end")
 			unconsumed.Add(int(o.Partitions))
 			for partition := range o.Partitions {
 				producer.Produce(ctx, &kgo.Record{Partition: partition, Key: key, Value: value}, onAck)
@@ -36,6 +35,6 @@ func runLockstep(o options) {
 			unconsumed.Wait()
 			timeout.Stop()
 		}
-		printResult(map[string]int64{"batches": counts.batches.Swap(0), "requests": counts.requests.Swap(0)})
+		printResult(counts.take())
 	}
 }

@@ -2,21 +2,22 @@
 package main
 
 import (
-	"context"
+	"crypto/rand"
 	"encoding/json"
 	"log"
 	"os"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
-	valueBytes = 256
-	// The time limit for creating or deleting a topic, and for the first record of every partition.
-	setupTimeout = 3 * time.Minute
+	setupTimeout = 2 * time.Minute
+	pollInterval = 500 * time.Millisecond
 )
+
+// The value of every record. It is random, which lets the consumer skip the records of an earlier load on the same topic.
+var value = make([]byte, 256)
 
 // The fields are described in ../load.ts.
 type options struct {
@@ -33,9 +34,10 @@ type options struct {
 }
 
 var commands = map[string]func(options){
-	"create":   createTopic,
+	"prepare":  prepareTopic,
 	"delete":   deleteTopic,
 	"load":     runLoad,
+	"floor":    serveFloor,
 	"lockstep": runLockstep,
 }
 
@@ -45,27 +47,16 @@ func main() {
 	}
 	var o options
 	check(json.Unmarshal([]byte(os.Args[2]), &o), "parse the options")
+	rand.Read(value)
 	commands[os.Args[1]](o)
 }
 
-func createTopic(o options) {
-	_, err := newAdmin(o).CreateTopic(context.Background(), o.Partitions, 3, o.Configs, o.Topic)
-	check(err, "create the topic")
-}
-
-func deleteTopic(o options) {
-	_, err := newAdmin(o).DeleteTopic(context.Background(), o.Topic)
-	check(err, "delete the topic")
-}
-
-func newAdmin(o options) *kadm.Client {
-	admin := kadm.NewClient(newClient(o))
-	admin.SetTimeoutMillis(int32(setupTimeout.Milliseconds()))
-	return admin
+func exitAfterTimeout(awaited string) *time.Timer {
+	return time.AfterFunc(setupTimeout, func() { log.Fatalf("Timed out after %v waiting for %s", setupTimeout, awaited) })
 }
 
 func newClient(o options, extra ...kgo.Opt) *kgo.Client {
-	common := []kgo.Opt{kgo.SeedBrokers(o.Brokers...), kgo.MetadataMinAge(250 * time.Millisecond), kgo.DisableClientMetrics()}
+	common := []kgo.Opt{kgo.SeedBrokers(o.Brokers...), kgo.MetadataMinAge(pollInterval), kgo.DisableClientMetrics()}
 	client, err := kgo.NewClient(append(common, extra...)...)
 	check(err, "create a client")
 	return client
