@@ -16,8 +16,8 @@ const selectedPartitions = process.env["PARTITIONS"]?.split(",").map(Number);
 const resultsFile = process.argv[2]!;
 const seconds = Number(LOAD_SECONDS);
 const TIMING: Timing = { warmUpSeconds: seconds * 0.4, seconds, drainSeconds: 10 };
-/** V8 reaches its full speed much sooner than the JVM. */
-const HOLDFAST_WARM_UP_SHARE = 0.12;
+/** V8 reaches its full speed sooner than the JVM. */
+const HOLDFAST_WARM_UP_SHARE = 0.4;
 const TOPIC_PREFIX = "load-";
 
 const isSelected = ({ partitions }: Load) => selectedPartitions?.includes(partitions) ?? true;
