@@ -96,10 +96,10 @@ export class StuckLeaders {
    * one request.
    */
   #requestedCount = 0;
-  /** The logs, led or followed, that were waiting for their first write at the last check. */
-  #newLogs: PartitionLog[] = [];
-  /** The log directories in which a log completed its first write between the last two checks. */
-  #creatingDirectories = new Set<string>();
+  /** The logs, led or followed, that were queued for the disk at the last check. */
+  #queuedLogs: PartitionLog[] = [];
+  /** The log directories in which a log left that queue between the last two checks. */
+  #progressingDirectories = new Set<string>();
   #timer: Timer;
   #isClosed = false;
 
@@ -128,14 +128,14 @@ export class StuckLeaders {
    * scheduled only after the request completes.
    */
   async #check(weight: number): Promise<void> {
-    const created = this.#newLogs.filter((log) => !awaitsFirstWrite(log));
-    this.#creatingDirectories = new Set(created.map((log) => parentDirectory(log.directory)));
-    this.#newLogs = [];
+    const served = this.#queuedLogs.filter((log) => !isQueued(log));
+    this.#progressingDirectories = new Set(served.map((log) => parentDirectory(log.directory)));
+    this.#queuedLogs = [];
     const stuck: AssignedLeader[] = [];
     for (const { partitions } of this.#dependencies.replicas.topics) {
       for (const partition of partitions.values()) {
         const { log } = partition;
-        if (log !== null && awaitsFirstWrite(log)) this.#newLogs.push(log);
+        if (log !== null && isQueued(log)) this.#queuedLogs.push(log);
         if (isReplicatedLeader(partition) && this.#isStuck(partition, weight))
           stuck.push(partition);
       }
@@ -170,11 +170,8 @@ export class StuckLeaders {
   #mayBeStalled(log: PartitionLog): boolean {
     if (log.safeEndOffset >= log.logEndOffset || this.#dependencies.ignoresDiskStalls === true)
       return false;
-    // The first write creates the partition's directory, and may be queued behind thousands of
-    // others. The disk is healthy as long as that queue moves.
-    return !(
-      awaitsFirstWrite(log) && this.#creatingDirectories.has(parentDirectory(log.directory))
-    );
+    // The disk is healthy as long as the queue moves.
+    return !(isQueued(log) && this.#progressingDirectories.has(parentDirectory(log.directory)));
   }
 
   #lacksMetadata(): boolean {
@@ -242,8 +239,12 @@ export class StuckLeaders {
   }
 }
 
-function awaitsFirstWrite(log: PartitionLog): boolean {
-  return log.logEndOffset > 0 && log.writtenEndOffset === 0;
+/**
+ * Whether the log may be waiting behind thousands of others: for an fsync of its own files, or for
+ * its first write, which creates the partition's directory.
+ */
+function isQueued(log: PartitionLog): boolean {
+  return log.isFlushQueued || (log.logEndOffset > 0 && log.writtenEndOffset === 0);
 }
 
 function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {

@@ -181,6 +181,11 @@ export class Log {
     return this.#state.writer.flushedEndOffset;
   }
 
+  /** Whether an fsync is due but has not started, because it waits for those of other partitions. */
+  get isFlushQueued(): boolean {
+    return this.#state.writer.isFlushQueued;
+  }
+
   /** Size of the appended batches that are not fsynced yet and could be lost in a power loss. */
   get unsyncedBytes(): number {
     return this.#state.writer.unsyncedBytes;
@@ -640,6 +645,7 @@ export class Log {
       parentSync: this.#parentSync,
       scheduler: this.#dependencies.writeScheduler ?? new WriteScheduler(this.#dependencies.clock),
       journal: this.#dependencies.journal,
+      flushSlots: this.#dependencies.flushSlots,
       random: this.#dependencies.random,
       recordFlushTime: this.#dependencies.recordFlushTime,
       // Ignore events from a state that has been replaced or is not installed yet.

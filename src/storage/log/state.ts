@@ -13,6 +13,7 @@ import { encodeEpochCheckpoint } from "../format/checkpoint.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
+import type { FlushSlots } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { WriteScheduler } from "./write-scheduler.ts";
 import type { LogConfig } from "../segment/log-config.ts";
@@ -28,6 +29,7 @@ export interface LogStateDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
   readonly scheduler: WriteScheduler;
   readonly journal: Journal | undefined;
+  readonly flushSlots: FlushSlots | undefined;
   readonly parentSync: DirectorySync;
   /** Source of randomness for segment.jitter.ms. Undefined disables jitter. */
   readonly random: Random | undefined;
@@ -103,6 +105,7 @@ export class LogState {
         timers: dependencies.timers,
         scheduler: dependencies.scheduler,
         journal: dependencies.journal,
+        flushSlots: dependencies.flushSlots,
         hasDirtyFiles: () => this.epochs.isDirty,
         syncFiles: () => this.#syncFiles(),
         syncDirectory: () => this.syncDirectory(),

@@ -9,6 +9,7 @@ import type { BatchSource } from "../format/producer-state.ts";
 import type { RecoveryReport } from "../segment/recovery-report.ts";
 import type { SegmentCache } from "../segment/cache.ts";
 import type { TailCache } from "../segment/tail-cache.ts";
+import type { FlushSlots } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { WriteScheduler } from "./write-scheduler.ts";
 import type { LogConfig } from "../segment/log-config.ts";
@@ -95,6 +96,8 @@ export interface LogDependencies {
   readonly parentSync?: DirectorySync;
   /** Writes the batches of all logs in one pass. Default: not shared. */
   readonly writeScheduler?: WriteScheduler;
+  /** Limits the concurrent flushes in the parent log directory. Default: no limit. */
+  readonly flushSlots?: FlushSlots;
   /** The journal of the parent log directory. Default: the log always fsyncs its own segments. */
   readonly journal?: Journal;
   /** Called with the duration of each successful fsync of the log's segments, in milliseconds. */

@@ -5,6 +5,7 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { FlushPolicy } from "./flush-policy.ts";
 import type { ScheduledWriter, WriteScheduler } from "./write-scheduler.ts";
+import type { FlushSlots, SlotWaiter } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { JournalClient } from "../journal/journal-file.ts";
 import type { LogConfig } from "../segment/log-config.ts";
@@ -15,6 +16,7 @@ export interface LogWriterDependencies {
   readonly timers: TimerQueue;
   readonly scheduler: WriteScheduler;
   readonly journal: Journal | undefined;
+  readonly flushSlots: FlushSlots | undefined;
   /** Whether the log's auxiliary files (the leader epoch checkpoint) have unwritten changes. */
   readonly hasDirtyFiles: () => boolean;
   /**
@@ -71,7 +73,7 @@ interface FlushWaiter {
  * provides one for all of them. A flush of either kind counts only once all earlier ones have too.
  * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
  */
-export class LogWriter implements ScheduledWriter, JournalClient {
+export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   readonly #dependencies: LogWriterDependencies;
   readonly #policy: FlushPolicy;
   /** The segments that are not inactive yet, oldest first. The last one is active. */
@@ -147,6 +149,10 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   /** Size of the batches that have been queued but not fsynced yet. */
   get unsyncedBytes(): number {
     return this.#queuedBytes - this.#flushedBytes;
+  }
+
+  get isFlushQueued(): boolean {
+    return this.#dependencies.flushSlots?.isWaiting(this) === true;
   }
 
   get isStopped(): boolean {
@@ -401,12 +407,17 @@ export class LogWriter implements ScheduledWriter, JournalClient {
     this.#startFlush();
   }
 
+  onSlotFree(): void {
+    this.#startFlush();
+  }
+
   /** Starts the requested flush, if there is one and it may run alongside those in flight. */
   #startFlush(): void {
     if (!this.#isFlushWanted || this.#isStopped) return;
     const isDataOnly = this.#isDataOnly();
     const maxCount = isDataOnly && this.#isDataOnlyFlush ? MAX_SYNCS : 1;
     if (this.#flushCount >= maxCount) return;
+    if (this.#dependencies.flushSlots?.tryTake(this) === false) return;
     this.#isFlushWanted = false;
     this.#isDataOnlyFlush = isDataOnly;
     this.#flushCount += 1;
@@ -426,6 +437,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
       // The first error is reported at once, but the other parts may still be doing I/O.
       if (this.#hasEnded()) await Promise.allSettled(parts);
       this.#flushCount -= 1;
+      this.#dependencies.flushSlots?.release();
       this.#startFlush();
       this.#wake();
     }
@@ -489,7 +501,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   }
 
   #isDrained(): boolean {
-    const isIdle = !this.#isPumping && this.#flushes.length === 0;
+    const isIdle = !this.#isPumping && this.#flushes.length === 0 && !this.#isFlushWanted;
     return isIdle && this.#segments.length === 1 && !this.#isDirty();
   }
 

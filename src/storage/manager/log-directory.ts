@@ -21,6 +21,7 @@ import {
 import type { Limiter } from "../../base/limiter.ts";
 import { Journal } from "../journal/journal.ts";
 import { replayJournal } from "../journal/replay.ts";
+import { FlushSlots } from "../log/flush-slots.ts";
 import type { Log } from "../log/log.ts";
 import {
   listLogFiles,
@@ -74,6 +75,7 @@ export class LogDirectory {
   readonly sync: DirectorySync;
   readonly checkpoints: DirectoryCheckpoints;
   readonly journal: Journal;
+  readonly flushSlots = new FlushSlots();
   /** The partitions stored here, keyed by partition directory name. */
   readonly partitions = new Map<string, StoredPartition>();
   readonly logs = new Map<string, Log>();

@@ -514,6 +514,7 @@ export class LogManager {
         writeScheduler: this.#writeScheduler,
         parentSync: directory.sync,
         journal: directory.journal,
+        flushSlots: directory.flushSlots,
         recoveryReport: this.#recoveryReport,
         recordFlushTime: this.#dependencies.recordFlushTime,
       },

@@ -102,6 +102,23 @@ describe("StuckLeaders", () => {
     expect(alterIsr.mock.calls).toMatchObject([[[{ partitionIndex: 6 }]]]);
   });
 
+  test("waits for a queued fsync only while the queue moves", async () => {
+    const { node, alterIsr, run } = await startLeader();
+    for (let partitionIndex = 1; partitionIndex <= 6; partitionIndex += 1) {
+      const partition = await node.lead({ partitionIndex, replicas: [1, 2], isr: [1, 2] });
+      partition.append(batch(), CLIENT);
+      node.log("t", partitionIndex).isFlushQueued = true;
+    }
+    for (let partitionIndex = 1; partitionIndex <= 5; partitionIndex += 1) {
+      await run(2_000);
+      node.log("t", partitionIndex).isFlushQueued = false;
+      node.log("t", partitionIndex).makeSafe(1);
+    }
+    expect(alterIsr).not.toHaveBeenCalled();
+    await run(500 + RESIGN_AFTER_MS);
+    expect(alterIsr.mock.calls).toMatchObject([[[{ partitionIndex: 6 }]]]);
+  });
+
   test("keeps leading while its disk is slow but making progress", async () => {
     const { partition, log, alterIsr, run } = await startLeader();
     partition.append(batch(), CLIENT);

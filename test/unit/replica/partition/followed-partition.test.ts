@@ -178,7 +178,12 @@ describe("FollowedPartition", () => {
           expect(await partition.reconcile(session)).toBe("now");
           continue;
         }
-        const from = { offset: position.fetchOffset, maxBytes: 1_000, minOneBatch: true };
+        const from = {
+          offset: position.fetchOffset,
+          endOffset: Infinity,
+          maxBytes: 1_000,
+          minOneBatch: true,
+        };
         const { records } = await session.read(from);
         const { highWatermark, logStartOffset } = session;
         await partition.appendFrame(frame(records, { highWatermark, logStartOffset }));

@@ -181,7 +181,12 @@ describe("Partition with followers", () => {
     partition.append(batch(3), ONE);
     log.makeSafe();
     expect(watcher.onUpdate).toHaveBeenCalled();
-    const { nextOffset } = await session.read({ offset: 0, maxBytes: 1_000, minOneBatch: true });
+    const { nextOffset } = await session.read({
+      offset: 0,
+      endOffset: Infinity,
+      maxBytes: 1_000,
+      minOneBatch: true,
+    });
     expect(nextOffset).toBe(3);
   });
 

@@ -9,6 +9,7 @@ import {
   MIN_CHECKPOINT_BYTES,
 } from "../../../../src/storage/journal/journal.ts";
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
+import { MAX_FLUSHES } from "../../../../src/storage/log/flush-slots.ts";
 import { LogManager } from "../../../../src/storage/manager/log-manager.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import { batchOf, CLIENT, CONFIG, logWorld } from "../support/log-world.ts";
@@ -82,6 +83,21 @@ describe("a commit", () => {
     for (let round = 0; round < 4; round += 1) await appendToEach(logs, valueBytes);
     expect(disk.count("writev", ".journal")).toBe(0);
     expect(first.safeEndOffset).toBe(6);
+  });
+
+  test("does not queue behind the fsyncs of all partitions with a new leader epoch", async () => {
+    const { disk, manager, logs } = await started(100);
+    const [unchanged, elected] = [logs.slice(0, 2), logs.slice(2)];
+    const release = disk.hold("datasync", ".log");
+    for (const log of elected) log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
+    await appendToEach(unchanged);
+    expect(safeEndsOf(unchanged)).toEqual([3, 3]);
+    expect(disk.count("datasync", ".log")).toBe(MAX_FLUSHES);
+    expect(elected.filter((log) => log.isFlushQueued)).toHaveLength(elected.length - MAX_FLUSHES);
+    const closed = manager.close(null);
+    release();
+    await closed;
+    expect(new Set(safeEndsOf(logs))).toEqual(new Set([3]));
   });
 
   test("counts only after the log's own earlier fsync", async () => {
