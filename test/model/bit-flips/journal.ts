@@ -12,7 +12,7 @@ import { batch, CONFIG, type Files, LOG_DIR, Machine, PARTITIONS } from "./machi
 /** Long enough for the recovery points to be checkpointed, but not the journal. */
 const RECOVERY_POINT_INTERVAL_MS = 6_000;
 
-/** What different crashes leave of a log directory with a journal. */
+/** The states in which different crashes leave a log directory with a journal. */
 export interface CrashedDirectories {
   readonly journalPath: string;
   /** After kill -9: the segments are complete. */
