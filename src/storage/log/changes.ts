@@ -147,10 +147,10 @@ export class LogChanges {
    */
   async replaceRepairedSegment(old: Segment, replacement: Replacement): Promise<boolean> {
     const isReplaced = await this.#run(async (state) => {
+      if (!state.segments.list.includes(old)) return false;
       const needsRebuild = old.corruptRanges.all.length > 0 && (await this.#dependsOn(state, old));
       if (!needsRebuild) return await this.#replace(state, [old], replacement);
       const { segments, logEndOffset, logStartOffset } = state;
-      if (!segments.list.includes(old)) return false;
       const limits = { endOffset: logEndOffset, logStartOffset };
       await this.#recordGapAfter(state, old, replacement);
       await this.#truncate(state, limits, async () => {

@@ -4,6 +4,7 @@ import { readMissing } from "../../../../src/replica/missing-batches.ts";
 import type { Log, LogConfig, LogOptions } from "../../../../src/storage/log/log.ts";
 import { repairLog } from "../../../../src/storage/cleaner/log-repair.ts";
 import type { FetchMissing } from "../../../../src/storage/cleaner/segment-repair.ts";
+import { settle } from "../../../support/manual-clock.ts";
 import { batchOf, CLIENT, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
 
 const COUNT = 12;
@@ -180,6 +181,21 @@ describe("repairLog", () => {
     expect(log.corruptRanges).toMatchObject([{ offset: 8, endOffset: 10 }]);
     const rest = await readAll(log, 10);
     expect(textOf(rest)).toEqual(textOf(await readAll(healthy, 10)));
+  });
+
+  test("drops the repaired copy of a segment that is deleted just before the swap", async () => {
+    const { original, healthy, corrupt, start, dependencies, disk } = await replicas();
+    corrupt(0, 1);
+    const log = await start({ isClean: true });
+    await expect(readAll(log)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+    const release = disk.hold("datasync", ".cleaned");
+    const repair = repairLog(dependencies, log, fetchFrom(healthy));
+    await settle();
+    const deletion = log.advanceLogStartOffset(8);
+    release();
+    await deletion;
+    expect(await repair).toEqual([]);
+    expect(textOf(await readAll(log))).toEqual(original.slice(4));
   });
 
   test("restores a missing segment", async () => {
