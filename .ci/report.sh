@@ -3,6 +3,7 @@ results=$(mktemp -d)
 
 heading() { printf '\n== %s (%s)\n' "$1" "$(date -u +%H:%M:%S)"; }
 took() { printf -- '-- %s took %d s\n' "$1" $((SECONDS - $2)); }
+is_selected() { [[ -z ${HOLDFAST_CHECKS:-} || " install $HOLDFAST_CHECKS " == *" $1 "* ]]; }
 # count PASSED FAILED SKIPPED
 count() { echo "$1 $2 $3" >> "$results/counts"; }
 
@@ -15,6 +16,7 @@ failed() {
 
 # program NAME COMMAND...: counts as one check, which passes if the command exits 0.
 program() {
+  is_selected "$1" || return 0
   local name=$1 output="$results/$1.txt" began=$SECONDS; shift
   heading "$name: $*"
   if "$@" 2>&1 | tee "$output"; then count 1 0 0; else tail -n 30 "$output" | failed "$name" 1; fi
@@ -23,6 +25,7 @@ program() {
 
 # suite NAME COMMAND...: runs vitest and counts each of its tests.
 suite() {
+  is_selected "$1" || return 0
   local name=$1 report="$results/$1.json" output="$results/$1.txt" began=$SECONDS; shift
   heading "$name: $*"
   HOLDFAST_TEST_REPORT="$report" "$@" 2>&1 | tee "$output"
