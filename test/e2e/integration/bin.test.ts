@@ -268,7 +268,7 @@ describe("bin/broker process", () => {
     const script = `
       const { run } = require("./bin/program.js").loadProgram();
       process.on = () => {
-        console.log(new Error().stack);
+        console.log(new Error("Example").stack);
         process.exit();
       };
       run([]);`;
