@@ -147,7 +147,7 @@ test("bin/broker reloads its fault file on SIGHUP, and a rule can name a call si
     const send = senderTo(broker.bootstrap);
     await until(async () => (await send(0)) === "acked", "the topic has been created");
     const rule = {
-      callSite: "segment.ts datasync",
+      callSite: "segment.ts #syncInOrder",
       path: `${TOPIC}-0/*`,
       fault: { kind: "error" },
     };
