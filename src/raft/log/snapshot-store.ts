@@ -1,7 +1,7 @@
 import { ignore } from "../../base/ignore.ts";
-import { type Disk, DiskError, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
+import { openUnlessMissing, removeFile } from "../../storage/format/log-files.ts";
 import type { SnapshotHeader } from "./control-records.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import {
@@ -123,7 +123,7 @@ export class SnapshotStore {
 
   /** Deletes the snapshot's temporary file. Throws DiskError. */
   async discard({ id }: StoredSnapshot): Promise<void> {
-    await removeUnlessMissing(this.#ports.disk, this.#partOf(id));
+    await removeFile(this.#ports.disk, this.#partOf(id));
   }
 
   /**
@@ -133,7 +133,7 @@ export class SnapshotStore {
   async removeBelow(endOffset: number): Promise<void> {
     const gone = this.#all.filter((id) => id.endOffset < endOffset);
     this.#all = this.#all.filter((id) => id.endOffset >= endOffset);
-    for (const id of gone) await removeUnlessMissing(this.#ports.disk, this.#pathOf(id));
+    for (const id of gone) await removeFile(this.#ports.disk, this.#pathOf(id));
   }
 
   /**
@@ -221,22 +221,5 @@ export class SnapshotStore {
 
   #partOf(id: SnapshotId): string {
     return `${this.#pathOf(id)}${PART_SUFFIX}`;
-  }
-}
-
-async function openUnlessMissing(disk: Disk, path: string): Promise<DiskFile | null> {
-  try {
-    return await disk.open(path);
-  } catch (error) {
-    if (isNotFound(error)) return null;
-    throw error;
-  }
-}
-
-async function removeUnlessMissing(disk: Disk, path: string): Promise<void> {
-  try {
-    await disk.remove(path);
-  } catch (error) {
-    if (!(error instanceof DiskError && isNotFound(error))) throw error;
   }
 }

@@ -21,7 +21,10 @@ const MAX_CHECKPOINT_BYTES = 32 * 1024 * 1024;
  * the limit of `readSmallFile`, with which the replay reads it.
  */
 export const MAX_FILE_BYTES = 48 * 1024 * 1024;
-/** Max concurrent fsyncs of a checkpoint. The directory's other two are left for commits. */
+/**
+ * Max concurrent fsyncs of a checkpoint. A log directory runs four at once (`io-queues.ts`), so this
+ * leaves two for the fsyncs that producers are waiting for.
+ */
 const MAX_CHECKPOINT_SYNCS = 2;
 
 export interface JournalDependencies extends JournalFileDependencies {

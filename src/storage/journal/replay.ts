@@ -57,7 +57,11 @@ async function replayFile(
   );
   const fields = { file, segments: segments.size, entries: entries.length, invalidBytes };
   if (invalidBytes === 0) logger.info(fields, "Replayed journal");
-  else logger.warn(fields, "Replayed journal, skipping incomplete or corrupt commits");
+  else
+    logger.warn(
+      fields,
+      "Replayed journal, skipping incomplete or corrupt entries. This is expected after a power loss or a full disk; otherwise, check the disk",
+    );
 }
 
 function extentsByPath(entries: readonly JournalEntry[]): Map<string, Extent[]> {

@@ -1,9 +1,9 @@
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
+import type { Disk, DiskFile } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { SegmentGap } from "../format/checkpoint.ts";
 import { offsetFileName } from "../format/file-names.ts";
-import { replaceLogFile, type StoredEpochs } from "../format/log-files.ts";
+import { openUnlessMissing, replaceLogFile, type StoredEpochs } from "../format/log-files.ts";
 import { MAX_RELATIVE_OFFSET, scanBatches } from "../segment/batch-scanner.ts";
 import { MISSING_SEGMENT_PLACEHOLDER } from "../segment/corruption.ts";
 import { scanSkippingCorruption } from "../segment/resync.ts";
@@ -201,13 +201,8 @@ async function isPlaceholder(file: DiskFile, sizeBytes: number): Promise<boolean
 
 /** Returns the unvalidated file position in the last entry of an offset index, or 0 if it has none. */
 async function readLastIndexedPosition(disk: Disk, path: string): Promise<number> {
-  let file: DiskFile;
-  try {
-    file = await disk.open(path);
-  } catch (error) {
-    if (isNotFound(error)) return 0;
-    throw error;
-  }
+  const file = await openUnlessMissing(disk, path);
+  if (file === null) return 0;
   try {
     const entry = Buffer.alloc(INDEX_ENTRY_BYTES);
     await file.read(entry, Math.max(0, (await file.size()) - INDEX_ENTRY_BYTES));

@@ -314,6 +314,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     } catch (error) {
       this.#endPump();
       this.#handleError(error);
+      return;
     }
     this.#endPump();
   }
@@ -371,7 +372,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     this.#dependencies.onAdvance();
   }
 
-  /** Starts flushing a run that was just written through the journal, if that is possible. */
+  /** Copies a written run to the journal. Returns false if the segment must be fsynced instead. */
   #tryJournal({ segment, buffers, byteCount }: Run): boolean {
     const { journal } = this.#dependencies;
     if (journal === undefined || !this.#isDataOnly()) return false;
