@@ -1,5 +1,6 @@
 import { assert, must } from "../../base/assert.ts";
 import { DiskError, isResourceExhausted } from "../../base/disk.ts";
+import { ignore } from "../../base/ignore.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -338,9 +339,12 @@ export class LogChanges {
     await removeSnapshots(disk, directory, wrong);
   }
 
-  /** Rejects further changes, and resolves when those already started have finished. */
+  /**
+   * Resolves when the running change has finished. The log must already count as closed, so that
+   * queued and later changes alike fail with KafkaError NOT_LEADER_OR_FOLLOWER.
+   */
   async close(): Promise<void> {
-    await this.#mailbox.close();
+    await this.#mailbox.run(ignore);
     await this.#deleted.close();
   }
 

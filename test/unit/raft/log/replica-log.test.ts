@@ -15,3 +15,11 @@ test("drops the appends behind a truncation if the log is closed before it ends"
   await log.close();
   expect(log.logEndOffset).toBe(0);
 });
+
+test("drops a reset if the log is closed while its snapshot is being installed", async () => {
+  const log = await logWorld().open();
+  await new Promise<void>((onSettled) => {
+    new ReplicaLog(log, new Mailbox(), onSettled).startAt(10, () => log.close());
+  });
+  expect(log.logEndOffset).toBe(0);
+});
