@@ -6,6 +6,7 @@ import { InlineOffload } from "../../server/process/offload.ts";
 import { runNodeSeed } from "../../sim/workloads/node/run.ts";
 import { seedRange } from "../common/arguments.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
+import { ignoreClosedOutput } from "../common/output.ts";
 import { runCommandLine } from "../common/run.ts";
 import { serveTasks } from "../common/worker-pool.ts";
 import { simCommand, type SimOptions } from "./command.ts";
@@ -75,6 +76,7 @@ function invalid(message: string): ClusterError {
   return new ClusterError("INVALID_ARGUMENT", message);
 }
 
+ignoreClosedOutput();
 const [role, ...work] = process.argv.slice(2);
 if (role === WORKER) await serve(work);
 else await runCommandLine(simCommand().action(simulate), process.argv.slice(2));

@@ -214,4 +214,10 @@ describe("npx holdfast", () => {
     const args = ["--no", "--", "holdfast", "sim", "--workload", "node", "--seeds", "1"];
     expect(await project.outputOf("npx", args)).toMatch(/^1 seeds .* 0 failed$/m);
   });
+
+  test("finishes a simulation whose output pipe is closed early", async () => {
+    const script =
+      "npx --no -- holdfast sim --workload node --seeds 1 | true; echo ${PIPESTATUS[0]}";
+    expect((await project.outputOf("bash", ["-c", script])).trim()).toBe("0");
+  });
 });
