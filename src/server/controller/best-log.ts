@@ -81,6 +81,9 @@ export function chooseBestLog(
  * copies. It counts as a lost copy while it is in `wipedReplicas`, even if it has fetched some
  * records again. So does any replica outside the set until it reports that it has records, because
  * the controller may not have recorded its loss.
+ *
+ * The election waits for such a report if it could rule out a corrupt winner. That log may lack
+ * uncommitted records that no other replica has, and its followers could never get past them.
  */
 export function chooseBestLeader(
   image: MetadataImage,
@@ -90,12 +93,17 @@ export function chooseBestLeader(
 ): BestLog {
   const { replicas, lastKnownElr, wipedReplicas } = partition;
   const current = currentLogEnds(image, partition, logEnds);
-  const possiblyWiped = replicas.filter(
-    (id) => !lastKnownElr.includes(id) && (current.get(id)?.endOffset ?? 0) === 0,
-  );
-  const lostCopyCount = new Set([...wipedReplicas, ...possiblyWiped]).size;
-  const options = { copyCount: Math.max(1, copyCount - lostCopyCount), isUnclean };
-  return chooseBestLog(lastKnownElr, current, options);
+  const others = replicas.filter((id) => !lastKnownElr.includes(id) && !wipedReplicas.includes(id));
+  const empty = others.filter((id) => current.get(id)?.endOffset === 0);
+  const unreported = others.filter((id) => !current.has(id));
+  const choose = (count: number): BestLog =>
+    chooseBestLog(lastKnownElr, current, { copyCount: Math.max(1, count), isUnclean });
+  const maxCopyCount = copyCount - wipedReplicas.length - empty.length;
+  const best = choose(maxCopyCount - unreported.length);
+  if (best.kind !== "elect" || isUnclean) return best;
+  const bestIfReported = choose(maxCopyCount);
+  const isFinal = bestIfReported.kind === "elect" && bestIfReported.brokerId === best.brokerId;
+  return isFinal ? best : { kind: "wait", awaited: unreported };
 }
 
 /** Returns the replica with the most complete of the reported logs, or null if none can lead. */

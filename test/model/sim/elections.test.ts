@@ -1,17 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { APIS } from "../../../src/protocol/apis.ts";
 import { Partition } from "../../../src/replica/partition/partition.ts";
-import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { batch } from "../../unit/replica/support.ts";
-import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
+import { electUnclean, PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const { topic, partitionIndex } = PARTITION;
-const UNCLEAN_ELECTION = 1;
 
 /** Runs a script on brokers 1 to 3 and controller 4, with the durable configuration. */
 async function run(name: string, script: (world: ClusterWorld) => Promise<void>): Promise<void> {
@@ -90,14 +87,7 @@ describe("after all replicas have crashed", { timeout: 60_000 }, () => {
       await crashAll(world);
       await Promise.all([2, 3].map((id) => world.node(id).start()));
       await world.sleep(2_000);
-      const client = new ClusterClient(world.clientWorld("operator"), "operator");
-      await client.refresh([topic]);
-      const topicPartitions = [{ topic, partitions: [partitionIndex] }];
-      await client.request(await client.broker(3), APIS.electLeaders, {
-        version: 2,
-        body: { electionType: UNCLEAN_ELECTION, topicPartitions, timeoutMs: 5_000 },
-      });
-      client.close();
+      await electUnclean(world, 3);
       expect(await electedEndOffset(world)).toBe(2);
     }));
 

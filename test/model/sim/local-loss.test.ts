@@ -8,7 +8,7 @@ import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
-import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
+import { electUnclean, PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 // Rule `local-loss-stays-local`: one replica loses files while it is down.
 
@@ -42,6 +42,7 @@ async function run(
     hasSecondDisk: false,
     isElrEnabled: true,
     mayLogErrors: true,
+    mayLose: config["unclean.leader.election.enable"] === "true",
     topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config }],
     config: {
       "log.flush.interval.messages": "1",
@@ -65,13 +66,17 @@ async function writeSegment(world: ClusterWorld, keys: readonly string[]): Promi
   await write(world, keys);
 }
 
-async function write(world: ClusterWorld, keys: readonly string[]): Promise<void> {
+async function write(
+  world: ClusterWorld,
+  keys: readonly string[],
+  requiredAcks: -1 | 1 = -1,
+): Promise<void> {
   const partition = world.replica(leaderOf(world), PARTITION);
   if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
   for (const key of keys) {
     const records = [{ key: Buffer.from(key), value: Buffer.from("value") }];
     const batch = buildBatch({ records, timestampMs: world.clock.wallMs });
-    await partition.appendAsLeader(batch, { requiredAcks: -1, origin: "client" }).acked;
+    await partition.appendAsLeader(batch, { requiredAcks, origin: "client" }).acked;
   }
 }
 
@@ -264,3 +269,52 @@ describe("a partition", { timeout: 60_000 }, () => {
       for (const node of world.brokers) expect(logOf(world, node).segmentBaseOffsets).toEqual([8]);
     }));
 });
+
+describe.each(["a middle segment", "its last segment"] as const)(
+  "if the last ISR member loses %s with the only copy of uncommitted records",
+  { timeout: 60_000 },
+  (loss) => {
+    /** Leaves the leader and one follower running in the last known ELR, and the other one down. */
+    async function loseUncommitted(world: ClusterWorld) {
+      await write(world, ["committed"]);
+      const corrupt = leaderOf(world);
+      const [down, intact] = world.brokers.filter((node) => node !== corrupt);
+      await down!.stop();
+      intact!.kill();
+      await until(world, () => world.partition(PARTITION)!.isr.length === 1, "the ISR has shrunk");
+      for (const key of "ab") {
+        logOf(world, corrupt).rollSegment();
+        await write(world, [key], 1);
+      }
+      await corrupt.stop();
+      await lose(corrupt, loss);
+      await corrupt.start();
+      await intact!.start();
+      await world.sleep(2_000);
+      return { corrupt, intact: intact!, down: down! };
+    }
+
+    test("the intact log is elected once all replicas have reported", () =>
+      run({ "min.insync.replicas": "2" }, async (world) => {
+        const { down } = await loseUncommitted(world);
+        expect(world.partition(PARTITION)).toMatchObject({ leader: -1 });
+        world.start(down);
+        await expectEverywhere(world, [0]);
+      }));
+
+    test("an unclean election can replace it as the leader and keep the earlier records", () =>
+      run(
+        { "min.insync.replicas": "2", "unclean.leader.election.enable": "true" },
+        async (world) => {
+          const { corrupt, intact, down } = await loseUncommitted(world);
+          await electUnclean(world, intact.id);
+          await world.sleep(2_000);
+          expect(world.partition(PARTITION)).toMatchObject({ isr: [corrupt.id] });
+          await corrupt.stop();
+          await electUnclean(world, intact.id);
+          for (const node of [corrupt, down]) world.start(node);
+          await expectEverywhere(world, loss === "its last segment" ? [0, 1] : [0]);
+        },
+      ));
+  },
+);

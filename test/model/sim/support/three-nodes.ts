@@ -1,6 +1,8 @@
 import { expect } from "vitest";
 import type { Random } from "../../../../src/base/random.ts";
+import { APIS } from "../../../../src/protocol/apis.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
+import { ClusterClient } from "../../../../src/sim/clients/cluster-client.ts";
 import { Trace } from "../../../../src/sim/runtime/trace.ts";
 import { formCluster, isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../../src/sim/cluster/drive.ts";
@@ -11,6 +13,8 @@ import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
 
 /** The only partition of the cluster's only topic. */
 export const PARTITION: PartitionRef = { topic: "orders", partitionIndex: 0 };
+
+const UNCLEAN_ELECTION = 1;
 
 /**
  * Creates an idle three-node cluster in which every node is a replica of `PARTITION`. `overrides`
@@ -50,4 +54,17 @@ export async function runScript(
     await script();
   });
   expect(findings).toEqual([]);
+}
+
+/** Requests an unclean election for `PARTITION` through a broker, as an operator would. */
+export async function electUnclean(world: ClusterWorld, brokerId: number): Promise<void> {
+  const { topic, partitionIndex } = PARTITION;
+  const client = new ClusterClient(world.clientWorld("operator"), "operator");
+  await client.refresh([topic]);
+  const topicPartitions = [{ topic, partitions: [partitionIndex] }];
+  await client.request(await client.broker(brokerId), APIS.electLeaders, {
+    version: 2,
+    body: { electionType: UNCLEAN_ELECTION, topicPartitions, timeoutMs: 5_000 },
+  });
+  client.close();
 }

@@ -208,6 +208,21 @@ describe("electBestLog", () => {
     expect([leaderWith(), leaderWith([1, 0]), leaderWith([1, 4])]).toEqual([-1, -1, 3]);
   });
 
+  test("elects a corrupt log only once no missing report can rule it out", () => {
+    const config = { resourceType: 2, resourceName: "x", name: "min.insync.replicas", value: "2" };
+    const image = apply(leaderless, [metadataRecord("config", config)]);
+    const corrupt = log(0, 9, { brokerEpoch: image.brokers.get(2)!.brokerEpoch, isCorrupt: true });
+    const logEndsWith = (...others: (readonly [number, number])[]) =>
+      new Map([[2, corrupt], ...reported(image, [3, 5], ...others)]);
+    expect(elect(image, logEndsWith()).partition.leader).toBe(-1);
+    expect(elect(image, logEndsWith([1, 4])).partition.leader).toBe(3);
+    expect(elect(image, logEndsWith([1, 0])).partition.leader).toBe(2);
+    // With min ISR 1, the corrupt log may be the only copy whatever broker 1 reports.
+    expect(elect(leaderless, logEndsWith()).partition.leader).toBe(2);
+    const late = { isDeadlinePassed: true };
+    expect(elect(withUncleanElections(image), logEndsWith(), late).partition.leader).toBe(2);
+  });
+
   describe("when the log of broker 2 is offline and broker 1 has some records", () => {
     const config = { resourceType: 2, resourceName: "x", name: "min.insync.replicas", value: "2" };
     /** Broker 3 has crashed, and brokers 1 and 2 have committed more records since. */
