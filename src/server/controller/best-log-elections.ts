@@ -70,7 +70,7 @@ const ELECTED = "Elected the replica with the most complete log because the ISR 
 
 /**
  * Recovers offline partitions. It asks their replicas for their log ends. Once the ISR and ELR are
- * empty and all last known ELR members have responded, it elects the most complete log (rule
+ * empty and no missing response can change the outcome, it elects the most complete log (rule
  * `best-log-election`). Only a topic that allows unclean elections stops waiting, after
  * holdfast.recovery.wait.ms. It also logs which replicas the offline partitions are waiting for.
  */
@@ -290,9 +290,9 @@ function logWait(logger: Logger, brokers: string, group: readonly Wait[]): void 
       partitionCount: group.length,
     },
     `Partition ${topic.name}-${partitionIndex}${others} is offline, waiting for the replicas on ` +
-      `brokers [${brokers}], which may have committed records that no other replica has. Start those ` +
+      `brokers [${brokers}], which are needed to find a log with all committed records. Start those ` +
       "brokers, or check their logs for disk errors if they are running. To elect the best available " +
-      "replica and risk losing the records, run " +
+      "replica and risk losing records, run " +
       "kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean " +
       `--topic ${topic.name} --partition ${partitionIndex}`,
   );

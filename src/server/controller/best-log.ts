@@ -26,7 +26,7 @@ export interface ReportedLogEnd {
 
 /** The outcome of comparing the candidates' logs in a best-log election. */
 export type BestLog =
-  /** The awaited candidates may have committed records that the others lack. */
+  /** The logs of the awaited replicas can change the outcome. */
   | { readonly kind: "wait"; readonly awaited: readonly number[] }
   /** The election may not wait, and no candidate that responded can lead. */
   | { readonly kind: "noCandidate" }
@@ -94,14 +94,14 @@ export function chooseBestLeader(
   const { replicas, lastKnownElr, wipedReplicas } = partition;
   const current = currentLogEnds(image, partition, logEnds);
   const others = replicas.filter((id) => !lastKnownElr.includes(id) && !wipedReplicas.includes(id));
-  const empty = others.filter((id) => current.get(id)?.endOffset === 0);
-  const unreported = others.filter((id) => !current.has(id));
+  const possiblyWiped = others.filter((id) => (current.get(id)?.endOffset ?? 0) === 0);
+  const unreported = possiblyWiped.filter((id) => current.get(id)?.isOffline !== false);
   const choose = (count: number): BestLog =>
     chooseBestLog(lastKnownElr, current, { copyCount: Math.max(1, count), isUnclean });
-  const maxCopyCount = copyCount - wipedReplicas.length - empty.length;
-  const best = choose(maxCopyCount - unreported.length);
+  const knownCopyCount = copyCount - wipedReplicas.length - possiblyWiped.length;
+  const best = choose(knownCopyCount);
   if (best.kind !== "elect" || isUnclean) return best;
-  const bestIfReported = choose(maxCopyCount);
+  const bestIfReported = choose(knownCopyCount + unreported.length);
   const isFinal = bestIfReported.kind === "elect" && bestIfReported.brokerId === best.brokerId;
   return isFinal ? best : { kind: "wait", awaited: unreported };
 }

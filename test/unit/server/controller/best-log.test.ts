@@ -217,6 +217,8 @@ describe("electBestLog", () => {
     expect(elect(image, logEndsWith()).partition.leader).toBe(-1);
     expect(elect(image, logEndsWith([1, 4])).partition.leader).toBe(3);
     expect(elect(image, logEndsWith([1, 0])).partition.leader).toBe(2);
+    const offline = log(-1, 0, { brokerEpoch: image.brokers.get(1)!.brokerEpoch, isOffline: true });
+    expect(elect(image, logEndsWith().set(1, offline)).partition.leader).toBe(-1);
     // With min ISR 1, the corrupt log may be the only copy whatever broker 1 reports.
     expect(elect(leaderless, logEndsWith()).partition.leader).toBe(2);
     const late = { isDeadlinePassed: true };
