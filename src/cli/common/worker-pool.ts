@@ -3,9 +3,10 @@ import { SystemClock } from "../../base/clock.ts";
 
 /**
  * Wall-clock limit for one task. The limits on events and virtual time cannot catch an endless loop
- * within an event.
+ * within an event. A seed of the load workload needs over a minute of CPU, and a busy machine can
+ * take ten times as long.
  */
-const MAX_TASK_MS = 300_000;
+const MAX_TASK_MS = 1_800_000;
 
 /** The program of a worker process. It calls `serveTasks`. */
 export interface WorkerProgram {
@@ -66,13 +67,18 @@ function runOnWorker<Outcome>(
       timer.cancel();
       reject(new Error(`The worker process for seed ${seed} exited with code ${code}`));
     };
-    worker.once("exit", onExit);
-    worker.once("message", (outcome: Outcome) => {
+    const onMessage = (outcome: Outcome): void => {
       timer.cancel();
       worker.off("exit", onExit);
       resolve(outcome);
+    };
+    worker.once("exit", onExit).once("message", onMessage);
+    // The send fails if the worker has exited during an earlier task.
+    worker.send(task, (error) => {
+      if (error === null) return;
+      worker.off("exit", onExit).off("message", onMessage);
+      onExit(worker.exitCode);
     });
-    worker.send(task);
   });
 }
 

@@ -115,8 +115,11 @@ export async function runSeeds(
       execArgv: [...process.execArgv, `--stack-trace-limit=${Error.stackTraceLimit}`],
     },
   );
+  const runs = seeds.map((seed) => processes.run({ seed }));
+  // The loop reports only the first failure. The others must not become unhandled rejections.
+  void Promise.allSettled(runs);
   try {
-    for (const running of seeds.map((seed) => processes.run({ seed }))) {
+    for (const running of runs) {
       showProgress(`${outcomes.length} of ${seeds.length} seeds done`);
       const outcome = withEventsToShow(withHashCheck(await running, outcomes), isVerbose);
       if (!isJson) report(workloadName, outcome, options.command);
