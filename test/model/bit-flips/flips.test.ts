@@ -39,7 +39,7 @@ describe("the journal after a power loss", () => {
     const intact = await start(files);
     const found = await start(flip(files, { path, bit: 8 * (files.get(path)!.length - 600) }));
     expect(found.logs).not.toEqual(intact.logs);
-    expect(found.logged.join()).toContain("corrupt commits");
+    expect(found.logged.join()).toContain("corrupt entries");
     for (const [name, { batches, rejected }] of found.logs) {
       expect([...batches]).toEqual([...intact.logs.get(name)!.batches].slice(0, batches.size));
       expect(rejected).toEqual([]);
