@@ -3,8 +3,8 @@ import { SystemClock } from "../../base/clock.ts";
 
 /**
  * Wall-clock limit for one task. The limits on events and virtual time cannot catch an endless loop
- * within an event. A seed of the load workload needs over a minute of CPU, and a busy machine can
- * take ten times as long.
+ * within an event. The two runs of a load workload seed need over a minute of CPU, and a busy machine
+ * can take ten times as long.
  */
 const MAX_TASK_MS = 1_800_000;
 

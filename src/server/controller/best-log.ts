@@ -82,8 +82,9 @@ export function chooseBestLog(
  * records again. So does any replica outside the set until it reports that it has records, because
  * the controller may not have recorded its loss.
  *
- * The election waits for such a report if it could rule out a corrupt winner. That log may lack
- * uncommitted records that no other replica has, and its followers could never get past them.
+ * Before it elects a corrupt log, the election waits for any such report that could prove an intact
+ * log complete. The corrupt log may have lost uncommitted records that no other replica has, and its
+ * followers could never get past them.
  */
 export function chooseBestLeader(
   image: MetadataImage,
@@ -95,15 +96,15 @@ export function chooseBestLeader(
   const current = currentLogEnds(image, partition, logEnds);
   const others = replicas.filter((id) => !lastKnownElr.includes(id) && !wipedReplicas.includes(id));
   const possiblyWiped = others.filter((id) => (current.get(id)?.endOffset ?? 0) === 0);
-  const unreported = possiblyWiped.filter((id) => current.get(id)?.isOffline !== false);
+  const withUnknownEnd = possiblyWiped.filter((id) => current.get(id)?.isOffline !== false);
   const choose = (count: number): BestLog =>
     chooseBestLog(lastKnownElr, current, { copyCount: Math.max(1, count), isUnclean });
   const knownCopyCount = copyCount - wipedReplicas.length - possiblyWiped.length;
   const best = choose(knownCopyCount);
   if (best.kind !== "elect" || isUnclean) return best;
-  const bestIfReported = choose(knownCopyCount + unreported.length);
+  const bestIfReported = choose(knownCopyCount + withUnknownEnd.length);
   const isFinal = bestIfReported.kind === "elect" && bestIfReported.brokerId === best.brokerId;
-  return isFinal ? best : { kind: "wait", awaited: unreported };
+  return isFinal ? best : { kind: "wait", awaited: withUnknownEnd };
 }
 
 /** Returns the replica with the most complete of the reported logs, or null if none can lead. */

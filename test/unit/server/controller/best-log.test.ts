@@ -196,9 +196,15 @@ describe("electBestLog", () => {
     expect(elect(enabled, new Map(), late).partition.leaderRecoveryState).toBe(1);
   });
 
+  const minIsrTwo = metadataRecord("config", {
+    resourceType: 2,
+    resourceName: "x",
+    name: "min.insync.replicas",
+    value: "2",
+  });
+
   test("leaves out an offline log only if no other copy can have been wiped", () => {
-    const config = { resourceType: 2, resourceName: "x", name: "min.insync.replicas", value: "2" };
-    const image = apply(leaderless, [metadataRecord("config", config)]);
+    const image = apply(leaderless, [minIsrTwo]);
     const { brokerEpoch } = image.brokers.get(2)!;
     const leaderWith = (...others: (readonly [number, number])[]) => {
       const offline = log(-1, 0, { brokerEpoch, isOffline: true });
@@ -209,8 +215,7 @@ describe("electBestLog", () => {
   });
 
   test("elects a corrupt log only once no missing report can rule it out", () => {
-    const config = { resourceType: 2, resourceName: "x", name: "min.insync.replicas", value: "2" };
-    const image = apply(leaderless, [metadataRecord("config", config)]);
+    const image = apply(leaderless, [minIsrTwo]);
     const corrupt = log(0, 9, { brokerEpoch: image.brokers.get(2)!.brokerEpoch, isCorrupt: true });
     const logEndsWith = (...others: (readonly [number, number])[]) =>
       new Map([[2, corrupt], ...reported(image, [3, 5], ...others)]);
@@ -226,12 +231,8 @@ describe("electBestLog", () => {
   });
 
   describe("when the log of broker 2 is offline and broker 1 has some records", () => {
-    const config = { resourceType: 2, resourceName: "x", name: "min.insync.replicas", value: "2" };
     /** Broker 3 has crashed, and brokers 1 and 2 have committed more records since. */
-    const start = changed(
-      { leader: 2, isr: [1, 2], lastKnownElr: [3] },
-      apply(IMAGE, [metadataRecord("config", config)]),
-    );
+    const start = changed({ leader: 2, isr: [1, 2], lastKnownElr: [3] }, apply(IMAGE, [minIsrTwo]));
     const after = (...targets: PartitionTarget[]) =>
       targets.reduce((image, target) => {
         const topicImage = image.topicsById.get(topicId)!;
