@@ -11,6 +11,7 @@ export type DirectoryErrorCode =
   | "NO_SPACE"
   | "MISPLACED_METADATA_LOG"
   | "CORRUPT_METADATA"
+  | "JOURNAL_CONFLICT"
   | "PAGE_CACHE";
 
 /**

@@ -43,7 +43,7 @@ export interface JournalDependencies extends JournalFileDependencies {
  * segment. A checkpoint later fsyncs the segments and deletes the journal file. After a crash,
  * `replayJournal` repeats the writes.
  *
- * The replay is unconditional, so the journal must never hold bytes that no longer belong in their
+ * Entries cannot be revoked, so the journal must never hold bytes that no longer belong in their
  * file. Call `evict` before a segment is truncated or replaced, or its name becomes free for reuse.
  */
 export class Journal {

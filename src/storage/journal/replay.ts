@@ -1,22 +1,23 @@
+import type { Clock } from "../../base/clock.ts";
 import type { Disk } from "../../base/disk.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import type { Logger } from "../../base/logger.ts";
 import { readSmallFile } from "../format/atomic-file.ts";
 import { openUnlessMissing } from "../format/log-files.ts";
-import { decodeJournal, isJournalFileName, type JournalEntry } from "./format.ts";
+import { ensureNoConflicts, type Extent } from "./conflicts.ts";
+import {
+  decodeJournal,
+  isJournalFileName,
+  type JournalContent,
+  type JournalEntry,
+} from "./format.ts";
 
 export interface ReplayDependencies {
   readonly disk: Disk;
+  readonly clock: Clock;
   readonly logger: Logger;
   /** Limits how many segments are restored concurrently. */
   readonly limiter: Limiter;
-}
-
-/** Consecutive bytes of a segment file. */
-interface Extent {
-  readonly position: number;
-  endPosition: number;
-  readonly buffers: Buffer[];
 }
 
 /**
@@ -25,59 +26,73 @@ interface Extent {
  *
  * No two entries overlap, so their order does not matter, and an interrupted replay can be repeated.
  * If a corrupt frame held the only copy of some batches, the recovery of each log finds the hole and
- * treats it like corruption of the segment. Throws DiskError.
+ * treats it like corruption of the segment.
+ *
+ * Throws DiskError, or DirectoryError if a segment has other records in the place of an entry.
  */
 export async function replayJournal(
   dependencies: ReplayDependencies,
   directory: string,
   wasShutDownCleanly: boolean,
 ): Promise<void> {
-  const { disk, logger } = dependencies;
-  for (const name of (await disk.list(directory)).filter(isJournalFileName)) {
-    const file = `${directory}/${name}`;
+  const { disk, logger, limiter } = dependencies;
+  const names = (await disk.list(directory)).filter(isJournalFileName);
+  if (names.length === 0) return;
+  if (wasShutDownCleanly) {
     // This broker leaves no journal at a clean shutdown. So Kafka or an older version has used the
     // directory since, and may have truncated the segments.
-    if (wasShutDownCleanly)
-      logger.warn({ file }, "Deleting a journal that predates the last clean shutdown");
-    else await replayFile(dependencies, directory, name);
-    await disk.remove(file);
+    logger.warn({ directory }, "Deleting a journal that predates the last clean shutdown");
+  } else {
+    const { entries, invalidBytes } = await readJournal(disk, directory, names);
+    const segments = extentsByPath(directory, entries);
+    await ensureNoConflicts(dependencies, segments);
+    await limiter.runEach(segments, ([path, extents]) => restoreSegment(disk, path, extents));
+    const fields = { directory, segments: segments.size, entries: entries.length, invalidBytes };
+    if (invalidBytes === 0) logger.info(fields, "Replayed journal");
+    else
+      logger.warn(
+        fields,
+        "Replayed journal, skipping incomplete or corrupt entries. This is expected after a power loss or a full disk; otherwise, check the disk",
+      );
   }
+  for (const name of names) await disk.remove(`${directory}/${name}`);
 }
 
-async function replayFile(
-  { disk, logger, limiter }: ReplayDependencies,
+async function readJournal(
+  disk: Disk,
   directory: string,
-  name: string,
-): Promise<void> {
-  const file = `${directory}/${name}`;
-  const { entries, invalidBytes } = decodeJournal(name, await readSmallFile(disk, file));
-  const segments = extentsByPath(entries);
-  await limiter.runEach(segments, ([path, extents]) =>
-    restoreSegment(disk, `${directory}/${path}`, extents),
-  );
-  const fields = { file, segments: segments.size, entries: entries.length, invalidBytes };
-  if (invalidBytes === 0) logger.info(fields, "Replayed journal");
-  else
-    logger.warn(
-      fields,
-      "Replayed journal, skipping incomplete or corrupt entries. This is expected after a power loss or a full disk; otherwise, check the disk",
-    );
+  names: readonly string[],
+): Promise<JournalContent> {
+  const files: JournalContent[] = [];
+  for (const name of names)
+    files.push(decodeJournal(name, await readSmallFile(disk, `${directory}/${name}`)));
+  return {
+    entries: files.flatMap(({ entries }) => entries),
+    invalidBytes: files.reduce((sum, { invalidBytes }) => sum + invalidBytes, 0),
+  };
 }
 
-function extentsByPath(entries: readonly JournalEntry[]): Map<string, Extent[]> {
-  const byPath = new Map<string, Extent[]>();
-  for (const { path, position, data } of entries) {
-    const extents = byPath.get(path) ?? [];
-    byPath.set(path, extents);
-    const last = extents.at(-1);
-    if (last?.endPosition === position) {
-      last.buffers.push(data);
-      last.endPosition += data.length;
-    } else {
-      extents.push({ position, endPosition: position + data.length, buffers: [data] });
-    }
+/** Returns the extents of each segment, in file order. */
+function extentsByPath(directory: string, entries: readonly JournalEntry[]): Map<string, Extent[]> {
+  const byPath = new Map<string, JournalEntry[]>();
+  for (const entry of entries.toSorted((a, b) => a.position - b.position)) {
+    const group = byPath.get(entry.path) ?? [];
+    byPath.set(entry.path, group);
+    group.push(entry);
   }
-  return byPath;
+  return new Map([...byPath].map(([path, group]) => [`${directory}/${path}`, extentsOf(group)]));
+}
+
+/** Merges the adjacent entries of one segment. */
+function extentsOf(entries: readonly JournalEntry[]): Extent[] {
+  const runs: { position: number; buffers: Buffer[] }[] = [];
+  let endPosition = -1;
+  for (const { position, data } of entries) {
+    if (position === endPosition) runs.at(-1)?.buffers.push(data);
+    else runs.push({ position, buffers: [data] });
+    endPosition = position + data.length;
+  }
+  return runs.map(({ position, buffers }) => ({ position, data: Buffer.concat(buffers) }));
 }
 
 /**
@@ -89,7 +104,7 @@ async function restoreSegment(disk: Disk, path: string, extents: readonly Extent
   // The file existed durably before its first entry, so it has been deleted and must stay deleted.
   if (file === null) return;
   try {
-    for (const { buffers, position } of extents) await file.writev(buffers, position);
+    for (const { data, position } of extents) await file.writev([data], position);
     await file.datasync();
   } finally {
     await file.close();

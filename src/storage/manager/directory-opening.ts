@@ -41,8 +41,8 @@ export interface DirectoryOpeningDependencies extends LogDirectoryDependencies {
 /**
  * Locks, formats (if new) and loads all log directories. As in Kafka, a directory that fails with a
  * disk error is logged and skipped, unless it holds the metadata log or no other is left. A
- * directory that belongs to another node or cluster is a configuration error. Throws
- * DirectoryError, after releasing all locks.
+ * directory that belongs to another node or cluster, or conflicts with its journal, is fatal.
+ * Throws DirectoryError, after releasing all locks.
  */
 export async function openDirectories(
   dependencies: DirectoryOpeningDependencies,

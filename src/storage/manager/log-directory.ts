@@ -219,7 +219,7 @@ export class LogDirectory {
 
   /**
    * Replays the journal, loads the partition list and the checkpoints, and durably deletes the clean
-   * shutdown marker (rule `restart-fencing`). Throws DiskError.
+   * shutdown marker (rule `restart-fencing`). Throws DiskError or DirectoryError.
    */
   async load(limiter: Limiter): Promise<void> {
     const { disk } = this.#dependencies;

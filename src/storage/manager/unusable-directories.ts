@@ -57,7 +57,7 @@ export class UnusableDirectories {
       this.#list = [...others, { path, error }];
       logger.error(
         { directory: path, error },
-        "Failed to open log directory; its partitions stay offline. Check the disk, then restart the broker",
+        "Failed to open log directory; its partitions stay offline. Fix the reported error, then restart the broker",
       );
     }
   }

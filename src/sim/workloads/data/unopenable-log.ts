@@ -80,7 +80,7 @@ function startWithUnopenableLog(
   world.result.logEvent(`  node ${node.id} starts and cannot open ${name}`);
   world.start(node);
   const fault = { kind: "error", code: "EUCLEAN" } as const;
-  // The journal replay makes neither call. An error there would fail the whole log directory.
+  // The journal replay tolerates errors of these two calls. Others would fail the log directory.
   node.process?.faults.setRules([
     { operations: ["size", "read"], path: `${name}/*.log`, times: Infinity, fault },
   ]);

@@ -201,6 +201,44 @@ describe("the replay", () => {
     },
   );
 
+  test.each([
+    { name: "the same position", valueSizes: [20, 20, 21] },
+    { name: "other positions", valueSizes: [500] },
+  ])(
+    "does not overwrite a replaced segment with other batches at $name",
+    async ({ valueSizes }) => {
+      const other = await open(new ScriptedDisk(), 1);
+      for (const valueBytes of valueSizes) await appendToEach(other.logs, valueBytes);
+      const replacement = other.disk.content(SEGMENT);
+      const { crashed } = await afterPowerLoss();
+      crashed.put(SEGMENT, replacement);
+      await expect(open(crashed)).rejects.toThrow("(/data/topic-0): move them out");
+      expect(crashed.count("writev", ".log")).toBe(0);
+      expect(crashed.content(SEGMENT)).toEqual(replacement);
+      expect(journalsOf(crashed)).toHaveLength(1);
+      await crashed.remove("/data/topic-0");
+      expect((await open(crashed)).logs[1]?.logEndOffset).toBe(3);
+    },
+  );
+
+  test("repairs any corrupt byte of a journaled batch, also outside its CRC", async () => {
+    const { crashed, synced, complete } = await afterPowerLoss();
+    for (let at = synced.length; at < complete.length; at += 1) {
+      const [disk, corrupt] = [crashed.clone(), Buffer.from(complete)];
+      corrupt.writeUInt8(corrupt.readUInt8(at) ^ 0x40, at);
+      disk.put(SEGMENT, corrupt);
+      await open(disk);
+      expect(disk.content(SEGMENT)).toEqual(complete);
+    }
+  });
+
+  test("completes a segment that it cannot read, and leaves the error to log recovery", async () => {
+    const { crashed, complete } = await afterPowerLoss();
+    crashed.fail("read", SEGMENT, "EIO");
+    await expect(open(crashed)).rejects.toThrow(`read ${SEGMENT}: EIO`);
+    expect(crashed.content(SEGMENT)).toEqual(complete);
+  });
+
   test("ignores a journal that another program's clean shutdown has left", async () => {
     const { crashed, synced } = await afterPowerLoss();
     crashed.put("/data/.kafka_cleanshutdown", Buffer.alloc(0));
