@@ -133,8 +133,9 @@ EOF
     ctr --namespace k8s.io images import "$folder/images.tar" >/dev/null
     touch has-images
   fi
-  daemon kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --node-ip "10.0.0.$n" \
-    --node-labels "topology.kubernetes.io/zone=zone-$n"
+  # The kubelet exits while containerd is still loading the containers of a crashed machine. Restart it, as systemd does.
+  until kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --node-ip "10.0.0.$n" \
+    --node-labels "topology.kubernetes.io/zone=zone-$n"; do sleep 1; done >>kubelet.log 2>&1 &
 }
 
 case $1 in
