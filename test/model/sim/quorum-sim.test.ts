@@ -8,7 +8,7 @@ beforeAll(async () => {
   offload = await InlineOffload.open();
   // Warm-up run: loads the lazily imported modules, so that no later run waits for an import.
   await runQuorumSeed({ seed: 0, offload });
-}, 120_000);
+});
 
 function run(seed: number): Promise<QuorumRunResult> {
   return runQuorumSeed({ seed, offload });
@@ -44,7 +44,7 @@ const RAFT_INVARIANTS = [
   "no-vote-without-state",
 ];
 
-describe("the quorum workload", { timeout: 120_000 }, () => {
+describe("the quorum workload", () => {
   test("has a check for every Raft invariant, and a few seeds exercise all checks", async () => {
     expect(Object.keys(RULES)).toEqual(expect.arrayContaining(RAFT_INVARIANTS));
     const exercised = new Set<string>();
