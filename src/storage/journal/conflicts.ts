@@ -45,7 +45,7 @@ export async function ensureNoConflicts(
       if (await hasConflict({ file, baseOffset, clock }, extents))
         directories.add(parentDirectory(path));
     } catch (error) {
-      // An unreadable segment is replayed unchecked, or it would fail the whole log directory.
+      // Replay an unreadable segment unchecked: throwing here would fail the whole log directory.
       if (!(error instanceof DiskError)) throw error;
     } finally {
       await file.close();

@@ -1,5 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Disk } from "../../base/disk.ts";
+import { groupBy } from "../../base/group-by.ts";
 import type { Limiter } from "../../base/limiter.ts";
 import type { Logger } from "../../base/logger.ts";
 import { readSmallFile } from "../format/atomic-file.ts";
@@ -74,12 +75,8 @@ async function readJournal(
 
 /** Returns the extents of each segment, in file order. */
 function extentsByPath(directory: string, entries: readonly JournalEntry[]): Map<string, Extent[]> {
-  const byPath = new Map<string, JournalEntry[]>();
-  for (const entry of entries.toSorted((a, b) => a.position - b.position)) {
-    const group = byPath.get(entry.path) ?? [];
-    byPath.set(entry.path, group);
-    group.push(entry);
-  }
+  const sorted = entries.toSorted((a, b) => a.position - b.position);
+  const byPath = groupBy(sorted, ({ path }) => path);
   return new Map([...byPath].map(([path, group]) => [`${directory}/${path}`, extentsOf(group)]));
 }
 
