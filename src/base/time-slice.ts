@@ -55,3 +55,21 @@ export class TickBudget {
     return nextPoll(this.#clock);
   }
 }
+
+/**
+ * Starts `map` for each item, yielding to the event loop every few milliseconds, and resolves with
+ * the results in order. The calls overlap, so `map` must not reject.
+ */
+export async function mapInSlices<T, R>(
+  clock: Clock,
+  items: readonly T[],
+  map: (item: T) => Promise<R>,
+): Promise<R[]> {
+  const results: Promise<R>[] = [];
+  const slice = new TimeSlice(clock);
+  for (const item of items) {
+    if (slice.isOver) await slice.next();
+    results.push(map(item));
+  }
+  return await Promise.all(results);
+}

@@ -76,6 +76,7 @@ export interface Replication {
    * be elected (rule `leader-lease`).
    */
   readonly holdsLease: () => boolean;
+  readonly catchUpWithMetadata: LeaderContext["catchUpWithMetadata"];
   /** Returns the current value of replica.lag.time.max.ms. */
   readonly lagMaxMs: () => number;
 }
@@ -86,6 +87,7 @@ export const SINGLE_NODE: Replication = {
   alterIsr: () => Promise.reject(new KafkaError("NOT_CONTROLLER")),
   brokers: { brokerEpoch: () => null, isActive: () => false },
   holdsLease: () => true,
+  catchUpWithMetadata: () => Promise.resolve(true),
   lagMaxMs: () => Infinity,
 };
 
@@ -157,6 +159,7 @@ export class ReplicaManager implements LedPartitions {
       deletedProducers: new DeletedProducers(),
       acceptsAnyFirstSequence: dependencies.acceptsAnyFirstSequence ?? false,
       holdsLease: this.#replication.holdsLease,
+      catchUpWithMetadata: this.#replication.catchUpWithMetadata,
       onAcksWithheld: (partition) => this.#withheldAcks.add(partition),
       onIsrMayExpand: (partition) => this.#isrChanges.enqueue(partition),
     };

@@ -63,6 +63,11 @@ export interface LeaderContext {
    */
   readonly holdsLease: () => boolean;
   /**
+   * Resolves with true once this broker has applied all metadata that was committed before the call,
+   * or with false if it cannot find that out.
+   */
+  readonly catchUpWithMetadata: () => Promise<boolean>;
+  /**
    * Called when acks are withheld for lack of a lease. The owner must call `releaseAcks` once the
    * lease is renewed.
    */
@@ -391,9 +396,18 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * could have been elected without this one knowing (rule `leader-lease`).
    */
   get mayAck(): boolean {
-    const needsNoLease =
-      isOnlyElectable(this.#leadership, this.#config) && !this.#isr.hasPendingFollower;
-    return needsNoLease || this.#context.holdsLease();
+    return this.#isOnlyElectable() || this.#context.holdsLease();
+  }
+
+  /**
+   * Resolves with whether this replica was certainly the leader at the time of the call. The lease
+   * does not show that, because a reassignment or an election moves leadership without waiting for
+   * it to expire (rule `confirmed-coordinator-reads`).
+   */
+  async confirmLeadership(): Promise<boolean> {
+    if (this.#isOnlyElectable()) return true;
+    const isCaughtUp = this.mayAck && (await this.#context.catchUpWithMetadata());
+    return isCaughtUp && this.rejection(-1) === null;
   }
 
   /**
@@ -557,6 +571,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#isr.progress(follower, progress, this.#offsets(), this.#context.nowMs());
     this.#advance();
     if (!this.#leadership.isr.includes(follower.brokerId)) this.#context.onIsrMayExpand(this);
+  }
+
+  #isOnlyElectable(): boolean {
+    return isOnlyElectable(this.#leadership, this.#config) && !this.#isr.hasPendingFollower;
   }
 
   #listen(): void {

@@ -18,6 +18,11 @@ export interface CoordinatorLog {
    */
   readonly mayAck: boolean;
   /**
+   * Resolves with whether this broker was certainly the leader at the time of the call. It may take
+   * a round trip to the active controller.
+   */
+  confirmLeadership(): Promise<boolean>;
+  /**
    * Appends a batch synchronously, after all earlier ones. Throws KafkaError if the log rejects it,
    * in which case nothing was appended. `committed` resolves when the high watermark passes the
    * batch. `transactionVersion` selects the epoch check of a marker.

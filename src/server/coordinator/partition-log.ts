@@ -6,6 +6,7 @@ export function partitionCoordinatorLog(
   partition: Pick<
     Partition,
     | "appendAsLeader"
+    | "confirmLeadership"
     | "highWatermark"
     | "log"
     | "logEndOffset"
@@ -30,6 +31,7 @@ export function partitionCoordinatorLog(
     get mayAck() {
       return partition.mayAck;
     },
+    confirmLeadership: () => partition.confirmLeadership(),
     append(batch, transactionVersion = 0) {
       const { result, acked } = partition.appendAsLeader(batch, {
         requiredAcks: -1,

@@ -105,9 +105,18 @@ export class CoordinatorRuntime<State, Command, Rec, Responses, Effect = never> 
   }
 
   /**
-   * Whether the shard's state is certain to be current, because this broker still holds the
-   * partition's leader lease (rule `leader-lease`).
+   * Runs `operation`, which reads the shard or submits commands to it, and resolves with its result
+   * only if no other coordinator had taken over when it began (rule `confirmed-coordinator-reads`).
+   * Otherwise rejects with KafkaError NOT_COORDINATOR. An operation that commits no record costs a
+   * round trip to the active controller.
    */
+  linearize<T>(partitionIndex: number, operation: () => T | Promise<T>): Promise<T> {
+    const shard = this.#shards.get(partitionIndex);
+    if (shard === undefined) return Promise.reject(new KafkaError("NOT_COORDINATOR"));
+    return shard.linearize(operation);
+  }
+
+  /** Whether this broker still holds the partition's leader lease (rule `leader-lease`). */
   mayAck(partitionIndex: number): boolean {
     return this.#shards.get(partitionIndex)?.mayAck === true;
   }

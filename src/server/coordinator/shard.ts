@@ -208,6 +208,21 @@ export class Shard<State, Command, Rec, Effect> {
     return query(this.#state);
   }
 
+  /**
+   * Resolves with the result of `operation` once it is certain that no other broker had taken over
+   * when the operation began. Otherwise rejects with KafkaError NOT_COORDINATOR.
+   */
+  async linearize<T>(operation: () => T | Promise<T>): Promise<T> {
+    const log = this.#log;
+    const { endOffset } = log;
+    const result = await operation();
+    // A record that was appended since then and is committed is proof enough: every replica that
+    // could have been elected has accepted it from this leader.
+    const isConfirmed = log.highWatermark > endOffset || (await log.confirmLeadership());
+    if (isConfirmed && log.mayAck && this.#phase !== "closed") return result;
+    throw new KafkaError("NOT_COORDINATOR");
+  }
+
   #unavailableError(): KafkaError | null {
     switch (this.#phase) {
       case "loading":

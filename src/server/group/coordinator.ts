@@ -3,7 +3,7 @@ import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { type Random, randomHyphenatedUuid } from "../../base/random.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { mapInSlices } from "../../base/time-slice.ts";
 import {
   errorCode,
   errorMessage,
@@ -300,8 +300,8 @@ export class GroupCoordinator {
 
   /**
    * Handles OffsetFetch. With `requireStable`, the response includes commits that are in flight and
-   * waits for them, and withholds offsets that an open transaction may change. A broker whose leader
-   * lease has expired returns NOT_COORDINATOR, since its offsets may be stale.
+   * waits for them, and withholds offsets that an open transaction may change. A broker that cannot
+   * confirm that it is still the coordinator returns NOT_COORDINATOR, since its offsets may be stale.
    */
   async fetchOffsets(
     query: OffsetQuery,
@@ -309,13 +309,10 @@ export class GroupCoordinator {
   ): Promise<GroupResult<readonly TopicOffsets[]>> {
     const { groupId } = query;
     const result = requireStable
-      ? await this.#submit(groupId, { kind: "fetch", query })
-      : this.#read(groupId, (state) => findOffsets(state, query, "committed"));
-    const holdsLease = this.#holdsLease(groupId);
-    const mayHaveMoved =
-      result.error === null ? !holdsLease : result.error === "COORDINATOR_NOT_AVAILABLE";
+      ? await this.#submitConfirmed(groupId, { kind: "fetch", query })
+      : await this.#read(groupId, (state) => findOffsets(state, query, "committed"));
     // Consumers older than 3.9 handle NOT_COORDINATOR here by rediscovering the coordinator.
-    return mayHaveMoved ? { error: "NOT_COORDINATOR" } : result;
+    return result.error === "COORDINATOR_NOT_AVAILABLE" ? { error: "NOT_COORDINATOR" } : result;
   }
 
   /** Handles ListGroups: lists the groups on this coordinator that match the filter. */
@@ -340,7 +337,7 @@ export class GroupCoordinator {
   describeGroups(
     groupIds: readonly string[],
   ): Promise<readonly GroupResult<GroupDescription | null>[]> {
-    return this.#mapInSlices(groupIds, (groupId) =>
+    return mapInSlices(this.#clock, groupIds, (groupId) =>
       this.#read(groupId, (state) => describeGroup(state, groupId)),
     );
   }
@@ -350,10 +347,10 @@ export class GroupCoordinator {
     groupIds: readonly string[],
   ): Promise<readonly GroupResult<ConsumerGroupDescription>[]> {
     const { assignors } = this.#options.consumer;
-    return this.#mapInSlices(groupIds, (groupId) => {
+    return mapInSlices(this.#clock, groupIds, async (groupId) => {
       if (!this.#servesConsumerProtocol()) return CONSUMER_PROTOCOL_DISABLED;
       if (groupId === "") return { error: "INVALID_GROUP_ID" };
-      return this.#read(groupId, (state) =>
+      return await this.#read(groupId, (state) =>
         describeConsumerGroup(state, groupId, this.#image(), assignors),
       );
     });
@@ -365,7 +362,7 @@ export class GroupCoordinator {
    */
   async deleteGroup(groupId: string): Promise<GroupResult<true>> {
     for (;;) {
-      const result = await this.#submit(groupId, { kind: "deleteGroup", groupId });
+      const result = await this.#submitConfirmed(groupId, { kind: "deleteGroup", groupId });
       if (result.error !== null) return result;
       if (result.value) return { error: null, value: true };
     }
@@ -382,7 +379,7 @@ export class GroupCoordinator {
     partitions: readonly TopicPartition[],
   ): Promise<GroupResult<readonly number[]>> {
     if (groupId === "") return Promise.resolve({ error: "INVALID_GROUP_ID" });
-    return this.#submit(groupId, { kind: "deleteOffsets", groupId, partitions });
+    return this.#submitConfirmed(groupId, { kind: "deleteOffsets", groupId, partitions });
   }
 
   /** Closes the coordinator, failing all waiting requests with NOT_COORDINATOR. Idempotent. */
@@ -402,16 +399,6 @@ export class GroupCoordinator {
     return partitionIndex !== null && this.#runtime.mayAck(partitionIndex);
   }
 
-  async #mapInSlices<T>(groupIds: readonly string[], map: (groupId: string) => T): Promise<T[]> {
-    const results: T[] = [];
-    const slice = new TimeSlice(this.#clock);
-    for (const groupId of groupIds) {
-      if (slice.isOver) await slice.next();
-      results.push(map(groupId));
-    }
-    return results;
-  }
-
   async #submit<Kind extends keyof GroupResponses>(
     groupId: string,
     command: GroupCommand & { readonly kind: Kind },
@@ -425,14 +412,33 @@ export class GroupCoordinator {
     }
   }
 
-  #read<T>(groupId: string, query: (state: GroupsState) => T): GroupResult<T> {
+  #read<T>(groupId: string, query: (state: GroupsState) => T): Promise<GroupResult<T>> {
+    return this.#linearize(groupId, (partitionIndex) => this.#runtime.read(partitionIndex, query));
+  }
+
+  /** Like `#submit`, for a command whose response must be current even if it writes nothing. */
+  #submitConfirmed<Kind extends keyof GroupResponses>(
+    groupId: string,
+    command: GroupCommand & { readonly kind: Kind },
+  ): Promise<GroupResult<GroupResponses[Kind]>> {
+    return this.#linearize(groupId, (index) => this.#runtime.submit<Kind>(index, command));
+  }
+
+  async #linearize<T>(
+    groupId: string,
+    operation: (partitionIndex: number) => T | Promise<T>,
+  ): Promise<GroupResult<T>> {
     const partitionIndex = this.partitionFor(groupId);
     if (partitionIndex === null) return { error: "NOT_COORDINATOR" };
-    try {
-      return { error: null, value: this.#runtime.read(partitionIndex, query) };
-    } catch (error) {
-      return failureOf(error);
-    }
+    // An error such as GROUP_ID_NOT_FOUND can be as stale as a value, so it is confirmed too.
+    const attempt = async (): Promise<GroupResult<T>> => {
+      try {
+        return { error: null, value: await operation(partitionIndex) };
+      } catch (error) {
+        return failureOf(error);
+      }
+    };
+    return await this.#runtime.linearize(partitionIndex, attempt).catch(failureOf);
   }
 }
 

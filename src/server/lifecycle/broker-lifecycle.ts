@@ -20,6 +20,7 @@ import { LossReporter, type LostLogs } from "./local-loss.ts";
 import type { MetadataManager, PublicationTarget } from "./metadata-manager.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { featureFields } from "../controller/image-records.ts";
+import { UNRESTRICTED } from "../security/acl/access.ts";
 
 export interface BrokerLifecycleDependencies {
   readonly metadata: MetadataManager;
@@ -78,6 +79,8 @@ const REGISTRATION_TIMEOUT_MS = 60_000;
 /** Timeout for one request from this broker to the controller. */
 const REQUEST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 100;
+/** Timeout for one round of `catchUp`. A caller may wait for two: the running one and its own. */
+const CATCH_UP_TIMEOUT_MS = 2_500;
 /** Interval between heartbeats during a controlled shutdown. */
 const SHUTDOWN_POLL_MS = 50;
 /** Timeout for one heartbeat during a controlled shutdown. */
@@ -107,6 +110,8 @@ export class BrokerLifecycle {
   #confirmedMs = -Infinity;
   /** The confirmations whose offsets this broker has not applied yet, oldest first. */
   #unapplied: Confirmation[] = [];
+  /** The latest round of `catchUp`, and whether it is still waiting for the round before it. */
+  #catchUp = { round: Promise.resolve(true), isQueued: false };
   #timer: Timer | null = null;
   #wantsShutDown = false;
   #isClosed = false;
@@ -177,6 +182,28 @@ export class BrokerLifecycle {
     });
     await isUnfenced;
     return brokerEpoch;
+  }
+
+  /**
+   * Resolves with true once this broker has applied all metadata that was committed before the call,
+   * or with false if the controller does not respond or the broker does not catch up in time. This
+   * is Raft's ReadIndex (Ongaro's dissertation, section 6.4), with a heartbeat as the request.
+   * Concurrent callers share a heartbeat, but never one that was sent before their call.
+   */
+  catchUp(): Promise<boolean> {
+    if (this.#catchUp.isQueued) return this.#catchUp.round;
+    const round = this.#catchUp.round.then(async () => {
+      this.#catchUp.isQueued = false;
+      const { errorCode } = await this.#dependencies.metadata.execute(
+        BROKER_HEARTBEAT,
+        this.#heartbeatRequest(),
+        CATCH_UP_TIMEOUT_MS,
+        UNRESTRICTED,
+      );
+      return errorCode === 0;
+    });
+    this.#catchUp = { round, isQueued: true };
+    return round;
   }
 
   /**
@@ -392,7 +419,12 @@ export class BrokerLifecycle {
 
   #sendHeartbeat(timeoutMs: number) {
     const { metadata } = this.#dependencies;
-    const request = {
+    return metadata.submitWithOffset(BROKER_HEARTBEAT, this.#heartbeatRequest(), timeoutMs);
+  }
+
+  #heartbeatRequest() {
+    const { metadata } = this.#dependencies;
+    return {
       ...this.#incarnation(),
       currentMetadataOffset: metadata.image.offset,
       wantFence: false,
@@ -402,7 +434,6 @@ export class BrokerLifecycle {
       offlineLogDirs: metadata.image.brokers.size > 1 ? [...this.#offlineDirectories()] : [],
       cordonedLogDirs: null,
     };
-    return metadata.submitWithOffset(BROKER_HEARTBEAT, request, timeoutMs);
   }
 
   #incarnation() {

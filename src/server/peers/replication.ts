@@ -163,7 +163,7 @@ export class NodeReplication {
 function replicationOf(
   { metadata, lifecycle, clock }: NodeReplicationParts,
   streams: LeaderStreams,
-  { nodeId, lagMaxMs, leaseMs }: NodeReplicationOptions,
+  { nodeId, lagMaxMs, leaseMs, profile }: NodeReplicationOptions,
 ): Replication {
   const brokers: BrokerIncarnations = {
     brokerEpoch: (brokerId) => metadata.pendingImage.brokers.get(brokerId)?.brokerEpoch ?? null,
@@ -186,6 +186,8 @@ function replicationOf(
     alterIsr,
     brokers,
     holdsLease: () => clock.nowMs() - lifecycle.confirmedMs < leaseMs,
+    // Kafka's coordinators serve reads from whatever metadata they have.
+    catchUpWithMetadata: () => (profile === "kafka" ? Promise.resolve(true) : lifecycle.catchUp()),
     lagMaxMs: () => lagMaxMs,
   };
 }

@@ -2,7 +2,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { mapInSlices } from "../../base/time-slice.ts";
 import { TimerQueue } from "../../base/timer-queue.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type {
@@ -21,7 +21,6 @@ import { type MetadataImage, TRANSACTION_VERSION_FEATURE } from "../metadata/ima
 import { TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
 import {
   type AddPartitionsCommand,
-  type ClaimedProducer,
   type EndCommand,
   errorResult,
   type InitCommand,
@@ -45,7 +44,7 @@ import {
 } from "./listing.ts";
 import { MarkerSender } from "./marker-sender.ts";
 import { EPOCH_BUMP_VERSION, type TransactionMetadata } from "./metadata.ts";
-import { addOrVerifyPartitions, type PartitionCheck } from "./partition-requests.ts";
+import { addOrVerifyPartitions, type Claim, type PartitionCheck } from "./partition-requests.ts";
 import type { TransactionRecord } from "./records.ts";
 import type { TransactionsState } from "./state.ts";
 import { verifyPartition } from "./transitions.ts";
@@ -201,7 +200,7 @@ export class TransactionCoordinator {
       access,
       exists: (topic, index) => topicsByName.get(topic)?.partitions[index] !== undefined,
       add: (command) => this.addPartitions(command),
-      verify: (transactionalId, producer) => this.#verify(transactionalId, producer),
+      verify: (claim) => this.#verify(claim),
     });
   }
 
@@ -212,15 +211,12 @@ export class TransactionCoordinator {
 
   /** Handles DescribeTransactions using the committed state. Returns one result per id, in order. */
   async describeTransactions(ids: readonly string[]): Promise<TransactionDescription[]> {
-    const found: TransactionDescription[] = [];
-    const slice = new TimeSlice(this.#dependencies.clock);
-    for (const id of ids) {
-      if (slice.isOver) await slice.next();
-      const metadata = this.#readCommitted(id) ?? "TRANSACTIONAL_ID_NOT_FOUND";
+    const describe = async (id: string): Promise<TransactionDescription> => {
+      const metadata = (await this.#readConfirmed(id)) ?? "TRANSACTIONAL_ID_NOT_FOUND";
       const isError = typeof metadata === "string";
-      found.push(isError ? describeError(id, metadata) : describeTransaction(id, metadata));
-    }
-    return found;
+      return isError ? describeError(id, metadata) : describeTransaction(id, metadata);
+    };
+    return await mapInSlices(this.#dependencies.clock, ids, describe);
   }
 
   /** Handles ListTransactions using the committed state. Fails while any shard is loading. */
@@ -253,10 +249,26 @@ export class TransactionCoordinator {
    * Returns the result of verification for each partition. It never waits for a transaction to
    * complete: a write that arrives during completion is late, and must not join the next one.
    */
-  #verify(transactionalId: string, producer: ClaimedProducer): PartitionCheck {
-    const metadata = this.#readCommitted(transactionalId);
-    if (typeof metadata === "string") return () => metadata;
-    return (topic, partitionIndex) => verifyPartition(metadata, producer, topic, partitionIndex);
+  async #verify({ transactionalId, partitions, ...producer }: Claim): Promise<PartitionCheck> {
+    const checkOf = (metadata: TransactionMetadata | undefined | ErrorName): PartitionCheck =>
+      typeof metadata === "string"
+        ? () => metadata
+        : (topic, partitionIndex) => verifyPartition(metadata, producer, topic, partitionIndex);
+    const check = checkOf(this.#readCommitted(transactionalId));
+    const isVerified = [...partitions].every(([topic, indexes]) =>
+      [...indexes].every((partitionIndex) => check(topic, partitionIndex) === "NONE"),
+    );
+    // The partition leader detects a stale success by the coordinator epoch of the producer's last
+    // marker. A stale failure would reach the producer, for which it can be fatal.
+    return isVerified ? check : checkOf(await this.#readConfirmed(transactionalId));
+  }
+
+  /** Like `#readCommitted`, but returns NOT_COORDINATOR if another coordinator may have taken over. */
+  async #readConfirmed(id: string): Promise<TransactionMetadata | undefined | ErrorName> {
+    const partitionIndex = this.partitionFor(id);
+    const read = () => this.#readCommitted(id);
+    if (id === "" || partitionIndex === null) return read();
+    return await this.#runtime.linearize(partitionIndex, read).catch(clientErrorName);
   }
 
   /** Returns the id's committed state, undefined if the id is unknown, or the error for clients. */
@@ -279,9 +291,10 @@ export class TransactionCoordinator {
     const partitionIndex = this.partitionFor(transactionalId);
     if (partitionIndex === null) return errorResult("NOT_COORDINATOR");
     try {
-      const result = await this.#runUntilDecided(partitionIndex, command);
-      // Without the lease, another coordinator may have newer state (rule `leader-lease`).
-      return this.#runtime.mayAck(partitionIndex) ? result : errorResult("NOT_COORDINATOR");
+      // On stale state, an EndTxn would look like a retry, and succeed without ending anything.
+      return await this.#runtime.linearize(partitionIndex, () =>
+        this.#runUntilDecided(partitionIndex, command),
+      );
     } catch (error) {
       if (error instanceof TransactionLimitError) {
         this.#clientLogger.warn({ transactionalId }, `Rejected a request: ${error.message}`);

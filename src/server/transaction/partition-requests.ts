@@ -12,11 +12,14 @@ import type { Access } from "../security/acl/access.ts";
 /** Returns the result for one partition of a request. */
 export type PartitionCheck = (topic: string, partitionIndex: number) => ErrorName;
 
+/** A producer's claim that some partitions belong to its ongoing transaction. */
+export type Claim = ClaimedProducer & Pick<AddPartitionsCommand, "transactionalId" | "partitions">;
+
 export interface PartitionOperations {
   readonly access: Access;
   readonly exists: (topic: string, partitionIndex: number) => boolean;
   readonly add: (command: Omit<AddPartitionsCommand, "kind">) => Promise<ErrorName>;
-  readonly verify: (transactionalId: string, producer: ClaimedProducer) => PartitionCheck;
+  readonly verify: (claim: Claim) => Promise<PartitionCheck>;
 }
 
 type Transaction = AddPartitionsToTxnRequest["transactions"][number];
@@ -93,10 +96,10 @@ async function runTransaction(
     partitions.some((partitionIndex) => problemOf(name, partitionIndex) !== null),
   );
   if (hasProblem) return resultsOf((...each) => problemOf(...each) ?? "OPERATION_NOT_ATTEMPTED");
-  if (verifyOnly) return resultsOf(verify(transactionalId, { producerId, producerEpoch }));
+  const producer = { transactionalId, producerId, producerEpoch };
+  if (verifyOnly) return resultsOf(await verify({ partitions, ...producer }));
   // A broker adds partitions only on behalf of a producer that uses the newer protocol.
   const transactionVersion = isFromBroker ? EPOCH_BUMP_VERSION : 0;
-  const producer = { transactionalId, producerId, producerEpoch };
   const error = await add({ partitions, transactionVersion, ...producer });
   return resultsOf(() => withFencingError(error, apiVersion >= FIRST_VERSION_WITH_PRODUCER_FENCED));
 }

@@ -1,79 +1,211 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
+import { Partition } from "../../../src/replica/partition/partition.ts";
 import { SimClient } from "../../../src/sim/clients/client.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterWorld, PartitionRef } from "../../../src/sim/cluster/world.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const STATE = { topic: "__transaction_state", partitionIndex: 0 };
+const OFFSETS = { topic: "__consumer_offsets", partitionIndex: 0 };
 const transactionalId = "payments";
+const groupId = "billing";
 
-test(
-  "a deposed coordinator does not verify a late write for a transaction that its successor has ended",
-  { timeout: 60_000 },
-  async () => {
-    const random = new SeededRandom("deposed coordinator");
-    const placed = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
-    const world = await threeNodes(random, {
-      nodes: [1, 2, 3, 4].map((nodeId) => ({
-        nodeId,
-        isBroker: nodeId < 4,
-        isController: nodeId === 4,
-      })),
-      topics: [PARTITION, STATE].map(({ topic }) => ({ name: topic, ...placed })),
-      config: {},
-    });
-    const connect = (id: number) =>
-      SimClient.connect(world.net, world.node(id).options.clientPort, "test");
-    /** Repeats a request until its coordinator has loaded. */
-    const succeed = async <T extends { errorCode: number }>(send: () => Promise<T>): Promise<T> => {
-      for (;;) {
-        const response = await send();
-        if (response.errorCode === 0) return response;
-        await world.sleep(20);
-      }
-    };
-    await runScript(world, random, async () => {
-      const [old, next] = [await connect(1), await connect(2)];
-      const { producerId, producerEpoch } = await succeed(() =>
-        old.request(APIS.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 }),
-      );
-      const producer = { producerId, producerEpoch };
-      await old.request(APIS.addPartitionsToTxn, 3, {
-        transactions: [],
-        v3AndBelowTransactionalId: transactionalId,
-        v3AndBelowProducerId: producerId,
-        v3AndBelowProducerEpoch: producerEpoch,
-        v3AndBelowTopics: [{ name: PARTITION.topic, partitions: [0] }],
-      });
+interface Scene {
+  readonly world: ClusterWorld;
+  /** A connection to broker 1, which leads every partition at first. */
+  readonly old: SimClient;
+  /** A connection to broker 2, which takes over. */
+  readonly next: SimClient;
+}
 
-      // Broker 1 stays the partition's leader, and does not learn that it is no longer the coordinator.
-      const node = world.node(1);
-      const path = `${node.options.logDirectory}/__cluster_metadata-0/*.log`;
-      node.process!.faults.setRules([
-        { path, times: Infinity, fault: { kind: "delay", ms: 60_000 } },
-      ]);
-      const topics = [{ name: STATE.topic, partitions: [{ partitionIndex: 0, replicas: [2, 3] }] }];
-      await next.request(APIS.alterPartitionReassignments, 1, { topics, timeoutMs: 1_000 });
-      await succeed(() =>
-        next.request(APIS.endTxn, 3, { transactionalId, committed: false, ...producer }),
-      );
-      const leader = world.replica(node, PARTITION)!;
-      await until(world, () => leader.highWatermark === 1, "the abort marker");
+type Producer = { readonly producerId: number | bigint; readonly producerEpoch: number };
 
-      const records = buildBatch({
-        records: [{ key: null, value: Buffer.from("late") }],
-        ...{ timestampMs: world.clock.wallMs, isTransactional: true, baseSequence: 0, ...producer },
-      });
-      const { responses } = await old.request(APIS.produce, 11, {
-        ...{ transactionalId, acks: -1, timeoutMs: 1_000 },
-        topicData: [{ name: PARTITION.topic, partitionData: [{ index: 0, records }] }],
-      });
-      expect(world.replica(node, STATE)).toMatchObject({ isLeader: true, mayAck: true });
-      expect(errorName(responses[0]!.partitionResponses[0]!.errorCode)).toBe("NOT_ENOUGH_REPLICAS");
-      expect(leader.log.logEndOffset).toBe(1);
+/** The ways in which leadership moves while the old leader keeps its session and its lease. */
+const HANDOVERS = {
+  reassignment: ({ next }: Scene, partition: PartitionRef) => reassign(next, partition, [2, 3]),
+  "preferred election": async ({ next }: Scene, partition: PartitionRef) => {
+    await reassign(next, partition, [2, 1, 3]);
+    const topicPartitions = [{ topic: partition.topic, partitions: [0] }];
+    await next.request(APIS.electLeaders, 2, {
+      electionType: 0,
+      topicPartitions,
+      timeoutMs: 1_000,
     });
   },
-);
+};
+
+describe.each(Object.entries(HANDOVERS))("after a %s, the old coordinator", (_name, handOver) => {
+  test("does not serve the offsets or the description of a group", () =>
+    play(async (scene) => {
+      const { world, old, next } = scene;
+      const partitions = [{ partitionIndex: 0, committedOffset: 10, committedMetadata: "" }];
+      const commit = { groupId, topics: [{ name: PARTITION.topic, partitions }] };
+      await succeed(world, async () => {
+        const { topics } = await old.request(APIS.offsetCommit, 8, commit);
+        return topics[0]!.partitions[0]!;
+      });
+      const fetch = (client: SimClient, requireStable: boolean) =>
+        client.request(APIS.offsetFetch, 7, { groupId, topics: null, groups: [], requireStable });
+      expect((await fetch(old, true)).topics[0]!.partitions[0]!.committedOffset).toBe(10);
+
+      stallMetadata(world);
+      await handOver(scene, OFFSETS);
+      await whenMoved(world, OFFSETS);
+
+      const connect = () => SimClient.connect(world.net, world.node(1).options.clientPort, "test");
+      const describing = (await connect()).request(APIS.describeGroups, 5, {
+        groups: [groupId],
+        includeAuthorizedOperations: false,
+      });
+      const responses = await Promise.all([
+        fetch(old, true),
+        fetch(await connect(), false),
+        describing.then(({ groups }) => groups[0]!),
+      ]);
+      expect(responses.map(({ errorCode }) => errorName(errorCode))).toEqual(
+        Array.from(responses, () => "NOT_COORDINATOR"),
+      );
+      const current = await succeed(world, () => fetch(next, false));
+      expect(current.topics[0]!.partitions[0]!.committedOffset).toBe(10);
+    }));
+
+  test("does not confirm a commit that only looks like a retry", () =>
+    play(async (scene) => {
+      const { world, old } = scene;
+      const producer = await beginTransaction(scene);
+      const commit = () =>
+        old.request(APIS.endTxn, 3, { transactionalId, committed: true, ...producer });
+      await succeed(world, commit);
+      // The retry succeeds once the transaction is complete.
+      await succeed(world, commit);
+
+      stallMetadata(world);
+      await handOver(scene, STATE);
+      await whenMoved(world, STATE);
+
+      // The successor may have begun another transaction, which this request would not commit.
+      expect(world.replica(world.node(1), STATE)).toMatchObject({ isLeader: true, mayAck: true });
+      expect(errorName((await commit()).errorCode)).toBe("NOT_COORDINATOR");
+    }));
+});
+
+test("a deposed coordinator does not verify a late write for a transaction that its successor has ended", () =>
+  play(async (scene) => {
+    const { world, next } = scene;
+    const producer = await beginTransaction(scene);
+
+    // Broker 1 stays the partition's leader, and does not learn that it is no longer the coordinator.
+    stallMetadata(world);
+    await HANDOVERS.reassignment(scene, STATE);
+    await succeed(world, () =>
+      next.request(APIS.endTxn, 3, { transactionalId, committed: false, ...producer }),
+    );
+    const leader = world.replica(world.node(1), PARTITION)!;
+    await until(world, () => leader.highWatermark === 1, "the abort marker");
+
+    expect(await write(scene, producer)).toBe("NOT_ENOUGH_REPLICAS");
+    expect(world.replica(world.node(1), STATE)).toMatchObject({ isLeader: true, mayAck: true });
+    expect(leader.log.logEndOffset).toBe(1);
+  }));
+
+test("a deposed coordinator does not reject a write to a partition that its successor has added", () =>
+  play(async (scene) => {
+    const { world, next } = scene;
+    const producer = await initProducer(scene);
+    stallMetadata(world);
+    await HANDOVERS.reassignment(scene, STATE);
+    await succeed(world, () => addPartition(next, producer));
+
+    // The producer retries this error, whereas INVALID_TXN_STATE would be fatal.
+    expect(await write(scene, producer)).toBe("NOT_ENOUGH_REPLICAS");
+  }));
+
+/** Runs a script against three brokers and a separate controller. */
+async function play(script: (scene: Scene) => Promise<void>): Promise<void> {
+  const random = new SeededRandom("deposed coordinator");
+  const placed = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
+  const world = await threeNodes(random, {
+    nodes: [1, 2, 3, 4].map((nodeId) => ({
+      nodeId,
+      isBroker: nodeId < 4,
+      isController: nodeId === 4,
+    })),
+    topics: [PARTITION, STATE, OFFSETS].map(({ topic }) => ({ name: topic, ...placed })),
+    config: {},
+  });
+  const connect = (id: number) =>
+    SimClient.connect(world.net, world.node(id).options.clientPort, "test");
+  await runScript(world, random, async () =>
+    script({ world, old: await connect(1), next: await connect(2) }),
+  );
+}
+
+/** Repeats a request until its coordinator has loaded. */
+async function succeed<T extends { errorCode: number }>(
+  world: ClusterWorld,
+  send: () => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    const response = await send();
+    if (response.errorCode === 0) return response;
+    await world.sleep(20);
+  }
+}
+
+/** Keeps broker 1 from learning of metadata changes, while its heartbeats continue. */
+function stallMetadata(world: ClusterWorld): void {
+  const node = world.node(1);
+  const path = `${node.options.logDirectory}/__cluster_metadata-0/*.log`;
+  node.process!.faults.setRules([{ path, times: Infinity, fault: { kind: "delay", ms: 60_000 } }]);
+}
+
+async function whenMoved(world: ClusterWorld, partition: PartitionRef): Promise<void> {
+  const isLeader = () => world.replica(world.node(2), partition) instanceof Partition;
+  await until(world, isLeader, "broker 2 is the leader");
+}
+
+async function reassign(client: SimClient, { topic }: PartitionRef, replicas: number[]) {
+  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }];
+  await client.request(APIS.alterPartitionReassignments, 1, { topics, timeoutMs: 1_000 });
+}
+
+async function initProducer({ world, old }: Scene): Promise<Producer> {
+  const { producerId, producerEpoch } = await succeed(world, () =>
+    old.request(APIS.initProducerId, 4, { transactionalId, transactionTimeoutMs: 60_000 }),
+  );
+  return { producerId, producerEpoch };
+}
+
+async function beginTransaction(scene: Scene): Promise<Producer> {
+  const producer = await initProducer(scene);
+  await succeed(scene.world, () => addPartition(scene.old, producer));
+  return producer;
+}
+
+async function addPartition(client: SimClient, { producerId, producerEpoch }: Producer) {
+  const { resultsByTopicV3AndBelow: results } = await client.request(APIS.addPartitionsToTxn, 3, {
+    transactions: [],
+    v3AndBelowTransactionalId: transactionalId,
+    v3AndBelowProducerId: producerId,
+    v3AndBelowProducerEpoch: producerEpoch,
+    v3AndBelowTopics: [{ name: PARTITION.topic, partitions: [0] }],
+  });
+  return { errorCode: results[0]!.resultsByPartition[0]!.partitionErrorCode };
+}
+
+/** Sends a transactional batch to broker 1, and returns the name of the error. */
+async function write({ world, old }: Scene, producer: Producer): Promise<string> {
+  const records = buildBatch({
+    records: [{ key: null, value: Buffer.from("payment") }],
+    ...{ timestampMs: world.clock.wallMs, isTransactional: true, baseSequence: 0, ...producer },
+  });
+  const { responses } = await old.request(APIS.produce, 11, {
+    ...{ transactionalId, acks: -1, timeoutMs: 10_000 },
+    topicData: [{ name: PARTITION.topic, partitionData: [{ index: 0, records }] }],
+  });
+  return errorName(responses[0]!.partitionResponses[0]!.errorCode);
+}

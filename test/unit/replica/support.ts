@@ -386,6 +386,7 @@ export function leaderContext(context: Partial<LeaderContext> = {}): LeaderConte
     nowMs: () => 0,
     brokers: { brokerEpoch: () => null, isActive: () => true },
     holdsLease: () => true,
+    catchUpWithMetadata: () => Promise.resolve(true),
     onAcksWithheld: noop,
     deletedProducers: new DeletedProducers(),
     onIsrMayExpand: noop,

@@ -26,6 +26,7 @@ function openPartition() {
       return state.logEndOffset;
     },
     mayAck: false,
+    confirmLeadership: () => Promise.resolve(false),
     appendAsLeader: (_batch: Buffer, options: unknown) => {
       calls.push(options);
       return { result: { baseOffset: 9 }, acked: Promise.resolve() };

@@ -74,8 +74,9 @@ describe("loading", () => {
     log.mayAck = false;
     log.highWatermark = log.endOffset;
     const describeGroup = () => world.coordinator.describeGroups(["group"]);
-    expect(await describeGroup()).toEqual([{ error: "COORDINATOR_LOAD_IN_PROGRESS" }]);
+    expect(await describeGroup()).toEqual([{ error: "NOT_COORDINATOR" }]);
     log.mayAck = true;
+    expect(await describeGroup()).toEqual([{ error: "COORDINATOR_LOAD_IN_PROGRESS" }]);
     log.commit();
     await world.clock.runUntilIdle();
     expect(await describeGroup()).toMatchObject([{ value: { groupState: "Empty" } }]);

@@ -41,6 +41,10 @@ export class MemoryLog implements CoordinatorLog {
     return Math.max(this.compactedEnd, last === undefined ? 0 : batchNextOffset(last));
   }
 
+  confirmLeadership(): Promise<boolean> {
+    return Promise.resolve(this.mayAck);
+  }
+
   get recordCount(): number {
     return this.batches.reduce((sum, batch) => sum + batchRecordCount(batch), 0);
   }
