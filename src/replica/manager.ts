@@ -47,7 +47,6 @@ import {
   logEndOf,
   offlineLogEnd,
 } from "./partition/log-ends.ts";
-import { DeletedProducers } from "./partition/unknown-producers.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
 import { isStorageError } from "./partition/rejection.ts";
@@ -156,7 +155,6 @@ export class ReplicaManager implements LedPartitions {
       nodeId: dependencies.nodeId,
       nowMs: () => dependencies.clock.nowMs(),
       brokers: this.#replication.brokers,
-      deletedProducers: new DeletedProducers(),
       acceptsAnyFirstSequence: dependencies.acceptsAnyFirstSequence ?? false,
       holdsLease: this.#replication.holdsLease,
       catchUpWithMetadata: this.#replication.catchUpWithMetadata,
@@ -630,7 +628,6 @@ export class ReplicaManager implements LedPartitions {
 
   #removeReplica(name: string, partitionIndex: number): void {
     const partition = this.#topics.delete(name, partitionIndex);
-    this.#leaderContext.deletedProducers.add(name, partition?.log?.producerEntries() ?? []);
     if (partition instanceof FollowedPartition) void this.#unfollow(partition);
     const leader = leaderOf(partition);
     if (leader !== undefined) this.#stopLeader(leader);

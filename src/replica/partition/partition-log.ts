@@ -26,7 +26,6 @@ export type PartitionLog = Pick<
   | "logEndOffset"
   | "logStartOffset"
   | "mayHaveAbortFrom"
-  | "mayHaveForgottenProducer"
   | "maxSafeEndOffset"
   | "producerEntries"
   | "producerStatus"

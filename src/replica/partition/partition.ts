@@ -1,6 +1,5 @@
 import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
-import type { WideInt64 } from "../../base/int64.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -40,7 +39,7 @@ import type {
   LedPartition,
   LedPartitionWatcher,
 } from "../stream/replication-ports.ts";
-import { type DeletedProducers, UnknownProducers } from "./unknown-producers.ts";
+import { UnknownProducers } from "./unknown-producers.ts";
 import { type Verification, VerificationGuards } from "./verification-guards.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
 import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./high-watermark.ts";
@@ -51,7 +50,6 @@ export interface LeaderContext {
   readonly nowMs: () => number;
   /** The broker registrations, from metadata at least as recent as the partition's own state. */
   readonly brokers: BrokerIncarnations;
-  readonly deletedProducers: DeletedProducers;
   /**
    * Whether an unknown producer may start at any sequence number, as in Kafka, unless its sequence
    * numbers restart in every transaction. This turns off rule `first-batch-first`. Default: false.
@@ -603,7 +601,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   #checkFirstSequence(batch: Buffer, { restartsSequence = false }: AppendOptions): void {
     const producerId = batchExactProducerId(batch);
     const sequence = batchBaseSequence(batch);
-    if (producerId < 0 || sequence <= 0) return;
+    if (producerId < 0) return;
+    if (sequence <= 0) {
+      this.#unknownProducers?.forget(producerId);
+      return;
+    }
     const isKnown = restartsSequence
       ? this.log.producerStatus(producerId) !== null
       : this.log.hasSeenProducer(producerId) || this.#context.acceptsAnyFirstSequence === true;
@@ -613,27 +615,16 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const problem = `Producer ${producerId} is new to this partition but sent sequence number ${sequence}`;
     // If sequences restart, the missing batches belong to this transaction, which must not commit
     // without them.
-    if (restartsSequence || !this.#mayHaveLostProducer(producerId)) {
+    if (restartsSequence) {
       throw new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `${problem}, expected 0.`);
     }
     this.#unknownProducers ??= new UnknownProducers();
     if (this.#unknownProducers.admit(batch, this.#context.nowMs())) return;
-    // Every client retries this error, which Kafka also uses to make a producer retry (KIP-890).
+    // Every client retries this error, which Kafka also uses to make a producer retry (KIP-890). A
+    // sequence error is fatal for librdkafka, or makes it bump its epoch and duplicate other batches.
     throw new KafkaError(
       "NOT_ENOUGH_REPLICAS",
       `${problem}; waiting for its earlier batches. Retry the request.`,
-    );
-  }
-
-  /** Whether an unknown producer may have had batches acknowledged for this partition. */
-  #mayHaveLostProducer(producerId: WideInt64): boolean {
-    const { log, isUncleanElectionEnabled } = this.#config;
-    // Committed records can be lost only in a leader change, and only if the config permits it.
-    const mayLoseRecords = log.flushMessages > 1 || isUncleanElectionEnabled;
-    return (
-      (mayLoseRecords && this.leaderEpoch > 0) ||
-      this.log.mayHaveForgottenProducer(producerId) ||
-      this.#context.deletedProducers.has(this.topic, producerId)
     );
   }
 

@@ -6,39 +6,38 @@ import {
 } from "../../protocol/records/batch.ts";
 
 /**
- * How long the leader waits for a producer's earlier batches. Several times the max retry backoff
- * of the Java client and librdkafka, which is one second.
+ * How often a producer's lowest batch is rejected before it is admitted. The second rejection covers a
+ * late copy of the batch from a connection that the client has closed. More could exhaust the retries
+ * of Sarama, which has three by default and may need one to find the leader.
  */
-export const EARLIER_BATCH_WAIT_MS = 3_000;
-/** After this time, the producer is assumed to have stopped retrying its lowest batch. */
+export const REJECTION_COUNT = 2;
+/** A producer that has not sent its lowest batch for this long is assumed to have abandoned it. */
 export const ABANDONED_AFTER_MS = 60_000;
-/** Max producers tracked per partition. The batches of further ones are admitted, as in Kafka. */
-export const MAX_WAITING_PRODUCERS = 1_000;
-/** Max entries in DeletedProducers. The oldest are dropped first. */
-export const MAX_DELETED_PRODUCERS = 10_000;
+/** Max producers tracked per partition. Further ones are rejected until an entry is free. */
+export const MAX_WAITING_PRODUCERS = 10_000;
 
 /** The batch with the lowest sequence number that a producer has sent. */
 interface LowestBatch {
   readonly epoch: number;
   readonly sequence: number;
-  readonly firstSeenMs: number;
+  readonly rejectionCount: number;
+  readonly lastSeenMs: number;
 }
 
 /**
  * Decides when a producer that is unknown to a partition may start at a sequence number above 0
- * (rule `first-batch-first`), if the partition may have lost its state. Such a batch then has two
- * possible causes, which look the same:
+ * (rule `first-batch-first`). Such a batch has two possible causes, which look the same:
  *
  * - It has overtaken the producer's first batch, which was rejected or went to another broker.
  *   Appending it would make every retry of the first batch fail (KAFKA-15591).
- * - The earlier batches are gone, because they were deleted or truncated or the topic was
- *   recreated. A sequence error would be fatal for librdkafka and kafkajs.
+ * - The earlier batches will never arrive: the topic was recreated, the records or the producer's
+ *   state are gone, or the client has abandoned them. Kafka lets such a producer continue.
  *
- * The producer's retries tell the two apart. In the first case sequence 0 arrives. In the second,
- * the producer keeps sending the same batch, which is admitted after a wait.
+ * Clients retry in order, so the retries tell the two apart, however long they take. In the first case
+ * sequence 0 arrives next. In the second, the same batch arrives again.
  */
 export class UnknownProducers {
-  /** By producer id, in ascending order of `firstSeenMs`. */
+  /** By producer id, in ascending order of `lastSeenMs`. */
   readonly #lowest = new Map<WideInt64, LowestBatch>();
 
   /** Records a batch of an unknown producer, and returns whether it may be appended now. */
@@ -48,46 +47,28 @@ export class UnknownProducers {
     const epoch = batchProducerEpoch(batch);
     const sequence = batchBaseSequence(batch);
     const lowest = this.#lowest.get(producerId);
-    if (lowest?.epoch === epoch && sequence >= lowest.sequence) {
-      // A later batch must not overtake the lowest one either.
-      return sequence === lowest.sequence && nowMs - lowest.firstSeenMs >= EARLIER_BATCH_WAIT_MS;
-    }
+    const isSameEpoch = lowest?.epoch === epoch;
+    // A later batch must not overtake the lowest one either.
+    if (isSameEpoch && sequence > lowest.sequence) return false;
+    const rejectionCount = isSameEpoch && sequence === lowest.sequence ? lowest.rejectionCount : 0;
     this.#lowest.delete(producerId);
-    if (this.#lowest.size >= MAX_WAITING_PRODUCERS) return true;
-    this.#lowest.set(producerId, { epoch, sequence, firstSeenMs: nowMs });
+    if (rejectionCount >= REJECTION_COUNT) return true;
+    if (this.#lowest.size < MAX_WAITING_PRODUCERS) {
+      const seen = { epoch, sequence, rejectionCount: rejectionCount + 1, lastSeenMs: nowMs };
+      this.#lowest.set(producerId, seen);
+    }
     return false;
   }
 
-  /** Restarts the producer's wait, because the batch that it waits for may just have been rejected. */
+  /** Discards the producer's count, because its first batch has arrived or may just have been rejected. */
   forget(producerId: WideInt64): void {
     this.#lowest.delete(producerId);
   }
 
   #removeSeenBefore(limitMs: number): void {
-    for (const [producerId, { firstSeenMs }] of this.#lowest) {
-      if (firstSeenMs >= limitMs) return;
+    for (const [producerId, { lastSeenMs }] of this.#lowest) {
+      if (lastSeenMs >= limitMs) return;
       this.#lowest.delete(producerId);
     }
-  }
-}
-
-/**
- * The producers of the logs that this broker has deleted. If the topic is created again, they continue
- * with their next sequence numbers.
- */
-export class DeletedProducers {
-  /** "topic/producer id", oldest first. */
-  readonly #keys = new Set<string>();
-
-  add(topic: string, producers: readonly { readonly producerId: WideInt64 }[]): void {
-    for (const { producerId } of producers) this.#keys.add(`${topic}/${producerId}`);
-    for (const key of this.#keys) {
-      if (this.#keys.size <= MAX_DELETED_PRODUCERS) return;
-      this.#keys.delete(key);
-    }
-  }
-
-  has(topic: string, producerId: WideInt64): boolean {
-    return this.#keys.has(`${topic}/${producerId}`);
   }
 }

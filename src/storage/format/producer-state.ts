@@ -46,21 +46,6 @@ const NO_BATCH: StoredBatch = {
   timestampMs: -1,
 };
 
-/**
- * The snapshot entry whose `lastOffset` holds the max forgotten producer id, for which Kafka's format
- * has no field. Kafka skips the entry as an expired producer.
- */
-const FORGOTTEN_ENTRY: ProducerSnapshotEntry = {
-  producerId: -1,
-  epoch: -1,
-  lastSequence: NO_SEQUENCE,
-  lastOffset: -1,
-  offsetDelta: 0,
-  timestamp: -1n,
-  coordinatorEpoch: -1,
-  currentTxnFirstOffset: -1,
-};
-
 interface Producer {
   epoch: number;
   /**
@@ -128,8 +113,6 @@ export class ProducerState {
   readonly #producers = new Map<WideInt64, Producer>();
   /** The most recently expired producer ids, oldest first. Snapshots do not include them. */
   #expiredIds: readonly WideInt64[] = [];
-  /** Invariant: every producer with a higher id that has written to the log has state here. */
-  #maxForgottenId = -1;
   #maxProducerId = -1;
   /**
    * Maps the first offset of each open transaction to its producer id, in ascending offset order.
@@ -167,16 +150,6 @@ export class ProducerState {
   /** Whether the producer has state here, or is among the most recently expired ones. */
   hasSeen(producerId: WideInt64): boolean {
     return this.#producers.has(producerId) || this.#expiredIds.includes(producerId);
-  }
-
-  /** Whether a producer that has no state here may nevertheless have written to the log. */
-  mayHaveForgotten(producerId: WideInt64): boolean {
-    return clampInt64(producerId) <= this.#maxForgottenId;
-  }
-
-  /** Records that some batches of the log never reached this state, so any producer may be missing. */
-  markIncomplete(): void {
-    this.#maxForgottenId = Number.MAX_SAFE_INTEGER;
   }
 
   /**
@@ -270,7 +243,6 @@ export class ProducerState {
       if (producer.currentTxnFirstOffset < 0 && producer.seenAtMs < limitMs) {
         this.#producers.delete(producerId);
         expiredIds.push(producerId);
-        this.#maxForgottenId = Math.max(this.#maxForgottenId, clampInt64(producerId));
       }
     }
     this.#expiredIds = expiredIds.slice(-MAX_EXPIRED_IDS);
@@ -306,18 +278,14 @@ export class ProducerState {
 
   /** Returns the contents of a snapshot file. */
   encode(): Buffer {
-    const lastOffset = this.#maxForgottenId;
-    const forgotten = lastOffset < 0 ? [] : [{ ...FORGOTTEN_ENTRY, lastOffset }];
-    return encodeProducerSnapshot([...forgotten, ...this.snapshot()]);
+    return encodeProducerSnapshot(this.snapshot());
   }
 
   static restore(entries: readonly ProducerSnapshotEntry[], nowMs: number): ProducerState {
     const state = new ProducerState();
     for (const entry of entries) {
-      if (entry.producerId === FORGOTTEN_ENTRY.producerId) {
-        state.#maxForgottenId = entry.lastOffset;
-        continue;
-      }
+      // Earlier builds wrote an entry with producer id -1, which describes no producer.
+      if (entry.producerId < 0) continue;
       const producer = state.#producerOf(entry.producerId, entry.epoch, nowMs);
       producer.lastTimestampMs = toWideInt64(entry.timestamp);
       producer.coordinatorEpoch = entry.coordinatorEpoch;

@@ -289,15 +289,6 @@ export class Log {
     return this.#state.producers.hasSeen(producerId);
   }
 
-  /**
-   * Whether a producer that `hasSeenProducer` denies may have written to the log anyway. Its state may
-   * have expired, or its batches were deleted or compacted before this replica read them.
-   */
-  mayHaveForgottenProducer(producerId: WideInt64): boolean {
-    const mayLackBatches = this.isCompacted && this.logEndOffset > 0;
-    return mayLackBatches || this.#state.producers.mayHaveForgotten(producerId);
-  }
-
   /** Sets the log's only listener, replacing any previous one. */
   setListener(listener: LogListener): void {
     this.#listener = listener;

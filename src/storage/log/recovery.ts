@@ -90,12 +90,10 @@ export function emptyLog(options: LogOptions): RecoveredLog {
   // Offsets below the recovery point were already assigned and must not be reused, even if their
   // records are gone.
   const startOffset = Math.max(options.logStartOffset ?? 0, options.recoveryPoint ?? 0);
-  const producers = new ProducerState();
-  if (startOffset > 0) producers.markIncomplete();
   return {
     segments: [],
     epochs: new LeaderEpochs(),
-    producers,
+    producers: new ProducerState(),
     logEndOffset: startOffset,
     flushedEndOffset: startOffset,
     purgedEndOffset: 0,
@@ -539,7 +537,6 @@ class Recovery {
     const producers = await loadProducers(disk, directory, this.#files, options);
     this.#skippedCorruption.clear();
     const bases = this.#files.segmentBases;
-    if (producers.offset < (bases[0] ?? endOffset)) producers.state.markIncomplete();
     const firstIndex = Math.max(
       0,
       bases.findLastIndex((base) => base <= producers.offset),

@@ -90,7 +90,6 @@ export class LogState {
     this.epochs = recovered.epochs;
     this.producers = recovered.producers;
     this.hasSkippedCorruption = hasCorruption(recovered.segments);
-    if (this.hasSkippedCorruption) this.producers.markIncomplete();
     this.logEndOffset = recovered.logEndOffset;
     this.purgedEndOffset = recovered.purgedEndOffset;
     const firstBase = recovered.segments[0]?.baseOffset ?? recovered.logEndOffset;

@@ -21,7 +21,7 @@ export const KNOWN: readonly KnownDifference[] = [
   {
     row: "An unknown producer starts at a sequence number above 0",
     cases: /^batch \w+ idempotent baseSequence=[1-9]/,
-    holdfast: /OUT_OF_ORDER_SEQUENCE_NUMBER.*appended:0/,
+    holdfast: /NOT_ENOUGH_REPLICAS.*appended:0/,
   },
   {
     row: "`logAppendTimeMs` in the response to a retried batch",

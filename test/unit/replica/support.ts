@@ -21,7 +21,6 @@ import type {
 import type { LogStore, PartitionLog } from "../../../src/replica/partition/partition-log.ts";
 import { ReplicaManager, SINGLE_NODE } from "../../../src/replica/manager.ts";
 import type { LeaderContext, Partition } from "../../../src/replica/partition/partition.ts";
-import { DeletedProducers } from "../../../src/replica/partition/unknown-producers.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
@@ -220,10 +219,6 @@ export class FakeLog implements PartitionLog {
     return null;
   }
 
-  mayHaveForgottenProducer(): boolean {
-    return false;
-  }
-
   producerEntries(): readonly ProducerSnapshotEntry[] {
     return this.producers;
   }
@@ -388,7 +383,6 @@ export function leaderContext(context: Partial<LeaderContext> = {}): LeaderConte
     holdsLease: () => true,
     catchUpWithMetadata: () => Promise.resolve(true),
     onAcksWithheld: noop,
-    deletedProducers: new DeletedProducers(),
     onIsrMayExpand: noop,
     ...context,
   };

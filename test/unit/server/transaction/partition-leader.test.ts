@@ -7,7 +7,7 @@ import {
 } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { AddPartitionsToTxnRequest } from "../../../../src/protocol/messages/24-add-partitions-to-txn.ts";
 import { readWithAborted } from "../../../../src/replica/fetch/read-records.ts";
-import { EARLIER_BATCH_WAIT_MS } from "../../../../src/replica/partition/unknown-producers.ts";
+import { REJECTION_COUNT } from "../../../../src/replica/partition/unknown-producers.ts";
 import { produceHandler } from "../../../../src/server/api/handlers/00-produce.ts";
 import { fetchHandler } from "../../../../src/server/api/handlers/01-fetch.ts";
 import { listOffsetsHandler } from "../../../../src/server/api/handlers/02-list-offsets.ts";
@@ -354,21 +354,20 @@ describe("sequence numbers", () => {
     expect(await leader.produceVerified(next)).toBe("2");
   });
 
-  // Without flush.messages=1 and after a leader change, the partition may have lost producer state.
   test("of an unknown producer never start above 0 under transaction.version=2", async () => {
     const leader = await lead();
     const write = { version: EPOCH_BUMP, baseSequence: 1 };
-    expect(await leader.produceVerified(write)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
-    leader.running.clock.advanceSync(EARLIER_BATCH_WAIT_MS);
-    expect(await leader.produceVerified(write)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+    for (let count = 0; count <= REJECTION_COUNT; count += 1) {
+      expect(await leader.produceVerified(write)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+    }
   });
 
   test("do not let a second batch overtake a first one that keeps failing verification", async () => {
     const leader = await lead();
-    expect(await leader.produceVerified({ baseSequence: 1 })).toBe("NOT_ENOUGH_REPLICAS");
-    leader.running.clock.advanceSync(EARLIER_BATCH_WAIT_MS);
-    await leader.produceVerified({}, "NOT_COORDINATOR");
-    expect(await leader.produceVerified({ baseSequence: 1 })).toBe("NOT_ENOUGH_REPLICAS");
+    for (let count = 0; count <= REJECTION_COUNT; count += 1) {
+      await leader.produceVerified({}, "NOT_COORDINATOR");
+      expect(await leader.produceVerified({ baseSequence: 1 })).toBe("NOT_ENOUGH_REPLICAS");
+    }
     expect(await leader.produceVerified()).toBe("0");
   });
 });
