@@ -22,6 +22,11 @@ export function errorNamed(text: string): ErrorName {
   return Object.hasOwn(ERRORS, text) ? (text as ErrorName) : "UNKNOWN_SERVER_ERROR";
 }
 
+/** Whether Kafka's clients retry a request that failed with the error. */
+export function isRetriable(name: ErrorName): boolean {
+  return ERRORS[name][1];
+}
+
 /** Returns Kafka's default message for an error. */
 export function errorMessage(name: ErrorName): string {
   return ERRORS[name][2];

@@ -1,11 +1,20 @@
 import type { Uuid } from "../../base/ids.ts";
 import { APIS } from "../../protocol/apis.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
+import type { ProduceRequest } from "../../protocol/messages/00-produce.ts";
 import type { FetchRequest } from "../../protocol/messages/01-fetch.ts";
+import {
+  BATCH_OVERHEAD,
+  batchBaseSequence,
+  batchExactProducerId,
+  batchLastSequence,
+  batchProducerEpoch,
+} from "../../protocol/records/batch.ts";
 import type { FetchSessions } from "../../replica/fetch/sessions.ts";
 import { type Call, type CallResult, CLOSE_CONNECTION } from "../api/api-handler.ts";
 import { errorResponse, type Failure, withErrors } from "../api/error-response.ts";
 import { type Layout, requestLayout, responseLayout, type Struct } from "../api/layout.ts";
+import type { SequencedBatch } from "./rejected-batches.ts";
 import {
   type ErrorRule,
   matchesTarget,
@@ -79,6 +88,27 @@ export class ClientRequest {
     return this.#call.api === APIS.produce && this.#call.request["acks"] === -1;
   }
 
+  /** Returns the batches of idempotent producers, if this is a Produce request. */
+  sequencedBatches(): SequencedBatch[] {
+    if (this.#call.api !== APIS.produce) return [];
+    // The cast is safe because the request was decoded with the schema of its API.
+    const { topicData } = this.#call.request as ProduceRequest;
+    return topicData.flatMap(({ name, topicId, partitionData }) => {
+      const { topic = "" } = nameOf({ topic: name, topicId }, this.#dependencies.topicNameOf);
+      return partitionData.flatMap(({ index: partition, records }) => {
+        if (records === null || records.length < BATCH_OVERHEAD) return [];
+        const producerId = batchExactProducerId(records);
+        if (producerId < 0) return [];
+        const epoch = batchProducerEpoch(records);
+        const [baseSequence, lastSequence] = [
+          batchBaseSequence(records),
+          batchLastSequence(records),
+        ];
+        return [{ topic, partition, producerId, epoch, baseSequence, lastSequence }];
+      });
+    });
+  }
+
   matches(conditions: RequestConditions): boolean {
     const { api, context } = this.#call;
     return (
@@ -114,14 +144,16 @@ export class ClientRequest {
   }
 
   /**
-   * Responds with the rule's error for the targets that the rule matches, and serves the others. The
-   * handler, if it runs at all, starts before this method first awaits.
+   * Responds with the rule's error for the targets that meet any of the conditions, and serves the
+   * others. The handler, if it runs at all, starts before this method first awaits.
    */
-  async fail(rule: ErrorRule): Promise<CallResult> {
+  async fail(rule: ErrorRule, failed: readonly RequestConditions[] = [rule]): Promise<CallResult> {
     const { api, context } = this.#call;
     const layout = responseLayout(api.response, context.apiVersion);
-    const isFailed = (target: Target): boolean =>
-      matchesTarget(rule, nameOf(target, this.#dependencies.topicNameOf));
+    const isFailed = (target: Target): boolean => {
+      const name = nameOf(target, this.#dependencies.topicNameOf);
+      return failed.some((conditions) => matchesTarget(conditions, name));
+    };
     const failure = this.#failureOf(rule, this.#targets.filter(isFailed));
     const isPartial = layout.list !== null && this.#needsHandler(failure);
     let served: CallResult | null = null;

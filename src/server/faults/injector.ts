@@ -13,7 +13,14 @@ import {
 import { errorCodesOf } from "../api/request-stats.ts";
 import type { ConnectionInfo } from "../network/connection.ts";
 import { ClientRequest, type ClientRequestDependencies } from "./client-request.ts";
-import type { ErrorRule, RequestFaultHost, RequestRule } from "./rules.ts";
+import { RejectedBatches, type SequencedBatch } from "./rejected-batches.ts";
+import {
+  type ErrorRule,
+  matchesTarget,
+  type RequestConditions,
+  type RequestFaultHost,
+  type RequestRule,
+} from "./rules.ts";
 import type { Struct } from "../api/layout.ts";
 
 export interface FaultInjectorDependencies extends ClientRequestDependencies {
@@ -37,6 +44,7 @@ interface ConnectionState {
    */
   discardWith: typeof NO_RESPONSE | typeof CLOSE_CONNECTION | null;
   mutedUntilMs: number;
+  readonly rejected: RejectedBatches;
 }
 
 /** A request on its way through the injector. */
@@ -46,6 +54,12 @@ interface Exchange {
   readonly connection: ConnectionState;
   /** Lets the connection's next request start, after the current synchronous code has run. */
   readonly startNext: () => void;
+}
+
+/** The fault that a request gets, if any, and the function that serves the request with it. */
+interface Plan {
+  readonly rule: RequestRule | null;
+  readonly serve: () => Promise<CallResult>;
 }
 
 /**
@@ -114,18 +128,37 @@ export class FaultInjector {
       void connection.inFlight.get(call)?.then(onServed, onServed);
     }
     const matching = host.rules.filter((rule) => request.matches(rule));
-    const rule = matching.length === 0 ? null : await host.claim(matching);
+    const claimed = matching.length === 0 ? null : await host.claim(matching);
+    const exchange = { call, request, connection, startNext };
+    const { rule, serve } = this.#planOf(claimed, exchange);
     if (rule !== null) this.#faultIds.set(call.context, rule.id);
     const logResponse = host.log(request.record(rule));
-    const exchange = { call, request, connection, startNext };
     const result = this.#unlessCrashing(
       call,
-      await (rule === null || this.#isClosed
-        ? this.#handle(exchange)
-        : this.#apply(rule, exchange)),
+      await (this.#isClosed ? this.#handle(exchange) : serve()),
     );
     if (typeof result !== "symbol") logResponse(this.#errorsIn(call.api, result));
     return result;
+  }
+
+  /**
+   * Chooses the fault that a request gets: the claimed one, or else the error of a rejected batch that it
+   * follows, which does not count as another hit.
+   */
+  #planOf(claimed: RequestRule | null, exchange: Exchange): Plan {
+    const { rejected } = exchange.connection;
+    const behind: SequencedBatch[] = [];
+    let earlier: ErrorRule | null = null;
+    for (const batch of exchange.request.sequencedBatches()) {
+      const rule = rejected.onArrival(batch);
+      if (rule !== null) behind.push(batch);
+      earlier ??= rule;
+      if (claimed?.action === "error" && matchesTarget(claimed, batch))
+        rejected.add(batch, claimed);
+    }
+    if (claimed !== null) return { rule: claimed, serve: () => this.#apply(claimed, exchange) };
+    if (earlier === null) return { rule: null, serve: () => this.#handle(exchange) };
+    return { rule: earlier, serve: () => failRequest(earlier, exchange, behind) };
   }
 
   async #handle({ call, startNext }: Exchange): Promise<CallResult> {
@@ -236,6 +269,7 @@ export class FaultInjector {
         inFlight: new Map(),
         discardWith: null,
         mutedUntilMs: -Infinity,
+        rejected: new RejectedBatches(),
       };
       this.#connections.set(info, state);
     }
@@ -246,10 +280,11 @@ export class FaultInjector {
 function failRequest(
   rule: ErrorRule,
   { request, connection, startNext }: Exchange,
+  failed?: readonly RequestConditions[],
 ): Promise<CallResult> {
   if (!request.expectsResponse) connection.discardWith = CLOSE_CONNECTION;
   startNext();
-  return request.fail(rule);
+  return request.fail(rule, failed);
 }
 
 /**

@@ -69,7 +69,7 @@ export interface RequestFaultHost {
 }
 
 /** Whether a target meets the conditions on topic, partition, group and transactional id. */
-export function matchesTarget(conditions: RequestConditions, target: TargetName): boolean {
+export function matchesTarget(conditions: RequestConditions, target: Partial<TargetName>): boolean {
   return (
     (conditions.topic === undefined || conditions.topic === target.topic) &&
     (conditions.partition === undefined || conditions.partition === target.partition) &&

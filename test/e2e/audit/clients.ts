@@ -62,9 +62,6 @@ export function librdkafkaProducer(cluster: Cluster, options: ProducerOptions): 
     `acks=${options.acks}`,
     `enable.idempotence=${options.idempotent}`,
     "compression.type=gzip",
-    // With several requests in flight, an error can make librdkafka skip sequence numbers. It then
-    // bumps its epoch, and really duplicates a batch whose acknowledgement was lost.
-    ...(options.idempotent ? ["max.in.flight=1"] : []),
   ];
   return startLibrdkafka("produce", cluster, config);
 }

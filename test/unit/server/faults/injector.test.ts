@@ -4,8 +4,10 @@ import { MemoryBudget } from "../../../../src/base/memory-budget.ts";
 import { TickBudget } from "../../../../src/base/time-slice.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import { codecFor, joined } from "../../../../src/protocol/codec/codec.ts";
+import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../../../src/protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../../../../src/protocol/header.ts";
+import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { handlerFor, NO_RESPONSE } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
@@ -36,7 +38,7 @@ const SLOW_PARTITION = 9;
  * A node that serves only Produce, with one rule for partition 1. Each request writes one partition,
  * and uses its index as the correlation id and as every byte of its records.
  */
-function setUp(action: Action) {
+function setUp(action: Action, times = Infinity) {
   const clock = new ManualClock();
   const logger = new RecordingLogger();
   const budget = new MemoryBudget(1024 * 1024);
@@ -44,12 +46,13 @@ function setUp(action: Action) {
   const appended: number[] = [];
   const events: string[] = [];
   const log = new Map<number, readonly string[] | null>();
+  let claimCount = 0;
   const host: RequestFaultHost = {
     rules: [{ id: 1, partition: 1, ...action }],
     exemptClientId: "exempt",
     heldApis: [],
     hold: () => Promise.reject(new Error("No API is held")),
-    claim: (rules) => drained().then(() => rules[0]!),
+    claim: (rules) => drained().then(() => ((claimCount += 1) <= times ? rules[0]! : null)),
     confirm: () => events.push("confirm"),
     crash: () => events.push("crash"),
     log: ({ correlationId }) => {
@@ -95,9 +98,17 @@ function setUp(action: Action) {
       }
       await settle();
     };
+    /** Sends one request for each batch, and returns the errors of all responses so far. */
+    const sendBatches = async (...batches: (readonly [partition: number, records: Buffer])[]) => {
+      for (const [index, records] of batches) socket.send(produceFrame(index, { records }));
+      for (const _ of batches) await settle();
+      return responsesIn(socket).map(({ responses: [topic] }) =>
+        errorName(topic!.partitionResponses[0]!.errorCode),
+      );
+    };
     const responses = () => responsesIn(socket);
     const ids = () => responses().map(({ correlationId }) => correlationId);
-    return { socket, connection, send, responses, ids };
+    return { socket, connection, send, sendBatches, responses, ids };
   };
   const settle = async () => {
     for (let tick = 0; tick < 5; tick += 1) await clock.runUntilIdle();
@@ -109,8 +120,15 @@ function ignore(): void {
   // The test does not follow this event.
 }
 
-function produceFrame(index: number, { acks = -1, clientId = "app" }): Buffer {
-  const partitionData = [{ index, records: Buffer.alloc(RECORD_BYTES, index) }];
+function produceFrame(
+  index: number,
+  {
+    acks = -1,
+    clientId = "app",
+    records = Buffer.alloc(RECORD_BYTES, index),
+  }: { acks?: number; clientId?: string; records?: Buffer },
+): Buffer {
+  const partitionData = [{ index, records }];
   const body = { acks, timeoutMs: 1, topicData: [{ name: "t", partitionData }] };
   return joined(
     encodeRequestFrame(APIS.produce, VERSION, { correlationId: index, clientId }, body),
@@ -179,6 +197,49 @@ describe("a fault on the second of three pipelined Produce requests", () => {
     await client.send(0, 1, 2);
     expect([node.appended, client.ids(), client.socket.isEnded]).toEqual([appended, [], isEnded]);
     expect(node.events).toEqual([action.action === "kill" ? "crash" : "confirm"]);
+  });
+});
+
+describe("after an error fault has rejected a batch", () => {
+  const error = "NOT_LEADER_OR_FOLLOWER";
+
+  function batchAt(
+    baseSequence: number,
+    { partition = 1, producerId = 7, producerEpoch = 0 } = {},
+  ) {
+    const records = [{ key: null, value: null }];
+    const batch = buildBatch({ records, timestampMs: 0, producerId, producerEpoch, baseSequence });
+    return [partition, batch] as const;
+  }
+
+  test.each([1, 2])(
+    "the partition's idempotent batches fail until the retry, without counting as hits (times: %i)",
+    async (times) => {
+      const node = setUp({ action: "error", error }, times);
+      const client = node.connect();
+      const other = batchAt(1, { partition: 2 });
+      const batches = [batchAt(0), batchAt(1), other, batchAt(2), batchAt(0), batchAt(1)];
+      const errors = await client.sendBatches(...batches);
+      expect(errors).toEqual([error, error, "NONE", error, "NONE", "NONE"]);
+      expect([node.appended.length, node.events.length]).toEqual([3, times]);
+    },
+  );
+
+  test("a producer that never retries gets the error for at most four more batches", async () => {
+    const client = setUp({ action: "error", error }, 1).connect();
+    const errors = await client.sendBatches(...[0, 1, 2, 3, 4, 5].map((each) => batchAt(each)));
+    expect(errors).toEqual([error, error, error, error, error, "NONE"]);
+  });
+
+  test.each([
+    ["has no producer id", error, { producerId: -1 }, batchAt(1, { producerId: -1 })],
+    ["has another producer id", error, {}, batchAt(1, { producerId: 8 })],
+    ["has a new epoch", error, {}, batchAt(1, { producerEpoch: 1 })],
+    ["follows a retry on another connection", error, {}, batchAt(2)],
+    ["follows an error that is not retriable", "MESSAGE_TOO_LARGE", {}, batchAt(1)],
+  ] as const)("the next batch is served if it %s", async (_what, injected, first, next) => {
+    const client = setUp({ action: "error", error: injected }, 1).connect();
+    expect(await client.sendBatches(batchAt(0, first), next)).toEqual([injected, "NONE"]);
   });
 });
 
