@@ -11,7 +11,7 @@ import type {
   NodeView,
   ReplicaView,
 } from "../../server/process/parent.ts";
-import { PAGE_CACHE_PREFIX } from "../../storage/disk/page-cache-file.ts";
+import { PAGE_CACHE_PREFIX } from "../../storage/disk/page-cache-records.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { CertificateKind } from "../api/security.ts";
 import type { NodeInfo, NodeState } from "../api/types.ts";

@@ -374,7 +374,8 @@ function checkProducer(records: Buffer): void {
   }
 }
 
-function computeCrc(bytes: Buffer, position: number): number {
+/** Computes the value that the CRC field of a complete batch should have. */
+export function computeCrc(bytes: Buffer, position: number): number {
   return crc32c(bytes, position + ATTRIBUTES_OFFSET, position + batchSizeBytes(bytes, position));
 }
 

@@ -165,6 +165,11 @@ export class MemoryDisk implements Disk {
     visit(this.#root, "");
   }
 
+  /** Returns an opaque object that stands for the file or directory, like its inode, or null. */
+  inodeOf(path: string): object | null {
+    return this.#nodeAt(path) ?? null;
+  }
+
   #nodeAt(path: string): Node | undefined {
     let node: Node | undefined = this.#root;
     for (const name of namesOf(path)) {

@@ -2,22 +2,18 @@ import { DiskError, isOutOfSpace } from "../../base/disk.ts";
 import { DirectoryError } from "../format/directory-error.ts";
 import type { FileLayers } from "./file-layers.ts";
 import type { Location, NameChange, NameStep, NameTree, TreeNode } from "./name-tree.ts";
+import { ensureUnchanged } from "./page-cache-conflicts.ts";
 import {
   byteLengthOf,
   encodeRecord,
+  PAGE_CACHE_PREFIX,
   type PageCacheRecord,
   ROOT_ID,
   type SavedChange,
   SavedPageCache,
   type SavedSlot,
 } from "./page-cache-records.ts";
-import type { SyncFile, SyncFiles } from "./sync-files.ts";
-
-/**
- * Prefix of the files that hold a log directory's emulated page cache. Removing them while no
- * process uses the directory is a power loss (decision 0013).
- */
-export const PAGE_CACHE_PREFIX = ".page-cache";
+import type { FileIdentity, SyncFile, SyncFiles } from "./sync-files.ts";
 
 /** Matches a complete page cache file. Only the one with the highest generation is current. */
 const GENERATION = /^\.page-cache-(\d+)$/;
@@ -30,7 +26,7 @@ export const COMPACTION_SLACK_BYTES = 4 * 1024 * 1024;
 
 /** The in-memory state that a PageCacheFile mirrors. */
 export interface PageCacheState {
-  readonly tree: Pick<NameTree<unknown>, "rootPath" | "journal">;
+  readonly tree: Pick<NameTree<unknown>, "root" | "rootPath" | "journal" | "locationPath">;
   dirtyBytes(): number;
   /** Yields the cached files that still have a name. */
   files(): Iterable<{ readonly node: TreeNode; readonly layers: FileLayers }>;
@@ -49,6 +45,8 @@ export class PageCacheFile {
   #generation: Generation | null = null;
   /** The commit that is in flight, or the last one if it failed. */
   #committing: { readonly change: NameChange<unknown>; readonly step: NameStep } | null = null;
+  /** The files whose flush is in flight or has failed, so that their version is unknown. */
+  readonly #flushing = new WeakSet<TreeNode>();
   #hasReserve = false;
 
   constructor(files: SyncFiles, state: PageCacheState) {
@@ -74,6 +72,7 @@ export class PageCacheFile {
     this.#committing = null;
     const generation = this.#generation;
     generation?.enqueue({ kind: "committed", change: generation.idOfChange(change) });
+    if (change.kind !== "unlink") generation?.enqueueIdentity(change.node, change.to);
     ignoreDiskError(() => generation?.append([]));
   }
 
@@ -103,8 +102,20 @@ export class PageCacheFile {
     }));
   }
 
+  /** Records that the file is about to change on the inner disk, which a reload must then accept. */
+  recordFlushing(node: TreeNode): void {
+    this.#flushing.add(node);
+    const generation = this.open();
+    generation.enqueueIdentity(node);
+    this.#usingReserve(() => generation.append([]));
+  }
+
   recordFlushed(node: TreeNode, layer: number): void {
-    this.#append((generation) => ({ kind: "flushed", node: generation.idOf(node), layer }));
+    this.#flushing.delete(node);
+    this.#append((generation) => {
+      generation.enqueueIdentity(node);
+      return { kind: "flushed", node: generation.idOf(node), layer };
+    });
   }
 
   /** Returns the generation to append to. The first call replaces the previous process's file. */
@@ -169,7 +180,11 @@ export class PageCacheFile {
   #startGeneration(): Generation {
     const { rootPath } = this.#state.tree;
     const older = generationsIn(this.#files, rootPath);
-    const generation = new Generation(this.#files.create(this.#pathOf(NEW_FILE)), rootPath);
+    const generation = new Generation(
+      this.#files.create(this.#pathOf(NEW_FILE)),
+      rootPath,
+      (node, location) => this.#identify(node, location),
+    );
     try {
       this.#writeSnapshot(generation);
       this.#files.rename(this.#pathOf(NEW_FILE), generationPath(rootPath, (older.at(-1) ?? 0) + 1));
@@ -187,6 +202,7 @@ export class PageCacheFile {
 
   #writeSnapshot(generation: Generation): void {
     generation.enqueue({ kind: "header", bootId: this.#files.bootId() });
+    generation.enqueueIdentity(this.#state.tree.root);
     for (const change of this.#state.tree.journal) generation.enqueue(generation.describe(change));
     if (this.#committing !== null) {
       generation.enqueue(generation.committing(this.#committing.change, this.#committing.step));
@@ -203,6 +219,13 @@ export class PageCacheFile {
     }
     generation.append([]);
     generation.overheadBytes = generation.sizeBytes - this.#state.dirtyBytes();
+  }
+
+  #identify(node: TreeNode, location: Location): FileIdentity {
+    const path = this.#state.tree.locationPath(location);
+    const found = path === null ? null : this.#files.identify(path);
+    const version = this.#flushing.has(node) ? null : found?.version;
+    return { id: found?.id ?? null, version: version ?? null };
   }
 
   #pathOf(name: string): string {
@@ -222,7 +245,8 @@ export function hasPageCache(files: SyncFiles, directory: string): boolean {
 
 /**
  * Reads the page cache that a previous process left in the directory. Returns null if there is
- * none, or if it no longer applies. Throws DiskError, or DirectoryError if the file is corrupt.
+ * none, or if it no longer applies. Throws DiskError, or DirectoryError if the file is corrupt or
+ * the files that it would change have been replaced.
  */
 export function readPageCache(files: SyncFiles, directory: string): SavedPageCache | null {
   const newest = generationsIn(files, directory).at(-1);
@@ -232,7 +256,9 @@ export function readPageCache(files: SyncFiles, directory: string): SavedPageCac
   if (newest === undefined || isWiped) return null;
   const path = generationPath(directory, newest);
   try {
-    return SavedPageCache.parse(files.read(path), files.bootId());
+    const saved = SavedPageCache.parse(files.read(path), files.bootId());
+    if (saved !== null) ensureUnchanged(files, directory, saved);
+    return saved;
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     throw new DirectoryError(
@@ -253,6 +279,8 @@ export function removePageCache(files: SyncFiles, directory: string): void {
   for (const name of [NEW_FILE, RESERVE_FILE]) files.remove(`${directory}/${name}`);
 }
 
+type Identify = (node: TreeNode, location: Location) => FileIdentity;
+
 /** One page cache file that is open for appending, and the IDs that its records use. */
 class Generation {
   readonly file: SyncFile;
@@ -260,6 +288,7 @@ class Generation {
   /** The size of the initial snapshot without its file data. */
   overheadBytes = 0;
   readonly #rootPath: string;
+  readonly #identify: Identify;
   readonly #ids = new WeakMap<TreeNode | NameChange<unknown>, number>();
   #lastId = ROOT_ID;
   /** Records that must precede the next one. They stay queued until an append succeeds. */
@@ -267,13 +296,21 @@ class Generation {
   /** Whether a failed append may have left part of a record after `sizeBytes`. */
   #isTorn = false;
 
-  constructor(file: SyncFile, rootPath: string) {
+  constructor(file: SyncFile, rootPath: string, identify: Identify) {
     this.file = file;
+    this.#identify = identify;
     this.#rootPath = rootPath;
   }
 
   enqueue(record: PageCacheRecord, payload?: readonly Uint8Array[]): void {
     this.#queued.push(...encodeRecord(record, payload));
+  }
+
+  /** Queues the identity that the node has now, if it is on the inner disk. */
+  enqueueIdentity(node: TreeNode, location = node.location): void {
+    if (location === null) return;
+    const identity = this.#identify(node, location);
+    this.enqueue({ kind: "identified", node: this.idOf(node), identity });
   }
 
   /** Writes the queued records, followed by `buffers`. */
@@ -287,7 +324,7 @@ class Generation {
     this.#queued = [];
   }
 
-  /** Returns the node's ID. On first use, queues the record that says where the node is. */
+  /** Returns the node's ID. On first use, queues the records of its location and identity. */
   idOf(node: TreeNode): number {
     if (node.location?.directory === null) return ROOT_ID;
     const known = this.#ids.get(node);
@@ -295,6 +332,7 @@ class Generation {
     const id = this.#assignId(node);
     if (node.location !== null) {
       this.enqueue({ kind: "located", node: id, location: this.slotOf(node.location) });
+      this.enqueueIdentity(node);
     }
     return id;
   }

@@ -1,5 +1,12 @@
 import { must } from "../../base/assert.ts";
 import type { NameStep } from "./name-tree.ts";
+import type { FileIdentity } from "./sync-files.ts";
+
+/**
+ * Prefix of the files that hold a log directory's emulated page cache. Removing them while no
+ * process uses the directory is a power loss (decision 0013).
+ */
+export const PAGE_CACHE_PREFIX = ".page-cache";
 
 /** The ID of the log directory itself. */
 export const ROOT_ID = 0;
@@ -34,6 +41,8 @@ export type PageCacheRecord =
   | { readonly kind: "header"; readonly bootId: string | null }
   /** The node is at this location on the inner disk. */
   | { readonly kind: "located"; readonly node: number; readonly location: SavedSlot }
+  /** The node's identity on the inner disk. It has no version while the file is being flushed. */
+  | { readonly kind: "identified"; readonly node: number; readonly identity: FileIdentity }
   | SavedChange
   /** The change is about to be applied to the inner disk. The step's paths are relative. */
   | { readonly kind: "committing"; readonly change: number; readonly step: NameStep }
@@ -64,6 +73,8 @@ export function byteLengthOf(buffers: readonly Uint8Array[]): number {
 export class SavedPageCache {
   /** The locations of the nodes that exist on the inner disk, by node ID. */
   readonly locations = new Map<number, SavedSlot>();
+  /** The last known identities of the nodes on the inner disk, by node ID. */
+  readonly identities = new Map<number, FileIdentity>();
   /** The directory changes that are not on the inner disk, oldest first, by change ID. */
   readonly changes = new Map<number, SavedChange>();
   /** The file changes that are not known to be on the inner disk, oldest first, by node ID. */
@@ -109,6 +120,9 @@ export class SavedPageCache {
     switch (record.kind) {
       case "located":
         this.locations.set(record.node, record.location);
+        return;
+      case "identified":
+        this.identities.set(record.node, record.identity);
         return;
       case "link":
       case "move":

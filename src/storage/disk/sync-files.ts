@@ -15,11 +15,21 @@ export interface SyncFiles {
   bootId(): string | null;
   list(directory: string): readonly string[];
   read(path: string): Buffer;
+  /** Returns the identity of the file or directory, or null if it is missing or unreadable. */
+  identify(path: string): FileIdentity | null;
   /** Creates an empty file, replacing any existing one. */
   create(path: string): SyncFile;
   rename(from: string, to: string): void;
   /** Removes the file, and succeeds if it is already missing. */
   remove(path: string): void;
+}
+
+/** Tells a file or directory apart from a later one at the same path. */
+export interface FileIdentity {
+  /** Survives a rename but not a copy. Null if the file system has no such value. */
+  readonly id: string | null;
+  /** Changes when a file is written to. Null for a directory. */
+  readonly version: string | null;
 }
 
 export interface SyncFile {
@@ -34,6 +44,7 @@ export const NODE_SYNC_FILES: SyncFiles = {
   bootId: () => (fs.existsSync(BOOT_ID_PATH) ? fs.readFileSync(BOOT_ID_PATH, "utf8").trim() : null),
   list: (directory) => attemptSync("list", directory, () => fs.readdirSync(directory)),
   read: (path) => attemptSync("read", path, () => fs.readFileSync(path)),
+  identify,
   rename: (from, to) => attemptSync("rename", from, () => fs.renameSync(from, to)),
   remove: (path) => attemptSync("remove", path, () => fs.rmSync(path, { force: true })),
   create: (path) => {
@@ -55,6 +66,21 @@ export function attemptSync<T>(operation: string, path: string, call: () => T): 
   } catch (error) {
     throw toDiskError(error, operation, path);
   }
+}
+
+function identify(path: string): FileIdentity | null {
+  let stats: fs.BigIntStats;
+  try {
+    stats = fs.statSync(path, { bigint: true });
+  } catch {
+    // Whatever uses the path next reports a broken disk.
+    return null;
+  }
+  // The inode number alone is not enough: ext4 gives a deleted file's number to the next new file.
+  return {
+    id: stats.birthtimeNs === 0n ? null : `${stats.ino}@${stats.birthtimeNs}`,
+    version: stats.isDirectory() ? null : `${stats.size}@${stats.mtimeNs}`,
+  };
 }
 
 function writeAll(descriptor: number, buffers: readonly Uint8Array[], position: number): void {

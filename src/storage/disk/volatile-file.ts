@@ -18,6 +18,8 @@ export interface CachedFileOwner {
   isUnlinked(): boolean;
   /** Reports a positive or negative change in the number of dirty bytes. */
   onDirtyBytes(change: number): void;
+  /** Reports that a layer is about to be written to the inner disk. Throwing prevents that. */
+  onFlushing(): void;
   /** Reports that a layer is on the inner disk. If this throws, the layer stays dirty. */
   onFlushed(layer: Layer): void;
 }
@@ -140,6 +142,7 @@ export class CachedFile {
     if (layer === undefined) return;
     this.#inner ??= await this.#owner.openInner();
     const inner = this.#inner;
+    this.#owner.onFlushing();
     let innerLength = this.layers.baseLength;
     if (layer.cutTo < innerLength) {
       await inner.truncate(layer.cutTo);

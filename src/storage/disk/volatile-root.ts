@@ -22,8 +22,8 @@ import {
   UNLINKED_PREFIX,
 } from "./name-tree.ts";
 import { type FileLayers, visibleBaseLength } from "./file-layers.ts";
-import { PAGE_CACHE_PREFIX, PageCacheFile } from "./page-cache-file.ts";
-import type { SavedPageCache } from "./page-cache-records.ts";
+import { PageCacheFile } from "./page-cache-file.ts";
+import { PAGE_CACHE_PREFIX, type SavedPageCache } from "./page-cache-records.ts";
 import { reloadNames } from "./page-cache-reload.ts";
 import type { SyncFiles } from "./sync-files.ts";
 import { CachedFile, type FlushOrder } from "./volatile-file.ts";
@@ -496,6 +496,7 @@ export class VolatileRoot {
         openInner: () => this.#innerNames.run(() => this.#openInner(node)),
         isUnlinked: () => !node.isLinked,
         onDirtyBytes: (change) => this.#onDirtyBytes(change),
+        onFlushing: () => this.#pageCacheFile?.recordFlushing(node),
         onFlushed: (layer) => this.#pageCacheFile?.recordFlushed(node, layer.number),
       },
       inner,

@@ -3,12 +3,16 @@
  * for each commit. Integers are unsigned and big-endian.
  *
  *     frame:  marker (8 bytes) | payload size (4) | CRC-32C of the payload (4) | entry...
- *     entry:  path size (2) | position (6) | data size (4) | path | data
+ *     entry:  label size (2) | position (6) | data size (4) | label | data
+ *     label:  path NUL topic id NUL CRC of the segment's first batch, in decimal
+ *
+ * The label is UTF-8 text. A field that is unknown is empty, and earlier builds wrote only the path.
  *
  * The marker is random for each file, and the file is named after it. A reader finds the frame after
  * a corrupt one by searching for the marker, which a producer cannot know and put into a record.
  */
 import { crc32c } from "../../base/crc32c.ts";
+import { isUuid, type Uuid } from "../../base/ids.ts";
 
 export const MARKER_BYTES = 8;
 const PAYLOAD_SIZE_AT = 8;
@@ -20,10 +24,17 @@ const POSITION_BYTES = 6;
 const DATA_SIZE_AT = 8;
 const ENTRY_HEADER_BYTES = 12;
 
-/** A copy of one write to a segment file. */
-export interface JournalEntry {
+/** Identifies a segment. Its path alone does not, because another log can take that over. */
+export interface SegmentLabel {
   /** The path of the file in its log directory, such as `orders-3/00000000000000000000.log`. */
   readonly path: string;
+  readonly topicId: Uuid | null;
+  /** The CRC field of the segment's first batch. It tells apart logs that have the same topic id. */
+  readonly firstBatchCrc: number | null;
+}
+
+/** A copy of one write to a segment file. */
+export interface JournalEntry extends SegmentLabel {
   readonly position: number;
   readonly data: Buffer;
 }
@@ -44,6 +55,10 @@ export function isJournalFileName(name: string): boolean {
   return /^[0-9a-f]{16}\.journal$/.test(name);
 }
 
+export function encodeLabel({ path, topicId, firstBatchCrc }: SegmentLabel): Buffer {
+  return Buffer.from(`${path}\0${topicId ?? ""}\0${firstBatchCrc ?? ""}`);
+}
+
 /** Encodes the frames of one journal file, one at a time. */
 export class FrameEncoder {
   #bytes = Buffer.alloc(FRAME_HEADER_BYTES);
@@ -58,13 +73,13 @@ export class FrameEncoder {
     return this.#end;
   }
 
-  /** Copies an entry into the current frame. `path` is the UTF-8 form of `JournalEntry.path`. */
-  add(path: Uint8Array, position: number, data: readonly Uint8Array[]): void {
+  /** Copies an entry into the current frame. `label` is the result of `encodeLabel`. */
+  add(label: Uint8Array, position: number, data: readonly Uint8Array[]): void {
     const start = this.#extend(ENTRY_HEADER_BYTES);
-    this.#append(path);
+    this.#append(label);
     const dataStart = this.#end;
     for (const part of data) this.#append(part);
-    this.#bytes.writeUInt16BE(path.length, start);
+    this.#bytes.writeUInt16BE(label.length, start);
     this.#bytes.writeUIntBE(position, start + POSITION_AT, POSITION_BYTES);
     this.#bytes.writeUInt32BE(this.#end - dataStart, start + DATA_SIZE_AT);
   }
@@ -123,11 +138,15 @@ function validPayload(bytes: Buffer): Buffer | null {
 function decodeEntries(payload: Buffer): JournalEntry[] {
   const entries: JournalEntry[] = [];
   for (let at = 0; at + ENTRY_HEADER_BYTES <= payload.length;) {
-    const pathStart = at + ENTRY_HEADER_BYTES;
-    const dataStart = pathStart + payload.readUInt16BE(at);
+    const labelStart = at + ENTRY_HEADER_BYTES;
+    const dataStart = labelStart + payload.readUInt16BE(at);
     const end = dataStart + payload.readUInt32BE(at + DATA_SIZE_AT);
+    const label = payload.toString("utf8", labelStart, dataStart);
+    const [path = "", topicId = "", crc = ""] = label.split("\0");
     entries.push({
-      path: payload.toString("utf8", pathStart, dataStart),
+      path,
+      topicId: isUuid(topicId) ? topicId : null,
+      firstBatchCrc: crc === "" ? null : Number(crc),
       position: payload.readUIntBE(at + POSITION_AT, POSITION_BYTES),
       data: payload.subarray(dataStart, end),
     });

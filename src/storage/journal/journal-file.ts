@@ -1,14 +1,16 @@
 import type { Clock } from "../../base/clock.ts";
 import { type Disk, DiskError, type DiskFile } from "../../base/disk.ts";
+import type { Uuid } from "../../base/ids.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import type { Segment } from "../segment/segment.ts";
-import { FrameEncoder, journalFileName } from "./format.ts";
+import { encodeLabel, FrameEncoder, journalFileName } from "./format.ts";
 
 /** Max number of commits in flight, so that a write does not wait for two fsyncs (decision 0009). */
 const MAX_COMMITS = 2;
 
 /** The writer of a log, which gets one callback for each of its entries, in order. */
 export interface JournalClient {
+  readonly topicId: Uuid | null;
   /** Called when the client's oldest pending entry is durable. */
   onJournaled(): void;
   /** Called instead if the entry could not be committed. */
@@ -34,7 +36,7 @@ export class JournalFile {
   readonly path: string;
   readonly #dependencies: JournalFileDependencies;
   readonly #frame: FrameEncoder;
-  /** The segments that have entries, with their encoded paths. */
+  /** The segments that have entries, with their encoded labels. */
   readonly #segments = new Map<Segment, Buffer>();
   /** The base offset of the first segment that has entries, by partition directory. */
   readonly #firstBaseOffsets = new Map<string, number>();
@@ -81,7 +83,8 @@ export class JournalFile {
 
   /** Copies a write to a segment into the next commit. */
   append(client: JournalClient, segment: Segment, position: number, data: readonly Buffer[]): void {
-    this.#frame.add(this.#segments.get(segment) ?? this.#register(segment), position, data);
+    const label = this.#segments.get(segment) ?? this.#register(segment, client.topicId);
+    this.#frame.add(label, position, data);
     this.#clients.push(client);
     if (this.#clients.length > 1) return;
     this.#lastCommit = this.#commit(this.#lastCommit);
@@ -96,14 +99,13 @@ export class JournalFile {
     await file?.close();
   }
 
-  #register(segment: Segment): Buffer {
-    const { directory, baseOffset } = segment;
-    const path = Buffer.from(
-      segment.path(".log").slice(this.#dependencies.directory.path.length + 1),
-    );
-    this.#segments.set(segment, path);
+  #register(segment: Segment, topicId: Uuid | null): Buffer {
+    const { directory, baseOffset, firstBatchCrc } = segment;
+    const path = segment.path(".log").slice(this.#dependencies.directory.path.length + 1);
+    const label = encodeLabel({ path, topicId, firstBatchCrc });
+    this.#segments.set(segment, label);
     if (!this.#firstBaseOffsets.has(directory)) this.#firstBaseOffsets.set(directory, baseOffset);
-    return path;
+    return label;
   }
 
   async #commit(previous: Promise<void> | undefined): Promise<void> {

@@ -5,7 +5,7 @@ import type { Limiter } from "../../base/limiter.ts";
 import type { Logger } from "../../base/logger.ts";
 import { readSmallFile } from "../format/atomic-file.ts";
 import { openUnlessMissing } from "../format/log-files.ts";
-import { ensureNoConflicts, type Extent } from "./conflicts.ts";
+import { ensureNoConflicts, type Extent, type JournaledSegment } from "./conflicts.ts";
 import {
   decodeJournal,
   isJournalFileName,
@@ -29,7 +29,7 @@ export interface ReplayDependencies {
  * If a corrupt frame held the only copy of some batches, the recovery of each log finds the hole and
  * treats it like corruption of the segment.
  *
- * Throws DiskError, or DirectoryError if a segment has other records in the place of an entry.
+ * Throws DiskError, or DirectoryError if a segment is not the one that its entries were written to.
  */
 export async function replayJournal(
   dependencies: ReplayDependencies,
@@ -45,10 +45,10 @@ export async function replayJournal(
     logger.warn({ directory }, "Deleting a journal that predates the last clean shutdown");
   } else {
     const { entries, invalidBytes } = await readJournal(disk, directory, names);
-    const segments = extentsByPath(directory, entries);
+    const segments = segmentsOf(directory, entries);
     await ensureNoConflicts(dependencies, segments);
-    await limiter.runEach(segments, ([path, extents]) => restoreSegment(disk, path, extents));
-    const fields = { directory, segments: segments.size, entries: entries.length, invalidBytes };
+    await limiter.runEach(segments, ({ path, extents }) => restoreSegment(disk, path, extents));
+    const fields = { directory, segments: segments.length, entries: entries.length, invalidBytes };
     if (invalidBytes === 0) logger.info(fields, "Replayed journal");
     else
       logger.warn(
@@ -73,11 +73,15 @@ async function readJournal(
   };
 }
 
-/** Returns the extents of each segment, in file order. */
-function extentsByPath(directory: string, entries: readonly JournalEntry[]): Map<string, Extent[]> {
+/** Groups the entries by segment. A path stands for one segment, because its reuse evicts them. */
+function segmentsOf(directory: string, entries: readonly JournalEntry[]): JournaledSegment[] {
   const sorted = entries.toSorted((a, b) => a.position - b.position);
-  const byPath = groupBy(sorted, ({ path }) => path);
-  return new Map([...byPath].map(([path, group]) => [`${directory}/${path}`, extentsOf(group)]));
+  return [...groupBy(sorted, ({ path }) => path)].map(([path, group]) => ({
+    path: `${directory}/${path}`,
+    topicId: group[0]?.topicId ?? null,
+    firstBatchCrc: group[0]?.firstBatchCrc ?? null,
+    extents: extentsOf(group),
+  }));
 }
 
 /** Merges the adjacent entries of one segment. */

@@ -1,10 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { DiskFile } from "../../base/disk.ts";
-import {
-  batchBaseOffset,
-  batchLeaderEpoch,
-  batchMaxTimestamp,
-} from "../../protocol/records/batch.ts";
+import { batchBaseOffset, batchLeaderEpoch } from "../../protocol/records/batch.ts";
 import { writeSynced } from "../format/atomic-file.ts";
 import { scanBatches } from "../segment/batch-scanner.ts";
 import { isBatchStart, readFirstHeader } from "../segment/batch-source.ts";
@@ -309,11 +305,7 @@ class Recovery {
       this.#areEpochsWrong = !isVerified;
       return null;
     }
-    const first = await readFirstHeader(file);
-    indexes.resume(
-      sizeBytes - (entry?.position ?? 0),
-      first === null || batchMaxTimestamp(first) < 0 ? null : batchMaxTimestamp(first),
-    );
+    indexes.resume(sizeBytes - (entry?.position ?? 0), await readFirstHeader(file));
     return { logEndOffset: scan.nextOffset, indexes, sizeBytes };
   }
 

@@ -113,6 +113,7 @@ export class LogState {
         onFailure: dependencies.onFailure,
       },
       {
+        topicId: options.topicId,
         segment: this.segments.active,
         endOffset: recovered.logEndOffset,
         flushedEndOffset: recovered.flushedEndOffset,

@@ -1,6 +1,7 @@
 import { assert, must } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import { DiskError, isResourceExhausted } from "../../base/disk.ts";
+import type { Uuid } from "../../base/ids.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { FlushPolicy } from "./flush-policy.ts";
@@ -74,6 +75,7 @@ interface FlushWaiter {
  * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
  */
 export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
+  readonly topicId: Uuid | null;
   readonly #dependencies: LogWriterDependencies;
   readonly #policy: FlushPolicy;
   /** The segments that are not inactive yet, oldest first. The last one is active. */
@@ -108,6 +110,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   constructor(
     dependencies: LogWriterDependencies,
     options: {
+      readonly topicId?: Uuid | undefined;
       readonly segment: Segment;
       readonly endOffset: number;
       /**
@@ -119,6 +122,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
       readonly config: LogConfig;
     },
   ) {
+    this.topicId = options.topicId ?? null;
     this.#dependencies = dependencies;
     this.#segments = [options.segment];
     this.#isDirectoryDirty = options.isDirectoryDirty;

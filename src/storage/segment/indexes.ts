@@ -3,6 +3,7 @@ import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
   batchBaseOffset,
+  batchCrc,
   batchLastOffset,
   batchMaxTimestamp,
   batchSizeBytes,
@@ -38,6 +39,8 @@ export class SegmentIndexes {
    * is empty or that batch has no timestamp.
    */
   firstTimestampMs: number | null = null;
+  /** The CRC field of the first batch, or null if the segment is empty or that batch was skipped. */
+  firstBatchCrc: number | null = null;
   #bytesSinceEntry = 0;
 
   constructor(offsets: OffsetIndex, times: TimeIndex) {
@@ -57,7 +60,7 @@ export class SegmentIndexes {
   addBatch(bytes: Buffer, at: number, position: number, intervalBytes: number): void {
     const timestampMs = batchMaxTimestamp(bytes, at);
     const lastOffset = batchLastOffset(bytes, at);
-    if (position === 0) this.firstTimestampMs = timestampMs >= 0 ? timestampMs : null;
+    if (position === 0) this.#noteFirstBatch(bytes, at);
     if (timestampMs > this.maxTimestamp.timestampMs) {
       this.maxTimestamp = { timestampMs, offset: lastOffset };
     }
@@ -81,9 +84,15 @@ export class SegmentIndexes {
    * Restores the append state after a clean shutdown. `bytesSinceEntry` is the distance from the
    * last index entry to the end of the segment.
    */
-  resume(bytesSinceEntry: number, firstTimestampMs: number | null): void {
+  resume(bytesSinceEntry: number, firstHeader: Buffer | null): void {
     this.#bytesSinceEntry = bytesSinceEntry;
-    this.firstTimestampMs = firstTimestampMs;
+    if (firstHeader !== null) this.#noteFirstBatch(firstHeader, 0);
+  }
+
+  #noteFirstBatch(bytes: Buffer, at: number): void {
+    const timestampMs = batchMaxTimestamp(bytes, at);
+    this.firstTimestampMs = timestampMs >= 0 ? timestampMs : null;
+    this.firstBatchCrc = batchCrc(bytes, at);
   }
 
   /**

@@ -202,6 +202,11 @@ export class Segment implements Unloadable {
     return this.#sizeBytes;
   }
 
+  /** The CRC field of the first batch, or null if it is unknown. */
+  get firstBatchCrc(): number | null {
+    return this.#indexes?.firstBatchCrc ?? null;
+  }
+
   get writtenBytes(): number {
     return this.#writtenBytes;
   }

@@ -106,6 +106,58 @@ describe("while the node is down", () => {
     expect(await tree(await machine.restart(), DIRECTORY)).toEqual({ meta: "", other: "kept" });
   });
 
+  const PARTITION = `${DIRECTORY}/t-0`;
+  const OTHER = `${PARTITION}/other`;
+
+  test.each<[change: string, path: string, make: (disk: Disk) => Promise<unknown>]>([
+    ["write", SEGMENT, async (disk) => write(await disk.open(SEGMENT), "unsynced", 14)],
+    ["truncation", SEGMENT, (disk) => disk.open(SEGMENT, { truncate: true })],
+    ["removal", SEGMENT, (disk) => disk.remove(SEGMENT)],
+    ["rename", SEGMENT, (disk) => disk.rename(SEGMENT, OTHER)],
+    ["new file", PARTITION, (disk) => disk.open(OTHER, { create: true })],
+    ["directory removal", PARTITION, (disk) => disk.remove(PARTITION)],
+  ])("an unsynced %s never reaches a replaced partition", async (_change, path, make) => {
+    const { machine, disk, file } = await started();
+    await file.datasync();
+    await make(disk);
+    const { device } = machine;
+    await device.remove(PARTITION);
+    await device.mkdir(PARTITION);
+    // The copy has the same content, so only its identity differs.
+    await write(await device.open(SEGMENT, { create: true }), "synced and not");
+    await expect(machine.restart()).rejects.toThrow(`${path}). Move their partition directories`);
+    await device.rename(PARTITION, "/data/aside");
+    await (await machine.restart()).flushAll();
+    await device.rename("/data/aside", PARTITION);
+    expect(await tree(await machine.restart(), PARTITION)).toEqual({ log: "synced and not" });
+  });
+
+  test.each([false, true])(
+    "an unsynced write never reaches an overwritten file (compacted: %s)",
+    async (isCompacted) => {
+      const { machine, disk } = await started();
+      if (isCompacted) disk.roots[0]!.compactPageCacheFile();
+      await write(await machine.device.open(SEGMENT), "copied");
+      await expect(machine.restart()).rejects.toThrow(`edited after the crash (${SEGMENT})`);
+      machine.powerOff();
+      expect(await textOf(await machine.restart(), SEGMENT)).toBe("copied");
+    },
+  );
+
+  test("an unsynced rename never replaces a file that was added", async () => {
+    const { machine, disk } = await started();
+    await disk.rename(SEGMENT, OTHER);
+    await machine.device.open(OTHER, { create: true });
+    await expect(machine.restart()).rejects.toThrow(`edited after the crash (${OTHER})`);
+  });
+
+  test("a file without unsynced changes can be edited", async () => {
+    const { machine, file } = await started();
+    await file.datasync();
+    await write(await machine.device.open(SEGMENT), "edited");
+    expect(await textOf(await machine.restart(), SEGMENT)).toBe("edited and not");
+  });
+
   test("deleting all visible files leaves an empty log directory", async () => {
     const { machine, disk } = await started();
     await disk.mkdir(`${DIRECTORY}/t-1`);

@@ -1,9 +1,17 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { BUILT_IN_CONFIG, resolveConfig } from "../../../../src/server/config/config.ts";
 import { nodePorts } from "../../../../src/server/process/node-ports.ts";
@@ -85,12 +93,7 @@ test.each(["os", "process", "file"])(
   async (mode) => {
     const content = await leave("kill with a file");
     expect([content("unsynced"), content("unnamed")]).toEqual(["", null]);
-    const values = { "log.dirs": directory, "holdfast.disk.page.cache": mode };
-    const { config } = resolveConfig([
-      ...BUILT_IN_CONFIG,
-      ...Object.entries(values).map(([key, value]) => ({ key, value, where: "test" })),
-    ]);
-    const { ports, volatileDisk } = await nodePorts(config, SILENT_LOGGER);
+    const { ports, volatileDisk } = await restart(directory, mode);
     const lock = await ports.disk.lock(directory);
     expect(await textOf(ports.disk, join(directory, "unsynced"))).toBe("lost");
     expect(await textOf(ports.disk, join(directory, "unnamed"))).toBe("lost");
@@ -100,3 +103,28 @@ test.each(["os", "process", "file"])(
     expect(readdirSync(directory).sort()).toEqual(["synced", "unnamed", "unsynced"]);
   },
 );
+
+test("a restart rejects a replaced or edited file, but accepts a copy of the whole directory", async () => {
+  await leave("kill with a file");
+  const copy = `${directory}-copy`;
+  onTestFinished(() => rmSync(copy, { recursive: true, force: true }));
+  cpSync(directory, copy, { recursive: true, filter: (path) => !path.includes(".lock") });
+  await restart(copy, "os");
+  expect(readFileSync(join(copy, "unsynced"), "latin1")).toBe("lost");
+
+  const path = join(directory, "unsynced");
+  writeFileSync(path, "edited");
+  await expect(restart(directory, "os")).rejects.toThrow(`after the crash (${path})`);
+  rmSync(path);
+  writeFileSync(path, "");
+  await expect(restart(directory, "os")).rejects.toThrow(`after the crash (${path})`);
+});
+
+function restart(logDirectory: string, mode: string) {
+  const values = { "log.dirs": logDirectory, "holdfast.disk.page.cache": mode };
+  const { config } = resolveConfig([
+    ...BUILT_IN_CONFIG,
+    ...Object.entries(values).map(([key, value]) => ({ key, value, where: "test" })),
+  ]);
+  return nodePorts(config, SILENT_LOGGER);
+}

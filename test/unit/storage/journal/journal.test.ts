@@ -2,7 +2,13 @@ import { describe, expect, test } from "vitest";
 import { must } from "../../../../src/base/assert.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
-import { isJournalFileName } from "../../../../src/storage/journal/format.ts";
+import { encodePartitionMetadata } from "../../../../src/storage/format/partition-metadata.ts";
+import {
+  decodeJournal,
+  FrameEncoder,
+  isJournalFileName,
+  MARKER_BYTES,
+} from "../../../../src/storage/journal/format.ts";
 import {
   BYTES_PER_FSYNC,
   MAX_FILE_BYTES,
@@ -17,6 +23,7 @@ import { ScriptedDisk } from "../support/scripted-disk.ts";
 
 const TOPIC_ID = "AAAAAAAAAAAAAAAAAAAAAQ" as Uuid;
 const SEGMENT = "/data/topic-0/00000000000000000000.log";
+const METADATA = "/data/topic-0/partition.metadata";
 const LARGE_BYTES = BYTES_PER_FSYNC - 1024;
 
 async function open(disk: ScriptedDisk, count = 2, config: Partial<LogConfig> = {}) {
@@ -201,25 +208,105 @@ describe("the replay", () => {
     },
   );
 
+  /** Expects a start that changes nothing and names partition 0, and that the remedy works. */
+  async function expectConflict(crashed: ScriptedDisk): Promise<void> {
+    const before = crashed.content(SEGMENT);
+    await expect(open(crashed)).rejects.toThrow("(/data/topic-0): move them out");
+    expect(crashed.count("writev", ".log")).toBe(0);
+    expect(crashed.content(SEGMENT)).toEqual(before);
+    expect(journalsOf(crashed)).toHaveLength(1);
+    await crashed.remove("/data/topic-0");
+    expect((await open(crashed)).logs[1]?.logEndOffset).toBe(3);
+  }
+
+  /** Returns the segment of another log, with one batch for each value size. */
+  async function segmentWith(valueSizes: readonly number[]): Promise<Buffer> {
+    const { disk, logs } = await open(new ScriptedDisk(), 1);
+    for (const valueBytes of valueSizes) await appendToEach(logs, valueBytes);
+    return disk.content(SEGMENT);
+  }
+
   test.each([
-    { name: "the same position", valueSizes: [20, 20, 21] },
-    { name: "other positions", valueSizes: [500] },
-  ])(
-    "does not overwrite a replaced segment with other batches at $name",
-    async ({ valueSizes }) => {
-      const other = await open(new ScriptedDisk(), 1);
-      for (const valueBytes of valueSizes) await appendToEach(other.logs, valueBytes);
-      const replacement = other.disk.content(SEGMENT);
-      const { crashed } = await afterPowerLoss();
-      crashed.put(SEGMENT, replacement);
+    { name: "other batches at the same position", valueSizes: [20, 20, 21] },
+    { name: "other batches at other positions", valueSizes: [20, 500] },
+    { name: "other batches that end before the entries", valueSizes: [19] },
+  ])("does not write to a segment with $name", async ({ valueSizes }) => {
+    const { crashed } = await afterPowerLoss();
+    crashed.put(SEGMENT, await segmentWith(valueSizes));
+    await expectConflict(crashed);
+  });
+
+  test("does not write to another log's segment whose first batch is corrupt", async () => {
+    const { crashed } = await afterPowerLoss();
+    crashed.put(SEGMENT, (await segmentWith([21, 21, 21])).fill(0xff, 70, 80));
+    await expectConflict(crashed);
+  });
+
+  test("does not put a deleted topic's records into an empty topic of the same name", async () => {
+    const { crashed } = await afterPowerLoss();
+    crashed.put(SEGMENT, Buffer.alloc(0));
+    crashed.put(METADATA, encodePartitionMetadata("c3VjY2Vzc29yLXRvcGljIQ" as Uuid));
+    await expectConflict(crashed);
+  });
+
+  test("does not overwrite a batch that another broker has stored in a later epoch", async () => {
+    const other = await started(1);
+    other.first.append(batchOf(1), { ...CLIENT, leaderEpoch: CLIENT.leaderEpoch + 1 });
+    await settle();
+    const { crashed } = await afterPowerLoss();
+    for (const path of [SEGMENT, "/data/topic-0/leader-epoch-checkpoint"])
+      crashed.put(path, other.disk.content(path));
+    await expectConflict(crashed);
+  });
+
+  test.each(["a clean shutdown", "a crash"])(
+    "recognizes a segment that was reopened after %s",
+    async (ending) => {
+      const { disk, manager } = await started();
+      if (ending === "a clean shutdown") await manager.close(null);
+      const reopened = await open(disk.clone());
+      for (let round = 0; round < 2; round += 1) await appendToEach(reopened.logs);
+      const crashed = reopened.disk.clone();
+      crashed.put(SEGMENT, await segmentWith([19]));
       await expect(open(crashed)).rejects.toThrow("(/data/topic-0): move them out");
-      expect(crashed.count("writev", ".log")).toBe(0);
-      expect(crashed.content(SEGMENT)).toEqual(replacement);
-      expect(journalsOf(crashed)).toHaveLength(1);
-      await crashed.remove("/data/topic-0");
-      expect((await open(crashed)).logs[1]?.logEndOffset).toBe(3);
     },
   );
+
+  test("does not mistake a corrupt or torn first batch for another log", async () => {
+    const { crashed, complete } = await afterPowerLoss();
+    // The length, the CRC field's ends, the attributes, the record count and the records.
+    for (const at of [11, 17, 20, 22, 60, 70]) {
+      for (const corrupt of [
+        Buffer.from(complete).fill(complete.readUInt8(at) ^ 0xa5, at, at + 1),
+        Buffer.from(complete).fill(0, at),
+        Buffer.from(complete).fill(0xa5, at),
+        complete.subarray(0, at),
+      ]) {
+        const disk = crashed.clone();
+        disk.put(SEGMENT, corrupt);
+        await open(disk);
+        expect(journalsOf(disk)).toEqual([]);
+      }
+    }
+  });
+
+  test("does not mistake a flipped bit in partition.metadata for another topic", async () => {
+    const { crashed, complete } = await afterPowerLoss();
+    crashed.put(METADATA, encodePartitionMetadata(`C${TOPIC_ID.slice(1)}` as Uuid));
+    await open(crashed);
+    expect(crashed.content(SEGMENT)).toEqual(complete);
+  });
+
+  test("accepts the entries of an earlier build, which have only a path", async () => {
+    const { crashed, complete } = await afterPowerLoss();
+    const name = journalsOf(crashed).join();
+    const frame = new FrameEncoder(Buffer.from(name, "hex").subarray(0, MARKER_BYTES));
+    for (const entry of decodeJournal(name, crashed.content(`/data/${name}`)).entries)
+      frame.add(Buffer.from(entry.path), entry.position, [entry.data]);
+    crashed.put(`/data/${name}`, frame.finish());
+    await open(crashed);
+    expect(crashed.content(SEGMENT)).toEqual(complete);
+  });
 
   test("repairs any corrupt byte of a journaled batch, also outside its CRC", async () => {
     const { crashed, synced, complete } = await afterPowerLoss();

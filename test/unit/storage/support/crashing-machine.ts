@@ -1,9 +1,10 @@
 import { basename, dirname } from "node:path";
+import { crc32c } from "../../../../src/base/crc32c.ts";
 import { type Disk, DiskError, type DiskFile } from "../../../../src/base/disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
-import { PAGE_CACHE_PREFIX } from "../../../../src/storage/disk/page-cache-file.ts";
-import type { SyncFiles } from "../../../../src/storage/disk/sync-files.ts";
+import { PAGE_CACHE_PREFIX } from "../../../../src/storage/disk/page-cache-records.ts";
+import type { FileIdentity, SyncFiles } from "../../../../src/storage/disk/sync-files.ts";
 import { VolatileDisk } from "../../../../src/storage/disk/volatile-disk.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -32,6 +33,7 @@ export class CrashingMachine {
   /** The page cache files fail with ENOSPC when their total size would exceed this. */
   capacityBytes = Infinity;
   bootId = "first boot";
+  readonly #inodeNumbers = new Map<object, number>();
   #kill: () => void = () => undefined;
 
   static async create(): Promise<CrashingMachine> {
@@ -129,6 +131,7 @@ export class CrashingMachine {
           .filter((path) => dirname(path) === directory)
           .map((path) => basename(path)),
       ],
+      identify: (path) => this.#identify(path),
       read: (path) => Buffer.from(cacheFiles.get(path)!.bytes),
       remove: (path) => call(() => cacheFiles.delete(path)),
       rename: (from, to) => call(() => cacheFiles.set(to, cacheFiles.get(from)!).delete(from)),
@@ -148,6 +151,15 @@ export class CrashingMachine {
         };
       },
     };
+  }
+
+  #identify(path: string): FileIdentity | null {
+    const inode = this.device.inodeOf(path);
+    if (inode === null) return null;
+    const number = this.#inodeNumbers.get(inode) ?? this.#inodeNumbers.size;
+    this.#inodeNumbers.set(inode, number);
+    const content = this.device.contentOf(path);
+    return { id: String(number), version: content && `${content.length} ${crc32c(content)}` };
   }
 
   #write(file: { bytes: Buffer }, bytes: Buffer, position: number): void {
