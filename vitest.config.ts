@@ -56,6 +56,7 @@ export default defineConfig({
       }),
       project("e2e/report", { globalSetup: [BUILD, CHROMIUM] }),
       project("e2e/console-pages", { ...SERIAL, globalSetup: [BUILD, CHROMIUM] }),
+      project("e2e/ext4", { ...SERIAL, globalSetup: [BUILD] }),
       project("e2e/hostile", { ...SERIAL, globalSetup: [BUILD] }),
       project("e2e/audit", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
       project("e2e/kill", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
