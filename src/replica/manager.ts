@@ -333,7 +333,7 @@ export class ReplicaManager implements LedPartitions {
     return requested.flatMap((log) => {
       const hosted = this.#hosted(log);
       if (hosted === undefined) return [];
-      return [hosted.log === null ? offlineLogEnd(log) : logEndOf(log, hosted.log)];
+      return [hosted.log === null ? offlineLogEnd(log) : logEndOf(log, hosted)];
     });
   }
 

@@ -29,6 +29,11 @@ export interface RepairPeers {
    * Resolves with false if there is none or the outcome is unknown.
    */
   resign(id: PartitionId): Promise<boolean>;
+  /**
+   * Reports that this replica has lost records, so that the controller compares the logs and
+   * elects a leader. Resolves with false if the report was not sent or its outcome is unknown.
+   */
+  reportLoss(id: PartitionId): Promise<boolean>;
 }
 
 /** The broker services that Repairs uses. */
@@ -46,6 +51,8 @@ interface CorruptLog {
   timer: Timer | null;
   backoffMs: number;
   hasResigned: boolean;
+  /** The earliest time for the next `reportLoss`, and the wait after that one. */
+  nextReport: { readonly dueMs: number; readonly backoffMs: number };
   /** The log and its corrupt ranges as of the last repair attempt. */
   known: { readonly log: Log; readonly corruptRanges: readonly CorruptRange[] } | null;
 }
@@ -56,11 +63,17 @@ interface CorruptLog {
  */
 const INITIAL_DELAY_MS = 100;
 const MAX_BACKOFF_MS = 30_000;
+/**
+ * The wait before a leader reports its loss a second time. It doubles with every report, because
+ * the corrupt log keeps winning the election while it may have the only copy of committed records.
+ */
+const INITIAL_REPORT_BACKOFF_MS = 10_000;
 
 /**
  * Repairs corrupt logs from other replicas (rule `repair-from-replica`, decision 0014). When
  * corruption is found, this broker hands over leadership if it can, then fetches the affected
  * batches from any replica with a good copy. It retries with backoff until no corruption remains.
+ * A leader whose followers need records that no replica can supply requests a best-log election.
  */
 export class Repairs {
   readonly #dependencies: RepairsDependencies;
@@ -108,6 +121,7 @@ export class Repairs {
         timer: null,
         backoffMs: INITIAL_DELAY_MS,
         hasResigned: false,
+        nextReport: { dueMs: -Infinity, backoffMs: INITIAL_REPORT_BACKOFF_MS },
         known: null,
       };
       this.#corruptLogs.set(key, corrupt);
@@ -148,6 +162,7 @@ export class Repairs {
     // error.
     log.awaitsRepair = false;
     const madeProgress = log.corruptRanges.length < corruptCount;
+    if (!madeProgress) await this.#maybeReportLoss(corrupt);
     this.#scheduleAttempt(
       corrupt,
       madeProgress ? INITIAL_DELAY_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS),
@@ -190,6 +205,30 @@ export class Repairs {
     logger.warn(
       fields,
       "Resigned leadership because the log is corrupt and another replica can take over",
+    );
+  }
+
+  /**
+   * Gives up leadership if the followers are blocked by a range that could not be repaired. They
+   * could never join the ISR. The controller elects an intact log if it can tell that one has
+   * every committed record (rule `best-log-election`), and this replica then truncates the range as
+   * a follower.
+   */
+  async #maybeReportLoss(corrupt: CorruptLog): Promise<void> {
+    const { replicas, peers, clock, logger } = this.#dependencies;
+    const { topic, topicId, partitionIndex } = corrupt.id;
+    const { dueMs, backoffMs } = corrupt.nextReport;
+    const replica = replicas.replica(topicId, partitionIndex);
+    if (this.#isClosed || clock.nowMs() < dueMs) return;
+    if (!(replica instanceof Partition) || !replica.isBlockedByCorruption) return;
+    const { leaderEpoch, highWatermark } = replica;
+    if (!(await peers.reportLoss(corrupt.id))) return;
+    corrupt.nextReport = { dueMs: clock.nowMs() + backoffMs, backoffMs: 2 * backoffMs };
+    logger.warn(
+      { topic, partitionIndex, leaderEpoch, highWatermark },
+      "Resigned leadership because the followers cannot get past corrupt records that no replica can " +
+        "supply. If this broker is elected again, those records may be committed: restore the segment " +
+        "from a backup, or stop this broker and run an unclean election to give up the log from there on",
     );
   }
 

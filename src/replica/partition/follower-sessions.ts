@@ -44,6 +44,8 @@ export class FollowerSessions {
    * has not copied the records that those tombstones and markers applied to.
    */
   readonly #copies = new Map<number, Copy>();
+  /** By broker id, the last offset that each follower with a matching log has asked to start at. */
+  readonly #fetchOffsets = new Map<number, { leaderEpoch: number; fetchOffset: number }>();
 
   constructor(host: SessionHost) {
     this.#host = host;
@@ -52,6 +54,29 @@ export class FollowerSessions {
   /** The offset up to which every connected follower has the log, or Infinity if there is none. */
   get minCopiedOffset(): number {
     return Math.min(...[...this.#sessions.values()].map(({ copiedOffset }) => copiedOffset));
+  }
+
+  /** Records the position of a follower whose log matches the leader's. */
+  recordPosition({ brokerId }: Follower, { fetchOffset }: ReplicaPosition): void {
+    this.#fetchOffsets.set(brokerId, { leaderEpoch: this.#host.leaderEpoch, fetchOffset });
+  }
+
+  /**
+   * Whether all these followers have sent a position in this leader epoch, and one of them has
+   * every record below the high watermark and needs a corrupt one next.
+   */
+  isBlockedByCorruption(brokerIds: readonly number[]): boolean {
+    const { log, leaderEpoch, highWatermark } = this.#host;
+    const offsets = brokerIds.flatMap((id) => {
+      const position = this.#fetchOffsets.get(id);
+      return position?.leaderEpoch === leaderEpoch ? [position.fetchOffset] : [];
+    });
+    const isCorrupt = (at: number): boolean =>
+      log.corruptRanges.some(({ offset, endOffset }) => offset <= at && at < endOffset);
+    return (
+      offsets.length === brokerIds.length &&
+      offsets.some((offset) => offset >= highWatermark && isCorrupt(offset))
+    );
   }
 
   /**

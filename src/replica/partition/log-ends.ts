@@ -21,6 +21,8 @@ export interface LogEnd extends TopicIdPartition {
   /** The leader epoch of the last record, or -1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
+  /** The replica's high watermark. Later records may be committed too. */
+  readonly highWatermark: number;
   /** Whether the log has failed or contains corrupt batches (rule `repair-from-replica`). */
   readonly isCorrupt: boolean;
   /** Whether the log cannot be opened or has failed, so that its end is unknown. */
@@ -28,7 +30,10 @@ export interface LogEnd extends TopicIdPartition {
 }
 
 /** Describes the end of a local log for a LogEnds response. */
-export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: PartitionLog): LogEnd {
+export function logEndOf(
+  { topicId, partitionIndex }: TopicIdPartition,
+  { log, highWatermark }: { readonly log: PartitionLog; readonly highWatermark: number },
+): LogEnd {
   // Missing records at the end of the log must not make it look longer than an intact one. No other
   // replica may have them, so it could never be repaired.
   const missingTail = log.corruptRanges.find(
@@ -43,6 +48,7 @@ export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: Par
     partitionIndex,
     lastEpoch: isWhole ? log.latestLeaderEpoch : log.leaderEpochAt(endOffset - 1),
     endOffset,
+    highWatermark,
     isCorrupt: log.failure !== null || log.corruptRanges.length > 0,
     isOffline: log.failure !== null,
   };
@@ -50,7 +56,15 @@ export function logEndOf({ topicId, partitionIndex }: TopicIdPartition, log: Par
 
 /** Describes a log that cannot be opened for a LogEnds response. */
 export function offlineLogEnd({ topicId, partitionIndex }: TopicIdPartition): LogEnd {
-  return { topicId, partitionIndex, lastEpoch: -1, endOffset: 0, isCorrupt: true, isOffline: true };
+  return {
+    topicId,
+    partitionIndex,
+    lastEpoch: -1,
+    endOffset: 0,
+    highWatermark: 0,
+    isCorrupt: true,
+    isOffline: true,
+  };
 }
 
 /** A broker's LogEnds response. Partitions whose logs the broker has yet to open are omitted. */
@@ -76,6 +90,7 @@ export function encodeLogEnds({ brokerEpoch, ends }: LogEnds): Buffer {
       ...partitionToWire(end),
       lastEpoch: absentIfNone(end.lastEpoch),
       endOffset: end.endOffset,
+      highWatermark: end.highWatermark,
       isCorrupt: end.isCorrupt,
       isOffline: end.isOffline,
     })),
@@ -89,6 +104,7 @@ export function decodeLogEnds(bytes: Buffer): LogEnds {
     ...partitionFromWire(end),
     lastEpoch: end.lastEpoch ?? -1,
     endOffset: end.endOffset,
+    highWatermark: end.highWatermark,
     isCorrupt: end.isCorrupt,
     isOffline: end.isOffline,
   }));

@@ -460,16 +460,28 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const earliestEpoch = this.log.leaderEpochAt(logStartOffset);
     const view = { logStartOffset, logEndOffset, earliestEpoch };
     const ends = { endOfEpoch: (epoch: number) => endOfEpoch(this, epoch) };
-    const reason =
-      validateFetchPosition({ ...view, ...ends }, position) ??
-      this.#sessions.checkPurges(follower, position);
-    if (reason !== null) return reason;
+    const mismatch = validateFetchPosition({ ...view, ...ends }, position);
+    if (mismatch !== null) return mismatch;
+    this.#sessions.recordPosition(follower, position);
+    const missedPurge = this.#sessions.checkPurges(follower, position);
+    if (missedPurge !== null) return missedPurge;
     const session = this.#sessions.begin(follower, position, watcher, {
       onProgress: (received, safe) => this.#onFollowerProgress(follower, received, safe),
       onEnd: () => this.#isr.disconnect(follower, this.#offsets(), this.#context.nowMs()),
     });
     this.#isr.connect(follower, this.#offsets(), this.#context.nowMs());
     return session;
+  }
+
+  /**
+   * Whether all followers are running, and one of them cannot get past corrupt records above the
+   * high watermark. That follower has copied everything that this log can supply in order.
+   */
+  get isBlockedByCorruption(): boolean {
+    const { nodeId, brokers } = this.#context;
+    const others = this.replicas.filter((id) => id !== nodeId);
+    if (this.rejection(-1) !== null || !others.every((id) => brokers.isActive(id))) return false;
+    return this.#sessions.isBlockedByCorruption(others);
   }
 
   /** Returns the in-sync followers that could serve a fetch at `offset` (KIP-392). */

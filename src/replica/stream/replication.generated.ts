@@ -12,7 +12,7 @@ export interface OutOfRange { readonly logStartOffset: number; readonly logEndOf
 export interface LogEndsRequest { readonly partitions: readonly TopicIdPartition[]; }
 export interface TopicIdPartition { readonly topicId: Buffer; readonly partitionIndex: number; }
 export interface LogEndsResponse { readonly brokerEpoch: number; readonly ends: readonly LogEnd[]; }
-export interface LogEnd { readonly topicId: Buffer; readonly partitionIndex: number; readonly lastEpoch?: number | null; readonly endOffset: number; readonly isCorrupt: boolean; readonly isOffline: boolean; }
+export interface LogEnd { readonly topicId: Buffer; readonly partitionIndex: number; readonly lastEpoch?: number | null; readonly endOffset: number; readonly isCorrupt: boolean; readonly isOffline: boolean; readonly highWatermark: number; }
 export interface HighWatermarksRequest { readonly partitions: readonly TopicIdPartition[]; }
 export interface HighWatermarksResponse { readonly highWatermarks: readonly HighWatermark[]; }
 export interface HighWatermark { readonly offset?: number | null; }
@@ -31,7 +31,7 @@ const codec = codecFactory({ nested: {
   LogEndsRequest: {"fields":{"partitions":{"rule":"repeated","type":"TopicIdPartition","id":1}}},
   TopicIdPartition: {"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2}}},
   LogEndsResponse: {"fields":{"brokerEpoch":{"type":"uint64","id":1},"ends":{"rule":"repeated","type":"LogEnd","id":2}}},
-  LogEnd: {"oneofs":{"_lastEpoch":{"oneof":["lastEpoch"]}},"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2},"lastEpoch":{"type":"uint32","id":3,"options":{"proto3_optional":true}},"endOffset":{"type":"uint64","id":4},"isCorrupt":{"type":"bool","id":5},"isOffline":{"type":"bool","id":6}}},
+  LogEnd: {"oneofs":{"_lastEpoch":{"oneof":["lastEpoch"]}},"fields":{"topicId":{"type":"bytes","id":1},"partitionIndex":{"type":"uint32","id":2},"lastEpoch":{"type":"uint32","id":3,"options":{"proto3_optional":true}},"endOffset":{"type":"uint64","id":4},"isCorrupt":{"type":"bool","id":5},"isOffline":{"type":"bool","id":6},"highWatermark":{"type":"uint64","id":7}}},
   HighWatermarksRequest: {"fields":{"partitions":{"rule":"repeated","type":"TopicIdPartition","id":1}}},
   HighWatermarksResponse: {"fields":{"highWatermarks":{"rule":"repeated","type":"HighWatermark","id":1}}},
   HighWatermark: {"oneofs":{"_offset":{"oneof":["offset"]}},"fields":{"offset":{"type":"uint64","id":1,"options":{"proto3_optional":true}}}},

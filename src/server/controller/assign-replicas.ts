@@ -26,7 +26,8 @@ export type AssignedDirectories = Infer<
  * `fsync-failure-is-final`).
  *
  * With LOST_DIRECTORY, a broker reports that the replica has lost records. The replica keeps its
- * directory, in which it will be repaired (rule `local-loss-stays-local`).
+ * directory, in which it will be repaired or truncated (rules `local-loss-stays-local` and
+ * `repair-from-replica`).
  *
  * Throws KafkaError STALE_BROKER_EPOCH.
  */

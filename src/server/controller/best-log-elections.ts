@@ -6,7 +6,6 @@ import type { TopicIdPartition, LogEnds } from "../../replica/partition/log-ends
 import type { ActiveController } from "./active-controller.ts";
 import {
   type BestLog,
-  bestLogOptions,
   chooseBestAvailable,
   chooseBestLeader,
   electBestLog,
@@ -209,8 +208,8 @@ export class BestLogElections {
       const { logEnds, recoveringSinceMs } = pending;
       const isDeadlinePassed = nowMs - (recoveringSinceMs ?? nowMs) >= waitMs();
       const { partitionIndex, partitionEpoch } = partition;
-      const options = bestLogOptions(partition, rulesOf(topic), isDeadlinePassed);
-      const best = chooseBestLeader(image, partition, logEnds, options);
+      const reports = { logEnds, isDeadlinePassed };
+      const best = chooseBestLeader(image, partition, rulesOf(topic), reports);
       if (best.kind === "wait") {
         waits.push({ topic, partition, brokerIds: best.awaited });
         continue;
@@ -218,7 +217,7 @@ export class BestLogElections {
       const command = { topicId: topic.topicId, partitionIndex, partitionEpoch };
       try {
         const { response } = controller.run((current) =>
-          electBestLog(current, { ...command, logEnds, isDeadlinePassed }, topicConfigs),
+          electBestLog(current, { ...command, ...reports }, topicConfigs),
         );
         if (response !== null) continue;
         this.#pending.delete(key);
@@ -290,7 +289,7 @@ function logWait(logger: Logger, brokers: string, group: readonly Wait[]): void 
       partitionCount: group.length,
     },
     `Partition ${topic.name}-${partitionIndex}${others} is offline, waiting for the replicas on ` +
-      `brokers [${brokers}], which are needed to find a log with all committed records. Start those ` +
+      `brokers [${brokers}], which may have committed records that no other replica has. Start those ` +
       "brokers, or check their logs for disk errors if they are running. To elect the best available " +
       "replica and risk losing records, run " +
       "kafka-leader-election.sh --bootstrap-server HOST:PORT --election-type unclean " +

@@ -18,6 +18,8 @@ export interface ReportedLogEnd {
   /** Leader epoch of the last record, or -1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
+  /** The replica's high watermark. Later records may be committed too. */
+  readonly highWatermark: number;
   /** Whether part of the log is corrupt and cannot be read. */
   readonly isCorrupt: boolean;
   /** Whether the log cannot be opened or has failed, so that its end is unknown. */
@@ -46,7 +48,8 @@ export interface BestLogOptions {
  *
  * - Every member must respond.
  * - Corrupt and offline logs are left out if there are fewer than `copyCount` of them, because one
- *   of the intact logs then has every committed record.
+ *   of the intact logs then has every committed record. A corrupt log whose high watermark is
+ *   beyond the best intact log disproves that, and stays in.
  * - Otherwise they may be the only copies. Offline logs are awaited, and a corrupt log can win: it
  *   is repaired from the other replicas, whereas electing a shorter log would truncate it.
  */
@@ -66,45 +69,32 @@ export function chooseBestLog(
   const settled = isTolerated ? responded : online;
   const awaited = lastKnown.filter((id) => !settled.some(({ brokerId }) => brokerId === id));
   if (awaited.length > 0 && !isUnclean) return { kind: "wait", awaited };
-  const corrupt = hasIntactCopy ? [] : online.filter(({ isCorrupt }) => isCorrupt);
-  const [first, ...others] = [...intact, ...corrupt];
-  if (first === undefined) return { kind: "noCandidate" };
-  const best = others.reduce((known, other) => (isGreater(other, known) ? other : known), first);
+  const completeCopy = hasIntactCopy ? mostComplete(intact) : null;
+  const corrupt = online.filter(
+    ({ isCorrupt, highWatermark }) =>
+      isCorrupt && (completeCopy === null || highWatermark > completeCopy.endOffset),
+  );
+  const best = mostComplete([...intact, ...corrupt]);
+  if (best === null) return { kind: "noCandidate" };
   const mayLoseData = intact.length < lastKnown.length;
   return { kind: "elect", brokerId: best.brokerId, mayLoseData };
 }
 
 /**
- * Runs `chooseBestLog` on the partition's last known ELR.
- *
- * A replica whose disk is wiped leaves that set, although it may have been one of the `copyCount`
- * copies. It counts as a lost copy while it is in `wipedReplicas`, even if it has fetched some
- * records again. So does any replica outside the set until it reports that it has records, because
- * the controller may not have recorded its loss.
- *
- * Before it elects a corrupt log, the election waits for any such report that could prove an intact
- * log complete. The corrupt log may have lost uncommitted records that no other replica has, and its
- * followers could never get past them.
+ * Runs `chooseBestLog` on the partition's last known ELR. The deadline counts only if the topic
+ * allows unclean elections (invariant `unclean-election-opt-in`).
  */
 export function chooseBestLeader(
   image: MetadataImage,
   partition: PartitionImage,
-  logEnds: ReadonlyMap<number, ReportedLogEnd>,
-  { copyCount, isUnclean }: BestLogOptions,
+  rules: PartitionRules,
+  { logEnds, isDeadlinePassed }: Pick<ElectBestLogCommand, "logEnds" | "isDeadlinePassed">,
 ): BestLog {
-  const { replicas, lastKnownElr, wipedReplicas } = partition;
   const current = currentLogEnds(image, partition, logEnds);
-  const others = replicas.filter((id) => !lastKnownElr.includes(id) && !wipedReplicas.includes(id));
-  const possiblyWiped = others.filter((id) => (current.get(id)?.endOffset ?? 0) === 0);
-  const withUnknownEnd = possiblyWiped.filter((id) => current.get(id)?.isOffline !== false);
-  const choose = (count: number): BestLog =>
-    chooseBestLog(lastKnownElr, current, { copyCount: Math.max(1, count), isUnclean });
-  const knownCopyCount = copyCount - wipedReplicas.length - possiblyWiped.length;
-  const best = choose(knownCopyCount);
-  if (best.kind !== "elect" || isUnclean) return best;
-  const bestIfReported = choose(knownCopyCount + withUnknownEnd.length);
-  const isFinal = bestIfReported.kind === "elect" && bestIfReported.brokerId === best.brokerId;
-  return isFinal ? best : { kind: "wait", awaited: withUnknownEnd };
+  return chooseBestLog(partition.lastKnownElr, current, {
+    copyCount: copyCountOf(partition, rules, current),
+    isUnclean: isDeadlinePassed && rules.isUncleanElectionEnabled,
+  });
 }
 
 /** Returns the replica with the most complete of the reported logs, or null if none can lead. */
@@ -140,20 +130,28 @@ function currentLogEnds(
 }
 
 /**
- * Returns the options of a partition's best-log election. The deadline counts only if the topic
- * allows unclean elections (invariant `unclean-election-opt-in`).
+ * Returns how many last known ELR members are known to have received every committed record.
+ *
+ * Records are committed on at least min ISR replicas (rule `strict-min-isr`). A wiped replica may
+ * have been one of them, so it counts as a lost copy even if it has fetched some records again.
+ * Only the ELR keeps track of the copies that left the ISR. Without it, every replica must be
+ * compared.
  */
-export function bestLogOptions(
-  { replicas }: PartitionImage,
-  { minInsyncReplicas, isElrEnabled, isUncleanElectionEnabled }: PartitionRules,
-  isDeadlinePassed: boolean,
-): BestLogOptions {
-  return {
-    // Records are committed on at least min ISR replicas (rule `strict-min-isr`). Only the ELR
-    // keeps track of those that left the ISR afterwards.
-    copyCount: isElrEnabled ? Math.min(minInsyncReplicas, replicas.length) : 1,
-    isUnclean: isDeadlinePassed && isUncleanElectionEnabled,
-  };
+function copyCountOf(
+  { replicas, lastKnownElr, wipedReplicas }: PartitionImage,
+  { minInsyncReplicas, isElrEnabled }: PartitionRules,
+  logEnds: ReadonlyMap<number, ReportedLogEnd>,
+): number {
+  const isCompared = (id: number): boolean =>
+    lastKnownElr.includes(id) && logEnds.get(id)?.isOffline === false;
+  if (!isElrEnabled && !replicas.every(isCompared)) return 1;
+  return Math.max(1, Math.min(minInsyncReplicas, replicas.length) - wipedReplicas.length);
+}
+
+/** Returns the first of the most complete logs, or null if there is none. */
+function mostComplete<T extends ReportedLogEnd>([first, ...others]: readonly T[]): T | null {
+  if (first === undefined) return null;
+  return others.reduce((known, other) => (isGreater(other, known) ? other : known), first);
 }
 
 function isGreater(a: ReportedLogEnd, b: ReportedLogEnd): boolean {
@@ -205,7 +203,7 @@ export function electBestLog(
   command: ElectBestLogCommand,
   topicConfigs: TopicConfigs,
 ): ControllerResult<ApiError | null> {
-  const { topicId, partitionIndex, partitionEpoch, isDeadlinePassed } = command;
+  const { topicId, partitionIndex, partitionEpoch } = command;
   const topic = image.topicsById.get(topicId);
   const partition = topic?.partitions[partitionIndex];
   if (topic === undefined || partition === undefined)
@@ -213,8 +211,7 @@ export function electBestLog(
   if (partition.partitionEpoch !== partitionEpoch) return errorResult("INVALID_UPDATE_VERSION");
   if (!needsBestLogElection(partition)) return errorResult("ELECTION_NOT_NEEDED");
   const rules = partitionRules(image, topicConfigs)(topic);
-  const options = bestLogOptions(partition, rules, isDeadlinePassed);
-  const best = chooseBestLeader(image, partition, command.logEnds, options);
+  const best = chooseBestLeader(image, partition, rules, command);
   if (best.kind === "wait") return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
   const record = electionRecord(
     image,

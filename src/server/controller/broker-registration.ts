@@ -23,7 +23,7 @@ import {
 } from "../metadata/image.ts";
 import { endPointFields, featureFields } from "./image-records.ts";
 import { validateNode } from "./node-validation.ts";
-import { canLeadIn, updatePartitions } from "./partition-change.ts";
+import { canLeadIn, partitionRules, updatePartitions } from "./partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { checkBrokerSupport, REGISTERED_FEATURES } from "./upgrade-gate.ts";
@@ -132,6 +132,7 @@ export function fenceReplicas(
   const broker = registeredBroker(image, brokerId);
   assert(broker.isFenced, "broker must be fenced while its replicas are demoted");
   const lostReplicas: string[] = [];
+  const rulesOf = partitionRules(image, topicConfigs);
   const records = updatePartitions(image, topicConfigs, (topic, partition) => {
     if (!partition.replicas.includes(brokerId)) return null;
     const isLost = !hasOfflineDirectories && !isReplicaDirectoryOnline(broker, partition);
@@ -141,7 +142,10 @@ export function fenceReplicas(
       isInIsrOrElr(partition, brokerId) ||
       partition.lastKnownElr.includes(brokerId) ||
       partition.leader === brokerId;
-    if (!isMember) return null;
+    if (!isMember) {
+      // Without the ELR, any replica may have been one of the copies of the committed records.
+      return isLost && !rulesOf(topic).isElrEnabled ? { lostReplica: brokerId } : null;
+    }
     const fate = isLost ? { lostReplica: brokerId } : { uncleanReplica: brokerId };
     return { ...fate, bumpsLeaderEpoch: true };
   });

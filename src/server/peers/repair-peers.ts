@@ -4,8 +4,9 @@ import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { MissingBatchesRequest } from "../../replica/missing-batches.ts";
 import type { RepairPeers } from "../../replica/repairs.ts";
+import type { Profile } from "../config/profiles.ts";
 import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
-import type { PartitionImage } from "../metadata/image.ts";
+import { LOST_DIRECTORY, type PartitionImage } from "../metadata/image.ts";
 import { activeBrokers, findPartition } from "../metadata/image-queries.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import { ALTER_PARTITION } from "../controller/partition-commands.ts";
@@ -28,7 +29,7 @@ const RESIGN_TIMEOUT_MS = 10_000;
  */
 export function repairPeersOf(
   { peers, metadata, lifecycle, clock }: RepairPeersParts,
-  nodeId: number,
+  { nodeId, profile }: { readonly nodeId: number; readonly profile: Profile },
   signal: AbortSignal,
 ): RepairPeers {
   return {
@@ -64,6 +65,18 @@ export function repairPeersOf(
         const response = await metadata.submit(ALTER_PARTITION, request, RESIGN_TIMEOUT_MS);
         const outcome = response.topics[0]?.partitions[0]?.errorCode ?? response.errorCode;
         return errorName(outcome) === "NEW_LEADER_ELECTED";
+      } catch (error) {
+        if (error instanceof KafkaError) return false;
+        throw error;
+      }
+    },
+    reportLoss: async ({ topicId, partitionIndex }) => {
+      // The kafka profile has no best-log election, and would elect this replica again.
+      if (profile === "kafka") return false;
+      const lost = { topicId, partitionIndex, directoryId: LOST_DIRECTORY };
+      try {
+        await lifecycle.assignDirectories([lost], RESIGN_TIMEOUT_MS);
+        return true;
       } catch (error) {
         if (error instanceof KafkaError) return false;
         throw error;

@@ -113,7 +113,7 @@ export class NodeReplication {
       const replica = replicas.replica(request.topicId, request.partitionIndex);
       return replica === undefined ? null : await readMissing(replica.log, request);
     });
-    const others = repairPeersOf(this.#parts, this.#options.nodeId, this.#stop.signal);
+    const others = repairPeersOf(this.#parts, this.#options, this.#stop.signal);
     const repairs = new Repairs({ ...this.#parts, replicas, peers: others });
     this.#repairs = repairs;
     const { replication } = this;

@@ -35,12 +35,13 @@ type LossName = keyof typeof LOSSES;
 async function run(
   config: Record<string, string>,
   script: (world: ClusterWorld) => Promise<void>,
+  isElrEnabled = true,
 ): Promise<void> {
   const random = new SeededRandom("local loss");
   const world = await threeNodes(random, {
     nodes: [1, 2, 3, 4].map((id) => ({ nodeId: id, isBroker: id < 4, isController: id === 4 })),
     hasSecondDisk: false,
-    isElrEnabled: true,
+    isElrEnabled,
     mayLogErrors: true,
     mayLose: config["unclean.leader.election.enable"] === "true",
     topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config }],
@@ -270,51 +271,141 @@ describe("a partition", { timeout: 60_000 }, () => {
     }));
 });
 
-describe.each(["a middle segment", "its last segment"] as const)(
-  "if the last ISR member loses %s with the only copy of uncommitted records",
-  { timeout: 60_000 },
-  (loss) => {
-    /** Leaves the leader and one follower running in the last known ELR, and the other one down. */
-    async function loseUncommitted(world: ClusterWorld) {
-      await write(world, ["committed"]);
-      const corrupt = leaderOf(world);
-      const [down, intact] = world.brokers.filter((node) => node !== corrupt);
-      await down!.stop();
-      intact!.kill();
-      await until(world, () => world.partition(PARTITION)!.isr.length === 1, "the ISR has shrunk");
-      for (const key of "ab") {
-        logOf(world, corrupt).rollSegment();
-        await write(world, [key], 1);
-      }
-      await corrupt.stop();
-      await lose(corrupt, loss);
-      await corrupt.start();
-      await intact!.start();
-      await world.sleep(2_000);
-      return { corrupt, intact: intact!, down: down! };
+/** Corrupts the last batch of the second segment on a node that is down. */
+function flipBit(node: ClusterNode): void {
+  const { durable } = node.disk;
+  const isSegment = (path: string): boolean =>
+    path.includes(`/${PARTITION.topic}-`) && path.endsWith(".log");
+  const path = [...durable.files().keys()].filter(isSegment).sort()[1]!;
+  const bytes = durable.files().get(path)!;
+  durable.openNow(path).writeNow([Buffer.of(bytes.at(-1)! ^ 1)], bytes.length - 1);
+}
+
+describe.each([
+  ["with the ELR", true],
+  ["without the ELR", false],
+])("a leader with a range that no replica can supply, %s,", { timeout: 60_000 }, (_, hasElr) => {
+  const MIN_ISR_TWO = { "min.insync.replicas": "2" };
+  const UNCLEAN = { "unclean.leader.election.enable": "true", ...MIN_ISR_TWO };
+
+  /**
+   * Commits offsets 0 and 1 on the leader and one follower, while the third replica stays empty. The
+   * leader alone then gets offsets 2 and 3. Its segments start at 0, 1 and 3. All brokers end up down.
+   */
+  async function writeUncommitted(world: ClusterWorld, followerEnd: "stop" | "kill" = "kill") {
+    const corrupt = leaderOf(world);
+    const [empty, intact] = world.brokers.filter((node) => node !== corrupt);
+    await empty!.stop();
+    await write(world, ["committed"]);
+    await writeSegment(world, ["committed"]);
+    await intact![followerEnd]();
+    await until(world, () => world.partition(PARTITION)!.isr.length === 1, "the ISR has shrunk");
+    await write(world, ["uncommitted"], 1);
+    logOf(world, corrupt).rollSegment();
+    await write(world, ["uncommitted"], 1);
+    await corrupt.stop();
+    return { corrupt, intact: intact!, empty: empty! };
+  }
+
+  /** Checks that all replicas are in sync with the committed records, and accept a new one. */
+  async function expectProgress(world: ClusterWorld): Promise<void> {
+    await expectEverywhere(world, [0, 1]);
+    await write(world, ["new"]);
+    await expectEverywhere(world, [0, 1, 2]);
+  }
+
+  test.each<[string, (node: ClusterNode) => unknown]>([
+    ["a bit has flipped in an uncommitted batch", flipBit],
+    ["a lost segment held committed records too", (node) => lose(node, "a middle segment")],
+  ])("gives way to the intact log if %s", (_name, corruptLog) =>
+    run(
+      MIN_ISR_TWO,
+      async (world) => {
+        await corruptLog((await writeUncommitted(world)).corrupt);
+        for (const node of world.brokers) world.start(node);
+        await expectProgress(world);
+      },
+      hasElr,
+    ),
+  );
+
+  test("keeps its log while the only other copy is down, and gives way after an unclean election", () =>
+    run(
+      UNCLEAN,
+      async (world) => {
+        const { corrupt, intact, empty } = await writeUncommitted(world);
+        await lose(corrupt, "a middle segment");
+        await corrupt.start();
+        await empty.start();
+        await world.sleep(1_000);
+        await electUnclean(world, empty.id);
+        await world.sleep(3_000);
+        expect(world.partition(PARTITION)).toMatchObject({ isr: [corrupt.id], lastKnownElr: [] });
+        world.start(intact);
+        await expectProgress(world);
+      },
+      hasElr,
+    ));
+
+  test("stays the leader if the range is committed, until its records are deleted", () =>
+    run(
+      MIN_ISR_TWO,
+      async (world) => {
+        const { corrupt, intact, empty } = await writeUncommitted(world, "stop");
+        await lose(corrupt, "its first segment");
+        intact.wipe();
+        for (const node of [corrupt, intact, empty]) await node.start();
+        await until(world, () => world.partition(PARTITION)!.leader === corrupt.id, "it leads");
+        const { leaderEpoch } = world.partition(PARTITION)!;
+        await world.sleep(5_000);
+        expect(world.partition(PARTITION)).toMatchObject({ isr: [corrupt.id], leaderEpoch });
+        await logOf(world, corrupt).advanceLogStartOffset(1);
+        await expectEverywhere(world, [1, 2, 3]);
+      },
+      hasElr,
+    ));
+
+  test("keeps its log if the other copy was wiped, until an operator gives the range up", () =>
+    run(
+      UNCLEAN,
+      async (world) => {
+        const { corrupt, intact, empty } = await writeUncommitted(world, "stop");
+        flipBit(corrupt);
+        intact.wipe();
+        for (const node of [corrupt, intact, empty]) await node.start();
+        const { leaderEpoch } = world.partition(PARTITION)!;
+        await world.sleep(25_000);
+        expect(world.partition(PARTITION)).toMatchObject({ isr: [corrupt.id] });
+        expect(logOf(world, corrupt).logEndOffset).toBe(4);
+        // Two elections, 10 seconds apart, each of which first takes the leader away.
+        expect(world.partition(PARTITION)!.leaderEpoch).toBe(leaderEpoch + 4);
+        await corrupt.stop();
+        await electUnclean(world, intact.id);
+        world.start(corrupt);
+        await expectProgress(world);
+      },
+      hasElr,
+    ));
+});
+
+test("the ELR lets an intact log win without the third replica", { timeout: 60_000 }, () =>
+  run({ "min.insync.replicas": "2" }, async (world) => {
+    await write(world, ["committed"]);
+    const corrupt = leaderOf(world);
+    const [down, intact] = world.brokers.filter((node) => node !== corrupt);
+    await down!.stop();
+    intact!.kill();
+    await until(world, () => world.partition(PARTITION)!.isr.length === 1, "the ISR has shrunk");
+    for (const key of "ab") {
+      logOf(world, corrupt).rollSegment();
+      await write(world, [key], 1);
     }
-
-    test("the intact log is elected once all replicas have reported", () =>
-      run({ "min.insync.replicas": "2" }, async (world) => {
-        const { down } = await loseUncommitted(world);
-        expect(world.partition(PARTITION)).toMatchObject({ leader: -1 });
-        world.start(down);
-        await expectEverywhere(world, [0]);
-      }));
-
-    test("an unclean election can replace it as the leader and keep the earlier records", () =>
-      run(
-        { "min.insync.replicas": "2", "unclean.leader.election.enable": "true" },
-        async (world) => {
-          const { corrupt, intact, down } = await loseUncommitted(world);
-          await electUnclean(world, intact.id);
-          await world.sleep(2_000);
-          expect(world.partition(PARTITION)).toMatchObject({ isr: [corrupt.id] });
-          await corrupt.stop();
-          await electUnclean(world, intact.id);
-          for (const node of [corrupt, down]) world.start(node);
-          await expectEverywhere(world, loss === "its last segment" ? [0, 1] : [0]);
-        },
-      ));
-  },
+    await corrupt.stop();
+    await lose(corrupt, "its last segment");
+    for (const node of [corrupt, intact!]) world.start(node);
+    await until(world, () => world.partition(PARTITION)!.isr.length === 2, "the ISR has grown");
+    await write(world, ["new"]);
+    world.start(down!);
+    await expectEverywhere(world, [0, 1]);
+  }),
 );

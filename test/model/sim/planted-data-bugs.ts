@@ -130,8 +130,8 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "best-log-election: a log that cannot be opened is awaited",
     file: "replica/manager.ts",
-    from: "return [hosted.log === null ? offlineLogEnd(log) : logEndOf(log, hosted.log)];",
-    to: "return hosted.log === null ? [] : [logEndOf(log, hosted.log)];",
+    from: "return [hosted.log === null ? offlineLogEnd(log) : logEndOf(log, hosted)];",
+    to: "return hosted.log === null ? [] : [logEndOf(log, hosted)];",
   },
   {
     name: "resign-on-disk-failure: a replica that cannot be opened stays the leader",
@@ -238,7 +238,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "best-log-election: the election stops waiting for an absent replica",
     file: "server/controller/best-log.ts",
-    from: "isUnclean: isDeadlinePassed && isUncleanElectionEnabled,",
+    from: "isUnclean: isDeadlinePassed && rules.isUncleanElectionEnabled,",
     to: "isUnclean: isDeadlinePassed,",
   },
   {

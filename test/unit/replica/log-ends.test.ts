@@ -12,8 +12,14 @@ test.each([1, Infinity])(
     log.append(batchOf(2), { ...CLIENT, leaderEpoch: 1 });
     await log.flush();
     log.append(batchOf(1), { ...CLIENT, leaderEpoch: 2 });
-    expect(logEndOf(PARTITION, log)).toMatchObject({ lastEpoch: 1, endOffset: 2 });
+    expect(logEndOf(PARTITION, { log, highWatermark: 0 })).toMatchObject({
+      lastEpoch: 1,
+      endOffset: 2,
+    });
     await log.flush();
-    expect(logEndOf(PARTITION, log)).toMatchObject({ lastEpoch: 2, endOffset: 3 });
+    expect(logEndOf(PARTITION, { log, highWatermark: 0 })).toMatchObject({
+      lastEpoch: 2,
+      endOffset: 3,
+    });
   },
 );

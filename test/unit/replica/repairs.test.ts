@@ -36,6 +36,7 @@ async function startCorrupt(respond: (intact: FetchedBatches) => Promise<Fetched
   const peers = {
     othersOf: (): readonly number[] | null => [OTHER],
     resign,
+    reportLoss: () => Promise.resolve(false),
     fetch: (brokerId: number) => {
       onFetch(brokerId);
       return respond(intact);

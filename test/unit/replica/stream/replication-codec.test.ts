@@ -163,10 +163,26 @@ describe("the replication codec", () => {
   test("round-trips log end offsets and keeps their wire format", () => {
     const log = { topicId: TOPIC_ID, partitionIndex: 2 };
     expect(decodeLogEndsRequest(encodeLogEndsRequest([log]))).toEqual([log]);
-    const none = { ...log, lastEpoch: -1, endOffset: 0, isCorrupt: false, isOffline: false };
-    const some = { ...log, lastEpoch: 4, endOffset: 2 ** 40, isCorrupt: true, isOffline: false };
+    const none = {
+      ...log,
+      lastEpoch: -1,
+      endOffset: 0,
+      highWatermark: 0,
+      isCorrupt: false,
+      isOffline: false,
+    };
+    const some = {
+      ...log,
+      lastEpoch: 4,
+      endOffset: 2 ** 40,
+      highWatermark: 0,
+      isCorrupt: true,
+      isOffline: false,
+    };
     const bytes = encodeLogEnds({ brokerEpoch: 77, ends: [none, some] });
     expect(decodeLogEnds(bytes)).toEqual({ brokerEpoch: 77, ends: [none, some] });
+    const committed = { brokerEpoch: 77, ends: [{ ...some, highWatermark: 2 ** 39 }] };
+    expect(decodeLogEnds(encodeLogEnds(committed))).toEqual(committed);
     const offline = { brokerEpoch: 77, ends: [{ ...none, isOffline: true }] };
     expect(decodeLogEnds(encodeLogEnds(offline))).toEqual(offline);
     expectWireFormat(

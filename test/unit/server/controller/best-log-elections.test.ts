@@ -82,7 +82,13 @@ describe("BestLogElections", () => {
         ends.delete(brokerId);
         return Promise.resolve({ brokerEpoch, ends: [] });
       }
-      const end = { lastEpoch: 0, endOffset, isCorrupt: false, isOffline: offline.has(brokerId) };
+      const end = {
+        lastEpoch: 0,
+        endOffset,
+        highWatermark: 0,
+        isCorrupt: false,
+        isOffline: offline.has(brokerId),
+      };
       const response: LogEnds = { brokerEpoch, ends: logs.map((each) => ({ ...each, ...end })) };
       return Promise.resolve(response);
     };

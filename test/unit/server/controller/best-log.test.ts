@@ -27,7 +27,7 @@ const log = (
   endOffset: number,
   over: Partial<ReportedLogEnd> = {},
 ): ReportedLogEnd => ({
-  ...{ brokerEpoch: 1, lastEpoch, endOffset, isCorrupt: false, isOffline: false },
+  ...{ brokerEpoch: 1, lastEpoch, endOffset, highWatermark: 0, isCorrupt: false, isOffline: false },
   ...over,
 });
 
@@ -67,6 +67,18 @@ describe("chooseBestLog", () => {
       [log(3, 5), corrupt, log(3, 5)],
       1,
       { brokerId: 2 },
+    ],
+    [
+      "skips a corrupt copy if an intact log reaches its high watermark",
+      [{ ...corrupt, highWatermark: 5 }, log(3, 5), log(3, 2)],
+      2,
+      { brokerId: 2 },
+    ],
+    [
+      "elects a corrupt copy if the best intact log ends below its high watermark",
+      [{ ...corrupt, highWatermark: 6 }, log(3, 5), log(2, 8)],
+      2,
+      { brokerId: 1 },
     ],
     [
       "prefers an intact log of the same length",
@@ -203,31 +215,35 @@ describe("electBestLog", () => {
     value: "2",
   });
 
-  test("leaves out an offline log only if no other copy can have been wiped", () => {
-    const image = apply(leaderless, [minIsrTwo]);
+  /** Returns the winner if broker 2 has the longest log, with this defect, and broker 3 is next. */
+  function leaderWith(image: MetadataImage, defect: Partial<ReportedLogEnd>, isFirstUp = true) {
     const { brokerEpoch } = image.brokers.get(2)!;
-    const leaderWith = (...others: (readonly [number, number])[]) => {
-      const offline = log(-1, 0, { brokerEpoch, isOffline: true });
-      const logEnds = new Map([[2, offline], ...reported(image, [3, 5], ...others)]);
-      return elect(image, logEnds).partition.leader;
-    };
-    expect([leaderWith(), leaderWith([1, 0]), leaderWith([1, 4])]).toEqual([-1, -1, 3]);
+    const logEnds = reported(image, [1, 0], [3, 5]).set(2, log(0, 9, { brokerEpoch, ...defect }));
+    if (!isFirstUp) logEnds.delete(1);
+    return elect(image, logEnds).partition.leader;
+  }
+
+  test.each([{ isCorrupt: true }, { isOffline: true }])(
+    "leaves out one of two copies (%o), even if a replica that is no candidate is empty or down",
+    (defect) => {
+      const image = apply(leaderless, [minIsrTwo]);
+      expect([leaderWith(image, defect), leaderWith(image, defect, false)]).toEqual([3, 3]);
+    },
+  );
+
+  test("elects a corrupt log that may be the only copy", () => {
+    const wiped = changed({ wipedReplicas: [1] }, apply(leaderless, [minIsrTwo]));
+    expect(leaderWith(wiped, { isCorrupt: true })).toBe(2);
+    // Min ISR is 1.
+    expect(leaderWith(leaderless, { isCorrupt: true })).toBe(2);
   });
 
-  test("elects a corrupt log only once no missing report can rule it out", () => {
-    const image = apply(leaderless, [minIsrTwo]);
-    const corrupt = log(0, 9, { brokerEpoch: image.brokers.get(2)!.brokerEpoch, isCorrupt: true });
-    const logEndsWith = (...others: (readonly [number, number])[]) =>
-      new Map([[2, corrupt], ...reported(image, [3, 5], ...others)]);
-    expect(elect(image, logEndsWith()).partition.leader).toBe(-1);
-    expect(elect(image, logEndsWith([1, 4])).partition.leader).toBe(3);
-    expect(elect(image, logEndsWith([1, 0])).partition.leader).toBe(2);
-    const offline = log(-1, 0, { brokerEpoch: image.brokers.get(1)!.brokerEpoch, isOffline: true });
-    expect(elect(image, logEndsWith().set(1, offline)).partition.leader).toBe(-1);
-    // With min ISR 1, the corrupt log may be the only copy whatever broker 1 reports.
-    expect(elect(leaderless, logEndsWith()).partition.leader).toBe(2);
-    const late = { isDeadlinePassed: true };
-    expect(elect(withUncleanElections(image), logEndsWith(), late).partition.leader).toBe(2);
+  test("leaves out a log without the ELR only if all replicas are compared", () => {
+    const some = { ...apply(leaderless, [minIsrTwo]), features: new Map<string, number>() };
+    const all = changed({ lastKnownElr: [1, 2, 3] }, some);
+    expect(leaderWith(some, { isCorrupt: true })).toBe(2);
+    expect(leaderWith(all, { isCorrupt: true })).toBe(3);
+    expect(leaderWith(all, { isOffline: true })).toBe(-1);
   });
 
   describe("when the log of broker 2 is offline and broker 1 has some records", () => {

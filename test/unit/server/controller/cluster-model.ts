@@ -400,7 +400,13 @@ export class ClusterModel {
         partition.lastKnownElr.flatMap((id) => {
           const { brokerEpoch } = this.#machine(id);
           const endOffset = this.#state(partition).lengths.get(id) ?? 0;
-          const log = { lastEpoch: 0, endOffset, isCorrupt: false, isOffline: false };
+          const log = {
+            lastEpoch: 0,
+            endOffset,
+            highWatermark: 0,
+            isCorrupt: false,
+            isOffline: false,
+          };
           return brokerEpoch === null ? [] : [[id, { brokerEpoch, ...log }] as const];
         }),
       );
