@@ -13,6 +13,7 @@ import type { TransactionPeer } from "./transaction/contract.ts";
 import { TransactionCoordinator } from "./transaction/coordinator.ts";
 import { markerWriter } from "./transaction/marker-writer.ts";
 import { transactionCoordinatorOf, TransactionVerifier } from "./transaction/verifier.ts";
+import { UNRESTRICTED } from "./security/acl/access.ts";
 
 export interface NodeTransactionsDependencies extends NodeMetadata {
   readonly ports: Ports;
@@ -51,7 +52,8 @@ export function openNodeTransactions(
   });
   const local: TransactionPeer = {
     writeTxnMarkers,
-    addPartitionsToTxn: (request) => transactions.addPartitionsToTxn(request),
+    // Only partition leaders make this call, after they have authorized the producer.
+    addPartitionsToTxn: (request) => transactions.addPartitionsToTxn(request, 5, UNRESTRICTED),
   };
   const nodeId = config["node.id"];
   const { peerOf, close } = openTransactionPeers({ nodeId, peers, clock, timers, image, local });

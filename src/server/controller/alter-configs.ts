@@ -16,7 +16,7 @@ import { fitsOneBatch } from "./record-batches.ts";
 import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { validateTopicName } from "../metadata/topic-names.ts";
-import { configDenial, UNRESTRICTED } from "../security/acl/access.ts";
+import { configDenial, type Access } from "../security/acl/access.ts";
 
 /**
  * One resource in an AlterConfigs or IncrementalAlterConfigs request, with the requested change.
@@ -55,7 +55,7 @@ export function alterConfigs(
   image: MetadataImage,
   { resources, validateOnly }: AlterConfigsCommand,
   rules: ConfigValidationContext,
-  access = UNRESTRICTED,
+  access: Access,
 ): ControllerResult<readonly (ApiError | null)[]> {
   const records: Buffer[] = [];
   const response = resources.map((resource) => {

@@ -13,7 +13,7 @@ import type { MetadataImage, TopicImage } from "../metadata/image.ts";
 import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
 import { placeReplicas } from "./placement.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
-import { UNRESTRICTED } from "../security/acl/access.ts";
+import type { Access } from "../security/acl/access.ts";
 
 /**
  * The coordinators' topics, with their names in messages. With more partitions, groups and
@@ -42,7 +42,7 @@ type Growth = { readonly assignment: Assignment } | { readonly error: ApiError }
 export function createPartitions(
   image: MetadataImage,
   command: CreatePartitionsCommand,
-  access = UNRESTRICTED,
+  access: Access,
 ): ControllerResult<readonly CreatePartitionsTopicResult[]> {
   const counts = new Map<string, number>();
   for (const { name } of command.topics) counts.set(name, (counts.get(name) ?? 0) + 1);

@@ -24,7 +24,7 @@ import {
   validateTopicName,
   unifyCollisionCharacters,
 } from "../metadata/topic-names.ts";
-import { authorizeTopicCreation, UNRESTRICTED } from "../security/acl/access.ts";
+import { authorizeTopicCreation, type Access } from "../security/acl/access.ts";
 
 export type CreatableTopic = CreateTopicsRequest["topics"][number];
 export type CreatableTopicResult = CreateTopicsResponse["topics"][number];
@@ -59,7 +59,7 @@ export function createTopics(
   image: MetadataImage,
   command: CreateTopicsCommand,
   defaults: CreateTopicsDefaults,
-  access = UNRESTRICTED,
+  access: Access,
 ): ControllerResult<readonly CreatableTopicResult[]> {
   const { unique, repeated } = splitRepeated(command.topics);
   const topicConfigs = defaults.topicConfigs.forImage(image);

@@ -8,7 +8,7 @@ import {
   metadataRecord,
 } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
-import { type Access, UNRESTRICTED } from "../security/acl/access.ts";
+import type { Access } from "../security/acl/access.ts";
 
 export type DeletableTopicResult = DeleteTopicsResponse["responses"][number];
 
@@ -25,7 +25,7 @@ export interface TopicReference {
 export function deleteTopics(
   image: MetadataImage,
   references: readonly TopicReference[],
-  access = UNRESTRICTED,
+  access: Access,
 ): ControllerResult<readonly DeletableTopicResult[]> {
   const counts = new Map<string, number>();
   for (const reference of references) {

@@ -48,7 +48,7 @@ import { addOrVerifyPartitions, type Claim, type PartitionCheck } from "./partit
 import type { TransactionRecord } from "./records.ts";
 import type { TransactionsState } from "./state.ts";
 import { verifyPartition } from "./transitions.ts";
-import { UNRESTRICTED } from "../security/acl/access.ts";
+import type { Access } from "../security/acl/access.ts";
 
 export interface TransactionCoordinatorDependencies {
   readonly clock: Clock;
@@ -192,8 +192,8 @@ export class TransactionCoordinator {
   /** Handles AddPartitionsToTxn of any version. Version 5 is what partition leaders send. */
   addPartitionsToTxn(
     request: AddPartitionsToTxnRequest,
-    apiVersion = 5,
-    access = UNRESTRICTED,
+    apiVersion: number,
+    access: Access,
   ): Promise<AddPartitionsToTxnResponse> {
     const { topicsByName } = this.#dependencies.metadata.image;
     return addOrVerifyPartitions(request, apiVersion, {

@@ -18,6 +18,7 @@ import {
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { REGISTERED_FEATURES } from "../../../../src/server/controller/upgrade-gate.ts";
 import type { FeatureRange, MetadataImage } from "../../../../src/server/metadata/image.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { clusterOf, DEFAULTS, registration, topic, uuid } from "./cluster-image.ts";
 import { CONTEXT } from "./fake-controller.ts";
 
@@ -64,7 +65,7 @@ const voters = () => ({ records: [], voterChange: REMOVAL, response: "done" });
 
 function creation(name: string) {
   const request = { topics: [topic(name)], topicIds: [uuid()], validateOnly: false };
-  return (image: MetadataImage) => createTopics(image, request, DEFAULTS);
+  return (image: MetadataImage) => createTopics(image, request, DEFAULTS, UNRESTRICTED);
 }
 
 /** Returns the operation for a heartbeat from broker 1, which has applied all metadata. */

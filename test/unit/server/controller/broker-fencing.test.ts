@@ -26,6 +26,7 @@ import {
   NO_LEADER,
   type PartitionImage,
 } from "../../../../src/server/metadata/image.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import {
   apply,
   clusterOf,
@@ -141,6 +142,7 @@ describe("fencing a broker", () => {
           validateOnly: false,
         },
         CONFIG_RULES,
+        UNRESTRICTED,
       ),
     );
     expect(partitionOf(lowered).eligibleLeaderReplicas).toEqual([2, 3]);

@@ -18,6 +18,7 @@ import {
   type CreatableTopic,
 } from "../../../../src/server/controller/create-topics.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 
 const random = new SeededRandom("cluster image");
 
@@ -99,6 +100,7 @@ export function withTopics(image: MetadataImage, ...topics: CreatableTopic[]): M
     image,
     { topics, topicIds, validateOnly: false },
     DEFAULTS,
+    UNRESTRICTED,
   );
   const rejection = response.find(({ errorCode }) => errorCode !== 0);
   if (rejection !== undefined) throw new Error(`cannot create ${JSON.stringify(rejection)}`);

@@ -41,6 +41,7 @@ import {
   electLeaderlessPartitions,
 } from "../../../../src/server/controller/leader-balance.ts";
 import { alterPartitionReassignments } from "../../../../src/server/controller/partition-reassignments.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apply, DEFAULTS, registration, topic, uuid } from "./cluster-image.ts";
 import { CONFIG_RULES } from "./fake-controller.ts";
 import { checkInvariants, type Replication } from "./cluster-invariants.ts";
@@ -114,7 +115,12 @@ export class ClusterModel {
       configs: [{ name: "min.insync.replicas", value: "2" }],
     });
     this.#run("create", (image) =>
-      createTopics(image, { topics: [wanted], topicIds: [uuid()], validateOnly: false }, DEFAULTS),
+      createTopics(
+        image,
+        { topics: [wanted], topicIds: [uuid()], validateOnly: false },
+        DEFAULTS,
+        UNRESTRICTED,
+      ),
     );
     for (const { partitionIndex } of this.#partitions()) {
       this.#replication.set(partitionIndex, {
@@ -451,6 +457,7 @@ export class ClusterModel {
           validateOnly: false,
         },
         CONFIG_RULES,
+        UNRESTRICTED,
       ),
     );
   }

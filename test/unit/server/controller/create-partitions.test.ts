@@ -4,6 +4,7 @@ import {
   createPartitions,
   type CreatePartitionsTopic,
 } from "../../../../src/server/controller/create-partitions.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apply, clusterOf, topic, withTopics } from "./cluster-image.ts";
 
 const IMAGE = withTopics(
@@ -26,7 +27,7 @@ function run(
   topics: readonly CreatePartitionsTopic[],
   { image = IMAGE, validateOnly = false } = {},
 ) {
-  const { records, response } = createPartitions(image, { topics, validateOnly });
+  const { records, response } = createPartitions(image, { topics, validateOnly }, UNRESTRICTED);
   const after = apply(image, records);
   return {
     recordCount: records.length,

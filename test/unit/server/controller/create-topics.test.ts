@@ -5,6 +5,7 @@ import {
   createTopics,
 } from "../../../../src/server/controller/create-topics.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { clusterOf, decoded, DEFAULTS, topic, uuid, withTopics } from "./cluster-image.ts";
 
 const IMAGE = withTopics(clusterOf(1), topic("plain"), topic("a.b"));
@@ -15,7 +16,10 @@ function create(
 ) {
   const topicIds = topics.map(() => uuid());
   const { image = IMAGE, validateOnly = false } = options;
-  return { topicIds, ...createTopics(image, { topics, topicIds, validateOnly }, DEFAULTS) };
+  return {
+    topicIds,
+    ...createTopics(image, { topics, topicIds, validateOnly }, DEFAULTS, UNRESTRICTED),
+  };
 }
 
 const configs = (values: Record<string, string | null>) =>
@@ -282,6 +286,7 @@ describe("CreateTopics", () => {
       clusterOf(1, 2),
       { topics: [topic("x")], topicIds: [uuid()], validateOnly: false },
       { numPartitions: 4, replicationFactor: 2, topicConfigs },
+      UNRESTRICTED,
     );
     expect(response[0]).toMatchObject({ numPartitions: 4, replicationFactor: 2 });
     expect(response[0]!.configs).toContainEqual(

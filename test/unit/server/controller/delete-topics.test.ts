@@ -6,6 +6,7 @@ import {
   type TopicReference,
 } from "../../../../src/server/controller/delete-topics.ts";
 import { topicOverrides } from "../../../../src/server/metadata/image.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apply, clusterOf, decoded, topic, uuid, withTopics } from "./cluster-image.ts";
 
 const IMAGE = withTopics(
@@ -18,7 +19,7 @@ const byName = (name: string): TopicReference => ({ name, topicId: ZERO_UUID });
 const byId = (topicId: Uuid): TopicReference => ({ name: null, topicId });
 
 function remove(...references: TopicReference[]) {
-  const { records, response } = deleteTopics(IMAGE, references);
+  const { records, response } = deleteTopics(IMAGE, references, UNRESTRICTED);
   return {
     removed: decoded(records).map(({ record }) => record),
     response: response.map(({ name, topicId, errorCode, errorMessage }) => ({
@@ -41,7 +42,7 @@ describe("DeleteTopics", () => {
   });
 
   test("deletes the topic's config too", () => {
-    const after = apply(IMAGE, deleteTopics(IMAGE, [byName("x")]).records);
+    const after = apply(IMAGE, deleteTopics(IMAGE, [byName("x")], UNRESTRICTED).records);
     expect(after.topicsById.has(idOf("x"))).toBe(false);
     expect(after.topicsByName.has("x")).toBe(false);
     expect(topicOverrides(after, "x").size).toBe(0);

@@ -7,6 +7,7 @@ import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { MetadataLoader } from "../../../../src/server/lifecycle/metadata-loader.ts";
 import { imageRecords } from "../../../../src/server/controller/image-records.ts";
 import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
@@ -14,7 +15,7 @@ import { RecordingHost } from "./sim-node.ts";
 /** Returns the batch that creates a topic on top of `image`. */
 function creation(image: MetadataImage, name: string) {
   const request = { topics: [topic(name)], topicIds: [uuid()], validateOnly: false };
-  const { records } = createTopics(image, request, DEFAULTS);
+  const { records } = createTopics(image, request, DEFAULTS, UNRESTRICTED);
   const baseOffset = image.offset + 1;
   const lastOffset = image.offset + records.length;
   return { baseOffset, lastOffset, leaderEpoch: 1, timestampMs: 0, records };
@@ -74,7 +75,7 @@ test("reports at startup a topic that was deleted after the last snapshot", asyn
   const whole = { isFirst: true, isLast: true, records: [...imageRecords(image)] };
   loader.load({ endOffset: image.offset + 1, leaderEpoch: 1, timestampMs: 0, ...whole });
   const offset = image.offset + 1;
-  const { records } = deleteTopics(image, [{ name: null, topicId }]);
+  const { records } = deleteTopics(image, [{ name: null, topicId }], UNRESTRICTED);
   const position = { baseOffset: offset, lastOffset: offset, leaderEpoch: 1, timestampMs: 0 };
   loader.add([{ ...position, records }]);
   let removed: ReadonlySet<Uuid> = new Set();

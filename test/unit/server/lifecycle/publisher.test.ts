@@ -9,6 +9,7 @@ import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ImageBuilder, deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";
 import { BrokerMetadataPublisher } from "../../../../src/server/lifecycle/publisher.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { clusterOf, DEFAULTS, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 import { RecordingHost } from "./sim-node.ts";
@@ -79,7 +80,7 @@ describe("BrokerMetadataPublisher", () => {
     const topicId = uuid();
     await publisher.apply(
       delta(image, [
-        ...deleteTopics(image, [{ name: "mine", topicId: ZERO_UUID }]).records,
+        ...deleteTopics(image, [{ name: "mine", topicId: ZERO_UUID }], UNRESTRICTED).records,
         metadataRecord("topic", { name: "mine", topicId }),
         metadataRecord("partition", {
           partitionId: 0,
@@ -104,7 +105,7 @@ describe("BrokerMetadataPublisher", () => {
     // Each removal takes one millisecond.
     clock.nowMs = () => host.events.length;
     const image = withTopics(IMAGE, topic("wide", on(...Array<number>(100).fill(1))));
-    const { records } = deleteTopics(image, [{ name: "wide", topicId: ZERO_UUID }]);
+    const { records } = deleteTopics(image, [{ name: "wide", topicId: ZERO_UUID }], UNRESTRICTED);
     const applied = publisherFor(host, 32, clock).apply(delta(image, records));
     await eventLoopTick();
     expect(host.events.length).toBeLessThan(20);
@@ -151,7 +152,7 @@ describe("BrokerMetadataPublisher", () => {
     const host = new RecordingHost();
     host.remove = () => new Promise(() => undefined);
     const image = withTopics(IMAGE, topic("other", on(1)));
-    const deletion = deleteTopics(image, [{ name: "mine", topicId: ZERO_UUID }]);
+    const deletion = deleteTopics(image, [{ name: "mine", topicId: ZERO_UUID }], UNRESTRICTED);
     const { topicId } = image.topicsByName.get("other")!;
     const change = metadataRecord("partitionChange", { partitionId: 0, topicId, leader: 1 });
     await publisherFor(host).apply(delta(image, [...deletion.records, change]));

@@ -9,6 +9,7 @@ import {
   type MetadataImage,
 } from "../../../../src/server/metadata/image.ts";
 import { ImageBuilder, deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apply, clusterOf, topic, uuid, withTopics } from "../controller/cluster-image.ts";
 
 function delta(image: MetadataImage, ...batches: (readonly Buffer[])[]) {
@@ -23,7 +24,7 @@ function delta(image: MetadataImage, ...batches: (readonly Buffer[])[]) {
 }
 
 const remove = (image: MetadataImage, name: string) =>
-  deleteTopics(image, [{ name, topicId: ZERO_UUID }]).records;
+  deleteTopics(image, [{ name, topicId: ZERO_UUID }], UNRESTRICTED).records;
 
 describe("ImageBuilder", () => {
   test("never modifies the base image", () => {
