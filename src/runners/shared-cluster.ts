@@ -30,7 +30,7 @@ export async function startSharedCluster(options: ClusterOptions = {}): Promise<
   const replaced = replaceEnvironment({
     KAFKA_BOOTSTRAP_SERVERS: cluster.bootstrapServers,
     HOLDFAST_CONTROL_URL: cluster.controlUrl,
-    HOLDFAST_CONTROL_TOKEN: options.control?.token,
+    HOLDFAST_CONTROL_TOKEN: options.control?.token ?? process.env["HOLDFAST_CONTROL_TOKEN"],
   });
   shared = { cluster, optionsJson, replaced };
 }

@@ -5,6 +5,7 @@ import type { Command } from "commander";
 import { ClusterError } from "../../cluster/api/errors.ts";
 import type { ClusterInfo } from "../../cluster/api/types.ts";
 import type { Connection } from "../../cluster/client/connection.ts";
+import { controlToken } from "../../cluster/client/control-token.ts";
 import { HttpConnection } from "../../cluster/client/http-connection.ts";
 
 export const DEFAULT_DATA_DIR = "data";
@@ -72,10 +73,6 @@ export function writeUrlFile({ dataDir, controlUrl }: ClusterInfo): void {
 /** Removes the URL file, unless it is another cluster's. */
 export function removeUrlFile({ dataDir, controlUrl }: ClusterInfo): void {
   if (readUrlFile(dataDir) === controlUrl) rmSync(join(dataDir, URL_FILE), { force: true });
-}
-
-export function controlToken(): string | undefined {
-  return environment("HOLDFAST_CONTROL_TOKEN");
 }
 
 function readUrlFile(dataDir: string): string | null {

@@ -2,12 +2,13 @@ import { resolve } from "node:path";
 import { Command } from "commander";
 import { ClusterError } from "../../cluster/api/errors.ts";
 import type { ClusterProfile, ClusterSpec, Config, TopicOptions } from "../../cluster/api/types.ts";
+import { controlToken } from "../../cluster/client/control-token.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
 import { addSecurityOptions, type SecurityFlags, securityOf } from "../common/security.ts";
 import { timeoutOption } from "./define.ts";
-import { type ClusterLocation, clusterIn, controlToken, DEFAULT_DATA_DIR } from "./discovery.ts";
+import { type ClusterLocation, clusterIn, DEFAULT_DATA_DIR } from "./discovery.ts";
 import { ClusterOwner } from "./owner.ts";
 
 interface UpOptions extends ClusterLocation, SecurityFlags {

@@ -95,7 +95,10 @@ export interface ClusterSpec {
 export interface ControlOptions {
   readonly host?: string | undefined;
   readonly port?: number | undefined;
-  /** The bearer token that requests must carry. Required unless `host` is a loopback address. */
+  /**
+   * The bearer token that requests must carry. Required unless `host` is a loopback address.
+   * Default: `HOLDFAST_CONTROL_TOKEN`.
+   */
   readonly token?: string | undefined;
 }
 

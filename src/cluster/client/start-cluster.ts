@@ -4,6 +4,7 @@ import type { ClusterSpec } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import { Cluster } from "./cluster.ts";
 import { HttpConnection } from "./http-connection.ts";
+import { controlToken } from "./control-token.ts";
 import { Supervisor } from "./supervisor.ts";
 
 /** A logger with pino's calling convention. `console` works too. */
@@ -48,7 +49,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   signal?.addEventListener("abort", terminate);
   void supervisor.exited.then(() => signal?.removeEventListener("abort", terminate));
   try {
-    await supervisor.start(spec);
+    const token = spec.control?.token ?? controlToken();
+    await supervisor.start({ ...spec, control: { ...spec.control, token } });
     return await Cluster.open(supervisor);
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.
@@ -66,7 +68,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
  */
 export async function connectCluster(
   url = process.env["HOLDFAST_CONTROL_URL"],
-  { token = process.env["HOLDFAST_CONTROL_TOKEN"] }: ConnectOptions = {},
+  { token = controlToken() }: ConnectOptions = {},
 ): Promise<Cluster> {
   if (url === undefined) {
     throw new ClusterError(

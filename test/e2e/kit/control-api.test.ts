@@ -1,11 +1,12 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type OperationName, pathOf } from "../../../src/cluster/api/operations.ts";
 import { OPERATIONS, parseInput } from "../../../src/cluster/api/schemas.ts";
 import { OPERATION_NAMES } from "../../../src/cluster/control/routes.ts";
 import { type Cluster, connectCluster, startCluster } from "../../../src/index.ts";
+import { closeSharedCluster, startSharedCluster } from "../../../src/runners/shared-cluster.ts";
 
 // The control API of a real cluster. test/unit/cluster/control has the details of each check.
 
@@ -79,4 +80,13 @@ test("off loopback, it requires the token, and responds to close before it exits
     headers: { authorization: `Bearer ${token}` },
   });
   expect([response.status, await response.json()]).toEqual([200, {}]);
+});
+
+test("requires HOLDFAST_CONTROL_TOKEN if that is set", async () => {
+  vi.stubEnv("HOLDFAST_CONTROL_TOKEN", "secret");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  await startSharedCluster({ nodes: 1 });
+  onTestFinished(closeSharedCluster);
+  await expect(connectCluster(undefined, { token: "other" })).rejects.toThrow("rejects this token");
+  expect((await connectCluster()).nodes).toHaveLength(1);
 });
