@@ -63,6 +63,12 @@ export interface DiskLock {
 }
 
 /**
+ * The mode of the files that a broker creates. The metadata log and its snapshots hold credentials,
+ * and so may any file that stages their writes.
+ */
+export const PRIVATE_FILE_MODE = 0o600;
+
+/**
  * The file system interface, injected so that tests and the simulator can emulate crashes and
  * faults (docs/internals/architecture.md).
  *

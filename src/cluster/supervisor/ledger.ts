@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import { ledgerFileName } from "../../lab/ledger/file-names.ts";
 import type { LedgerManifest, LedgerProcess } from "../../lab/ledger/reader.ts";
 import { machineTimeMs } from "../../server/process/ledger.ts";
@@ -106,8 +107,8 @@ export class ClusterLedger {
   #createFiles(process: Process): void {
     failOnError(process, () => {
       mkdirSync(this.#directory, { recursive: true });
-      writeFileSync(this.#pathOf(process, "events"), "");
-      writeFileSync(this.#pathOf(process, "metadata"), "");
+      writeFileSync(this.#pathOf(process, "events"), "", { mode: PRIVATE_FILE_MODE });
+      writeFileSync(this.#pathOf(process, "metadata"), "", { mode: PRIVATE_FILE_MODE });
     });
   }
 

@@ -1,4 +1,5 @@
 import { openSync, writeSync } from "node:fs";
+import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { FrameEncoder } from "../ledger/frames.ts";
 import type { LedgerHost, StoredEvent } from "../ledger/host.ts";
@@ -101,7 +102,7 @@ class FrameFile {
     if (this.sizeBytes + frame.length > this.#maxBytes) {
       throw new Error("it reached its size limit, which the option ledger.maxBytes raises");
     }
-    this.#descriptor ??= openSync(this.#path, "w");
+    this.#descriptor ??= openSync(this.#path, "w", PRIVATE_FILE_MODE);
     // With explicit positions, a file that another program truncates gets a hole that the reader notices.
     for (let done = 0; done < frame.length;) {
       done += writeSync(this.#descriptor, frame, done, frame.length - done, this.sizeBytes + done);

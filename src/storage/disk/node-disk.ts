@@ -9,6 +9,7 @@ import {
   type DiskSpace,
   isNotFound,
   type OpenOptions,
+  PRIVATE_FILE_MODE,
 } from "../../base/disk.ts";
 import { type Random, SystemRandom } from "../../base/random.ts";
 import { skipBytes } from "../../base/vectors.ts";
@@ -56,7 +57,7 @@ export class NodeDisk implements Disk {
       O_RDWR | (options.create === true ? O_CREAT : 0) | (options.truncate === true ? O_TRUNC : 0);
     const queues = this.#queuesFor(path);
     const descriptor = await runQueued<number>(queues.operations, "open", path, (done) =>
-      fs.open(path, flags, 0o644, done),
+      fs.open(path, flags, PRIVATE_FILE_MODE, done),
     );
     return new NodeFile(this.#clock, queues, path, descriptor);
   }

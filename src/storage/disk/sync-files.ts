@@ -1,4 +1,5 @@
 import fs from "node:fs";
+import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import { skipBytes } from "../../base/vectors.ts";
 import { toDiskError } from "./io-queues.ts";
 
@@ -48,7 +49,7 @@ export const NODE_SYNC_FILES: SyncFiles = {
   rename: (from, to) => attemptSync("rename", from, () => fs.renameSync(from, to)),
   remove: (path) => attemptSync("remove", path, () => fs.rmSync(path, { force: true })),
   create: (path) => {
-    const descriptor = attemptSync("open", path, () => fs.openSync(path, "w"));
+    const descriptor = attemptSync("open", path, () => fs.openSync(path, "w", PRIVATE_FILE_MODE));
     return {
       write: (buffers, position) =>
         attemptSync("write", path, () => writeAll(descriptor, buffers, position)),
