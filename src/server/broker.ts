@@ -612,6 +612,7 @@ class NodeBroker implements Broker {
       lostLogs: logs,
     });
     await untilAborted(this.#stop.signal, registered);
+    this.tls?.finishStart();
     const overridden = overriddenConfigNotice(this.#live.layers);
     if (overridden !== null) this.#ports.logger.warn({}, overridden);
     logs.setRecoveryListener(() => void publisher.retry());

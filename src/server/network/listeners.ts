@@ -243,7 +243,10 @@ export class Listeners {
   #accept(connection: Connection, config: ClientListenerConfig): void {
     const listenerName = config.name;
     const host = connection.remoteAddress;
-    const rejection = this.#rejection(host, listenerName);
+    const tlsRejection = usesTls(config.securityProtocol)
+      ? this.tls?.rejectionOf(listenerName)
+      : null;
+    const rejection = tlsRejection ?? this.#rejection(host, listenerName);
     if (rejection !== null) {
       this.#rejectedCount += 1;
       const fields = { clientHost: host, listenerName };

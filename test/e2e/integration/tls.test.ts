@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
@@ -53,7 +53,7 @@ test.each([
   }),
 );
 
-test("reloads a keystore through dynamic configs, rejects a bad one, and reveals no password", () =>
+test("reloads a keystore through dynamic configs, rejects a bad or missing one, and reveals no password", () =>
   withTemporaryFolder(async (folder) => {
     const [port = 0] = await freePorts(1);
     const config = {
@@ -110,6 +110,10 @@ test("reloads a keystore through dynamic configs, rejects a bad one, and reveals
     expect(JSON.stringify(results) + broker.output + restarted.output).not.toMatch(
       /(old|new)-secret/,
     );
+
+    // The static keystore is still there, but must not take the place of the dynamic one.
+    await rm(path);
+    await expect(startBroker(folder, config)).rejects.toThrow("Restore the store");
   }));
 
 test("exits with code 78 if an SSL listener has no keystore", () =>

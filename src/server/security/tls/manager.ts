@@ -38,6 +38,9 @@ export class TlsManager {
   readonly #listeners: Map<string, ListenerTls>;
   /** This broker's dynamic configs, as last passed to `update`. */
   #dynamic: ConfigLayer = new Map();
+  /** The error of each listener whose dynamically configured stores could not be loaded. */
+  readonly #failures = new Map<string, ConfigError>();
+  #hasStarted = false;
 
   /** Loads the stores that the static config names. Throws ConfigError. */
   static open(config: BrokerConfig, logger: Logger): TlsManager {
@@ -66,6 +69,31 @@ export class TlsManager {
   }
 
   /**
+   * Returns why a listener must reject new connections, or null. Stores other than the configured
+   * ones may trust a CA that the operator has removed, so they are never a fallback.
+   */
+  rejectionOf(listenerName: string): string | null {
+    if (!this.#hasStarted) return "the broker is starting";
+    return this.#failures.get(listenerName)?.message ?? null;
+  }
+
+  /**
+   * Lets the listeners accept connections. Call it once the broker has caught up with the dynamic
+   * configs. Throws ConfigError if they name a store that cannot be loaded.
+   */
+  finishStart(): void {
+    const [failure] = this.#failures.values();
+    if (failure !== undefined) {
+      throw new ConfigError(
+        `${failure.message.replace(/\.?$/, ".")} A dynamic config of this broker has replaced the listener's stores. ` +
+          "Restore the store and start the broker, then change that config with kafka-configs.",
+        { cause: failure },
+      );
+    }
+    this.#hasStarted = true;
+  }
+
+  /**
    * Validates a request that alters `keys` and would leave this broker with the dynamic configs
    * `next`. Returns the error message, or null if the affected stores are usable.
    */
@@ -85,7 +113,8 @@ export class TlsManager {
 
   /**
    * Applies this broker's committed dynamic configs. Reloads the listeners whose store configs have
-   * changed or are among `keys`. A listener whose new stores cannot be loaded keeps the old ones.
+   * changed or are among `keys`. A listener whose new stores cannot be loaded rejects new
+   * connections until a later reload succeeds.
    */
   update(dynamic: ConfigLayer, keys: readonly string[] = []): void {
     const affected = this.#affectedListeners(dynamic, keys);
@@ -95,7 +124,10 @@ export class TlsManager {
         this.#reloadListener(listenerName);
       } catch (error) {
         if (!(error instanceof ConfigError)) throw error;
-        this.#logger.error({ listenerName }, `Keeping the previous TLS stores. ${error.message}`);
+        this.#failures.set(listenerName, error);
+        // During startup, this may be a past config that a later metadata record replaces.
+        if (!this.#hasStarted) continue;
+        this.#logger.error({ listenerName }, `Rejecting new connections. ${error.message}`);
       }
     }
   }
@@ -111,6 +143,7 @@ export class TlsManager {
   #reloadListener(listenerName: string): void {
     const loaded = load(this.#configWith(this.#dynamic), listenerName, listenerTlsOf);
     this.#listeners.set(listenerName, loaded);
+    this.#failures.delete(listenerName);
     const { serialNumber, validTo } = loaded.certificate;
     const message = `Reloaded the TLS stores of listener ${listenerName}`;
     this.#logger.info({ listenerName, serialNumber, validTo }, message);

@@ -45,6 +45,7 @@ async function serve(properties: Properties = {}, clock: Clock = new SystemClock
   listeners.tls = tls;
   onTestFinished(() => listeners.close(60_000));
   await listeners.bindFreePorts();
+  tls.finishStart();
   await listeners.serve((_frame, { principal }) => ({
     kind: "response",
     chunks: [Buffer.from(principal.name)],
@@ -306,4 +307,28 @@ describe("backpressure on a TLS connection", () => {
       await until(() => pair.events.includes("close"), "the connection has closed");
     },
   );
+});
+
+describe("a dynamically configured truststore", () => {
+  const KEY = "listener.name.ssl.ssl.truststore.certificates";
+  const MUTUAL = { ...INLINE_STORES, "ssl.client.auth": "required" };
+  const [UNUSABLE, USABLE] = [new Map([[KEY, "no certificate"]]), new Map([[KEY, AUTHORITY.cert]])];
+
+  test("that cannot be loaded closes the listener until it is replaced", async () => {
+    const { tls, port } = await serve(MUTUAL);
+    tls.update(UNUSABLE);
+    expect(await principalOf(tlsClient(port, CLIENT))).toBeNull();
+    tls.update(USABLE);
+    expect(await principalOf(tlsClient(port, CLIENT))).toBe("CN=Alice");
+  });
+
+  test("must be known and usable before the listener accepts a connection", () => {
+    const tls = TlsManager.open(resolve(MUTUAL).config, new RecordingLogger());
+    expect(tls.rejectionOf("SSL")).toBe("the broker is starting");
+    tls.update(UNUSABLE);
+    expect(() => tls.finishStart()).toThrow("The truststore contains no certificate. A dynamic");
+    tls.update(USABLE);
+    tls.finishStart();
+    expect(tls.rejectionOf("SSL")).toBeNull();
+  });
 });
