@@ -46,7 +46,9 @@ case ${1-} in
       if ! grep -Eq '^ *holdfast\.cluster\.id *[=:]' "$file"; then
         export CLUSTER_ID="${CLUSTER_ID-5L6g3nShT-eMCtK--X86sw}"
       fi
-    elif [ -n "${KAFKA_NODE_ID-}${KAFKA_BROKER_ID-}" ]; then
+    elif [ -n "${KAFKA_NODE_ID-}${KAFKA_BROKER_ID-}" ] ||
+      [ -n "${KAFKA_CONTROLLER_QUORUM_VOTERS-}${KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS-}" ] ||
+      printf '%s\n' "$@" | grep -Eq 'controller\.quorum\.(voters|bootstrap\.servers) *=.'; then
       file=docker/node.properties
     else
       file=docker/single-node.properties

@@ -62,6 +62,7 @@ import { ClientQuotas } from "./quota/client-quotas.ts";
 import { saslListenersOf } from "./config/sasl.ts";
 import type { Principal } from "./security/principal.ts";
 import { openSaslListeners } from "./security/sasl/listeners.ts";
+import { configWarningsOf } from "./metadata/config-warnings.ts";
 import { createAuthorizer } from "./security/acl/authorizer.ts";
 import type { TlsManager } from "./security/tls/manager.ts";
 import { openTls } from "./security/tls/open.ts";
@@ -615,6 +616,9 @@ class NodeBroker implements Broker {
     this.tls?.finishStart();
     const overridden = overriddenConfigNotice(this.#live.layers);
     if (overridden !== null) this.#ports.logger.warn({}, overridden);
+    for (const warning of configWarningsOf(metadata.image, this.#config)) {
+      this.#ports.logger.warn({}, warning);
+    }
     logs.setRecoveryListener(() => void publisher.retry());
     scheduleOpenRetry(timers, logs, publisher);
     logs.finishStart();

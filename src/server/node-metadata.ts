@@ -197,6 +197,12 @@ async function openPeers(
       ? listenError({ name: controllerListenerName, ...listen }, error)
       : listenError({ name: "PEER", ...listen }, error, "holdfast.peer.listener");
   }
+  const protection = options.tls === null ? "no authentication" : "mutual TLS";
+  const port = options.listen.port || peers.hello().address?.port;
+  logger.info(
+    { peerPort: port },
+    `Accepting other nodes on ${options.listen.host || "*"}:${port}, with ${protection}`,
+  );
   for (const endPoint of options.otherListeners) {
     await peers.listen(endPoint).catch((error: unknown) => {
       throw listenError(endPoint, error);

@@ -22,7 +22,8 @@ bin/broker config/server.properties --override num.partitions=3
 Each source overrides the ones before it:
 
 1. The defaults, which are Kafka's unless the table shows both.
-2. The properties file.
+2. The properties file. Without one, a single-node cluster is node 1 on 127.0.0.1:9092, with its data in
+   \`./data/single-node\`. A node with a controller quorum must set \`node.id\`, \`listeners\` and \`log.dirs\` itself.
 3. Environment variables, named as in Kafka's Docker image: \`KAFKA_LOG_DIRS\` sets \`log.dirs\`. Write \`_\` for a dot, \`__\`
    for an underscore and \`___\` for a dash.
 4. \`--override KEY=VALUE\` on the command line.

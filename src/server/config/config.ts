@@ -6,6 +6,7 @@ import { type ClientListenerConfig, rawListenerConfig, resolveListeners } from "
 import { checkListenerReferences, checkQuorum } from "./quorum-checks.ts";
 import { type Notice, noticesOf } from "./notices.ts";
 import { parseProperties, PropertiesError, type Setting } from "./properties.ts";
+import { isController, isSingleNodeCluster, peerListenerOf } from "./quorum.ts";
 import { isDisabled, supportOf } from "./key-support.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
@@ -25,18 +26,19 @@ export interface LoadedConfig {
   readonly notices: readonly Notice[];
 }
 
-/**
- * The config used when no properties file is given: a single-node cluster that listens on
- * localhost.
- */
+/** The config of a single-node cluster that is started without a properties file. */
 export const BUILT_IN_CONFIG: readonly Setting[] = Object.entries({
   "process.roles": "broker,controller",
   "node.id": "1",
   listeners: "PLAINTEXT://127.0.0.1:9092",
-  "log.dirs": "./data/single-node",
-  "offsets.topic.replication.factor": "1",
-  "transaction.state.log.replication.factor": "1",
+  "log.dir": "./data/single-node",
 }).map(([key, value]) => ({ key, value, where: "built-in default" }));
+
+/** The defaults of a single-node cluster that differ from Kafka's, with or without a file. */
+const SINGLE_NODE_DEFAULTS: readonly Setting[] = [
+  "offsets.topic.replication.factor",
+  "transaction.state.log.replication.factor",
+].map((key) => ({ key, value: "1", where: "single-node default" }));
 
 /** Reads a `.properties` file. Throws ConfigError if it cannot be read or parsed. */
 export function readPropertiesFile(path: string): readonly Setting[] {
@@ -63,6 +65,36 @@ export function readPropertiesFile(path: string): readonly Setting[] {
  * a host. Throws ConfigError for the first invalid entry.
  */
 export function resolveConfig(settings: readonly Setting[], hostName = "localhost"): LoadedConfig {
+  const loaded = resolveExactly(settings, hostName);
+  if (!isSingleNodeCluster(loaded.config, hostName)) return loaded;
+  const defaults = SINGLE_NODE_DEFAULTS.filter(({ key }) => !loaded.config.given.has(key));
+  return resolveExactly([...settings, ...defaults], hostName);
+}
+
+/**
+ * Like `resolveConfig`, for a node without a properties file. `BUILT_IN_CONFIG` applies only to a
+ * single-node cluster: the nodes of a larger one must not share an id, an address or a directory.
+ */
+export function resolveConfigWithoutFile(
+  settings: readonly Setting[],
+  hostName = "localhost",
+): LoadedConfig {
+  const loaded = resolveConfig([...BUILT_IN_CONFIG, ...settings], hostName);
+  if (isSingleNodeCluster(loaded.config, hostName)) return loaded;
+  const withoutBuiltIns = resolveConfig(settings, hostName);
+  const { given } = withoutBuiltIns.config;
+  const missing = [
+    ...(given.has("listeners") ? [] : ["listeners"]),
+    ...(given.has("log.dirs") || given.has("log.dir") ? [] : ["log.dirs"]),
+  ];
+  if (missing.length === 0) return withoutBuiltIns;
+  throw new ConfigError(
+    `Set ${missing.join(" and ")}. The built-in defaults apply only to a single-node cluster, ` +
+      "and this node is configured with a controller quorum.",
+  );
+}
+
+function resolveExactly(settings: readonly Setting[], hostName: string): LoadedConfig {
   const given = collect(settings);
   const nodeId = given.get("node.id");
   if (nodeId === undefined) {
@@ -82,6 +114,11 @@ export function resolveConfig(settings: readonly Setting[], hostName = "localhos
   const texts = new Map([...given].map(([key, { value }]) => [key, value]));
   // Kafka reports broker.id whichever of the two keys was set.
   texts.set("broker.id", nodeId.value);
+  if (!isController(checked)) {
+    // DescribeConfigs reports the effective address, so that `holdfast doctor` can check the port.
+    const { host, port } = peerListenerOf(checked, hostName);
+    texts.set("holdfast.peer.listener", `${bracketed(host)}:${port}`);
+  }
   const config = {
     ...checked,
     ...effectiveAdvertisedListeners(listeners, checked),
@@ -110,15 +147,20 @@ function effectiveAdvertisedListeners(
   const { controllerNames } = rawListenerConfig(values);
   return {
     "advertised.listeners": [
-      ...listeners.map(({ name, advertisedHost, advertisedPort }) => {
-        const host = advertisedHost.includes(":") ? `[${advertisedHost}]` : advertisedHost;
-        return `${name}://${host}:${advertisedPort}`;
-      }),
+      ...listeners.map(
+        ({ name, advertisedHost, advertisedPort }) =>
+          `${name}://${bracketed(advertisedHost)}:${advertisedPort}`,
+      ),
       ...values["advertised.listeners"].filter((text) =>
         controllerNames.includes(text.split("://")[0]?.toUpperCase() ?? ""),
       ),
     ],
   };
+}
+
+/** Puts an IPv6 address in brackets. */
+function bracketed(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
 }
 
 /** Returns the last entry for each key. Also validates the keys that have no effect. */

@@ -111,7 +111,7 @@ export const GROUP_KEYS = {
   "offsets.topic.replication.factor": short(
     3,
     { min: 1 },
-    "The replication factor of __consumer_offsets. Consumer groups are unavailable until this many brokers are up and the topic can be created.",
+    "The replication factor of __consumer_offsets. Consumer groups are unavailable until this many brokers are up and the topic can be created. The default is 1 in a single-node cluster.",
   ),
   "offsets.topic.segment.bytes": int(
     104857600,

@@ -87,7 +87,7 @@ export const QUORUM_KEYS = {
     "The cluster id, with which empty log directories are formatted. It must be the same on every node, and is required to form a quorum of several voters.",
   ),
   "holdfast.peer.listener": optionalString(
-    "The host:port on which a broker-only node accepts connections from other nodes. If not set, it uses the inter-broker listener's host and a free port.",
+    "The host:port on which a broker-only node accepts connections from other nodes, with the security protocol of the controller listener. The default is the inter-broker listener's host, and its port plus 1000. Required if the controller listener is PLAINTEXT while the inter-broker listener is not, or while ACLs are enabled.",
   ),
 } as const;
 

@@ -31,7 +31,7 @@ export const TRANSACTION_KEYS = {
   "transaction.state.log.replication.factor": short(
     3,
     { min: 1 },
-    "The replication factor of __transaction_state. Transactions are unavailable until this many brokers are up and the topic can be created.",
+    "The replication factor of __transaction_state. Transactions are unavailable until this many brokers are up and the topic can be created. The default is 1 in a single-node cluster.",
   ),
   "transaction.state.log.min.isr": int(
     2,

@@ -1,8 +1,11 @@
 import { must } from "../../base/assert.ts";
 import { ConfigError } from "./error.ts";
+import { hasAuthorizer } from "./keys-authorizer.ts";
 import type { BrokerValues } from "./keys.ts";
 import {
   advertisedEndPoints,
+  allEndPoints,
+  type ClientListenerConfig,
   clientListenerNames,
   controllerEndPoints,
   type EndPoint,
@@ -29,6 +32,13 @@ type Address = Omit<VoterAddress, "nodeId">;
  * writes before the controller can elect another one (rule `leader-lease`).
  */
 const LEASE_MARGIN_MS = 2_000;
+
+/**
+ * How far the default peer port of a broker-only node is above its inter-broker port. Brokers that
+ * share a host usually have ports that are 1, 100 or 10,000 apart.
+ */
+const PEER_PORT_OFFSET = 1_000;
+const MAX_PORT = 65_535;
 
 const LOOPBACK_HOSTS: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
@@ -125,7 +135,10 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
   const text = values["holdfast.peer.listener"];
   const brokers = interBrokerListener(values, hostName);
   const { host, advertisedHost } = brokers;
-  if (text === null) return { name: "PEER", host, port: 0, advertisedHost, advertisedPort: 0 };
+  if (text === null) {
+    const port = defaultPeerPort(values, brokers);
+    return { name: "PEER", host, port, advertisedHost, advertisedPort: port };
+  }
   const address = parseHostAndPort(text);
   if (address === null) {
     throw new ConfigError(
@@ -178,7 +191,32 @@ function controllerListener(values: BrokerValues, hostName: string): ListenerCon
   return { ...listener, advertisedHost, advertisedPort: port };
 }
 
-function interBrokerListener(values: BrokerValues, hostName: string): ListenerConfig {
+/**
+ * Returns the peer port of a broker-only node that does not set `holdfast.peer.listener`. Kafka has
+ * no such port, so a config that was written for Kafka must not open it with less protection than
+ * its inter-broker listener has. Throws ConfigError.
+ */
+function defaultPeerPort(values: BrokerValues, interBroker: ClientListenerConfig): number {
+  const isSecured = interBroker.securityProtocol !== "PLAINTEXT" || hasAuthorizer(values);
+  if (isSecured && tlsListenerOf(values) === null) {
+    throw new ConfigError(
+      "A broker-only node opens a port for other nodes, which uses the security protocol of the " +
+        `controller listener. With PLAINTEXT, that port would bypass the authentication and ACLs of listener ${interBroker.name}. ` +
+        "Map the controller listener to SSL in listener.security.protocol.map, or set " +
+        "holdfast.peer.listener to a host:port that only the cluster's nodes can reach.",
+    );
+  }
+  if (interBroker.port === 0) return 0;
+  const port = interBroker.port + PEER_PORT_OFFSET;
+  const isTaken = allEndPoints(rawListenerConfig(values)).some((each) => each.port === port);
+  if (port <= MAX_PORT && !isTaken) return port;
+  throw new ConfigError(
+    `The default port for other nodes, ${port} (that of listener ${interBroker.name} plus ${PEER_PORT_OFFSET}), ` +
+      `is ${isTaken ? "in listeners too" : "out of range"}. Set holdfast.peer.listener to another host:port.`,
+  );
+}
+
+function interBrokerListener(values: BrokerValues, hostName: string): ClientListenerConfig {
   const listeners = resolveListeners(rawListenerConfig(values), hostName);
   const wanted =
     values["inter.broker.listener.name"]?.toUpperCase() ?? values["security.inter.broker.protocol"];

@@ -5,10 +5,10 @@ import { configFromEnvironment } from "../config/environment.ts";
 import { ConfigError } from "../config/error.ts";
 import { configurationHelp } from "../config/help.ts";
 import {
-  BUILT_IN_CONFIG,
   type LoadedConfig,
   readPropertiesFile,
   resolveConfig,
+  resolveConfigWithoutFile,
   type Setting,
 } from "../config/config.ts";
 
@@ -28,7 +28,7 @@ const USAGE = `Usage: broker [FILE.properties] [--override KEY=VALUE]...
 
 Run one Holdfast node. FILE.properties is a Kafka server.properties file. Without
 it, the broker runs as a single-node cluster on 127.0.0.1:9092 and stores its
-data in ./data/single-node.
+data in ./data/single-node, unless you configure a controller quorum.
 
 Options:
   --override KEY=VALUE  Set a config. May be repeated.
@@ -105,8 +105,10 @@ function informationalOutput(
 }
 
 function load(path: string | undefined, own: readonly Setting[]): CommandLine {
-  const settings = path === undefined ? BUILT_IN_CONFIG : readPropertiesFile(path);
-  const loaded = resolveConfig([...settings, ...own], hostname());
+  const loaded =
+    path === undefined
+      ? resolveConfigWithoutFile(own, hostname())
+      : resolveConfig([...readPropertiesFile(path), ...own], hostname());
   return { kind: "run", loaded, version: packageVersion() };
 }
 

@@ -5,7 +5,7 @@ import type { DiskError } from "../../base/disk.ts";
 import { ignore } from "../../base/ignore.ts";
 import { type Logger, SILENT_LOGGER } from "../../base/logger.ts";
 import { type Broker, createBroker } from "../broker.ts";
-import { BUILT_IN_CONFIG, resolveConfig } from "../config/config.ts";
+import { resolveConfigWithoutFile } from "../config/config.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./embedded-types.ts";
 import { nodePorts } from "./node-ports.ts";
 
@@ -61,14 +61,13 @@ class EmbeddedHost {
       "log.dirs": own["log.dirs"] ?? own["log.dir"] ?? (await this.#createTemporaryDirectory()),
       ...own,
     };
-    const { config, notices } = resolveConfig([
-      ...BUILT_IN_CONFIG,
-      ...Object.entries(values).map(([key, value]) => ({
+    const { config, notices } = resolveConfigWithoutFile(
+      Object.entries(values).map(([key, value]) => ({
         key,
         value: String(value),
         where: "createBroker",
       })),
-    ]);
+    );
     for (const { level, message } of notices) this.#logger[level]({}, message);
     const { ports, volatileDisk } = await nodePorts(config, this.#logger);
     if (volatileDisk !== null) this.#closers.push(() => volatileDisk.flushAll());

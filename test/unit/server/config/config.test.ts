@@ -142,6 +142,8 @@ describe("resolveConfig", () => {
       ["log.dirs", "/a, /b"],
       ["num.io.threads", "5"],
       ["no.such", "x"],
+      ["offsets.topic.replication.factor", "1"],
+      ["transaction.state.log.replication.factor", "1"],
       ["broker.id", "1"],
     ]);
   });

@@ -1,6 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { readCommandLine } from "../../../../src/server/process/command-line.ts";
 import { ConfigError } from "../../../../src/server/config/error.ts";
+import { STANDARD_AUTHORIZER } from "../../../../src/server/config/keys-authorizer.ts";
+import { environmentVariableOf } from "../../../../src/server/config/environment.ts";
 import { leaseMsOf, tlsListenerOf } from "../../../../src/server/config/quorum.ts";
 import {
   listenersOf,
@@ -129,12 +131,46 @@ describe("multi-node config", () => {
     });
   });
 
-  test("allows a broker-only node, whose peer listener defaults to a free port", () => {
+  test("allows a broker-only node, whose peer listener defaults to its inter-broker port plus 1000", () => {
     expect(peerOptionsOf(configOf(BROKER))).toMatchObject({
       isBroker: true,
       isController: false,
-      listener: { name: "PEER", host: "", port: 0, advertisedHost: "host.example" },
+      listener: {
+        name: "PEER",
+        host: "",
+        port: 10092,
+        advertisedHost: "host.example",
+        advertisedPort: 10092,
+      },
     });
+    expect(configOf(BROKER).given.get("holdfast.peer.listener")).toBe(":10092");
+  });
+
+  test.each([
+    ["PLAINTEXT://:65000", "66000 (that of listener PLAINTEXT plus 1000), is out of range"],
+    ["PLAINTEXT://:9092,OTHER://:10092", "is in listeners too"],
+  ])("rejects an unusable default peer port with listeners=%s", (listeners, message) => {
+    const protocols = "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT";
+    const values = { ...BROKER, listeners, "listener.security.protocol.map": protocols };
+    expect(messageOf(() => configOf(values))).toContain(message);
+  });
+
+  test.each([
+    ["SASL_PLAINTEXT", ""],
+    ["SSL", ""],
+    ["PLAINTEXT", STANDARD_AUTHORIZER],
+  ])("opens no plaintext peer port by default next to %s %s", (protocol, authorizer) => {
+    const secured = (controllerProtocol: string) => ({
+      ...BROKER,
+      listeners: "CLIENT://:9092",
+      "listener.security.protocol.map": `CLIENT:${protocol},CONTROLLER:${controllerProtocol}`,
+      "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+      "authorizer.class.name": authorizer,
+    });
+    expect(messageOf(() => configOf(secured("PLAINTEXT")))).toContain("set holdfast.peer.listener");
+    const named = { ...secured("PLAINTEXT"), "holdfast.peer.listener": "10.0.0.4:9500" };
+    expect(peerOptionsOf(configOf(named))?.listener.port).toBe(9500);
+    expect(peerOptionsOf(configOf(secured("SSL")))?.listener.port).toBe(10092);
   });
 
   test.each([
@@ -315,5 +351,59 @@ describe("multi-node config", () => {
     const alone = without(THREE, "controller.quorum.voters");
     const bootstrap = { ...alone, "controller.quorum.bootstrap.servers": "10.0.0.2:9093" };
     expect(peerOptionsOf(configOf(bootstrap))).not.toBeNull();
+  });
+});
+
+describe("single-node defaults", () => {
+  const NODE: Values = { ...THREE, "log.dirs": "/data" };
+  const FILES = [
+    [],
+    ["config/server.properties"],
+    ["config/durable.properties"],
+    ["docker/single-node.properties"],
+  ];
+  const overridesOf = (values: Values) =>
+    Object.entries(values).flatMap(([key, value]) => ["--override", `${key}=${value}`]);
+
+  function loaded(args: readonly string[], environment: Record<string, string> = {}) {
+    const command = readCommandLine(args, environment);
+    if (command.kind === "exit") throw new ConfigError(command.text);
+    return command.loaded.config;
+  }
+
+  function replicationFactorsOf(config: ReturnType<typeof loaded>): number[] {
+    return [
+      config["offsets.topic.replication.factor"],
+      config["transaction.state.log.replication.factor"],
+    ];
+  }
+
+  test.each(FILES.map((file) => [file]))("of %j never reach a cluster", (file) => {
+    expect(replicationFactorsOf(loaded(file))).toEqual([1, 1]);
+    const environment = Object.fromEntries(
+      Object.entries(NODE).map(([key, value]) => [environmentVariableOf(key), String(value)]),
+    );
+    for (const config of [loaded([...file, ...overridesOf(NODE)]), loaded(file, environment)]) {
+      expect(replicationFactorsOf(config)).toEqual([3, 3]);
+      // The active controller would publish its own value for the whole cluster.
+      expect(config.given.has("min.insync.replicas")).toBe(false);
+    }
+  });
+
+  test("do not apply to a first voter that other nodes can join", () => {
+    const first = { ...NODE, "controller.quorum.voters": "1@10.0.0.1:9093" };
+    expect(replicationFactorsOf(loaded(overridesOf(first)))).toEqual([3, 3]);
+  });
+
+  test.each([
+    [NODE, "node.id", "node.id is required"],
+    [NODE, "log.dirs", "Set log.dirs."],
+    [{ ...NODE, ...BROKER }, "listeners", "Set listeners."],
+  ])("do not fill in for a cluster's node (%#)", (values, key, message) => {
+    expect(messageOf(() => loaded(overridesOf(without(values, key))))).toContain(message);
+  });
+
+  test("yield to log.dir", () => {
+    expect(loaded(overridesOf({ "log.dir": "/mine" }))["log.dirs"]).toEqual(["/mine"]);
   });
 });
