@@ -7,8 +7,19 @@ import {
   type ConnectionFlags,
   connectionSecurityOf,
 } from "./connection-options.ts";
-import { type Check, checkAdvertised, checkBootstrap } from "./diagnosis.ts";
-import { type Address, probe, type ProbeOptions } from "./probe.ts";
+import { addressText, type Check, checkAdvertised, checkBootstrap } from "./diagnosis.ts";
+import {
+  type Address,
+  type AdvertisedBroker,
+  probe,
+  type ProbeOptions,
+  type ProbeResult,
+} from "./probe.ts";
+import {
+  checkUnprotectedPort,
+  type UnprotectedPort,
+  unprotectedPortsOf,
+} from "./unprotected-ports.ts";
 
 interface DoctorOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];
@@ -22,7 +33,8 @@ export function doctorCommand(): Command {
     .summary("Find out why a client cannot connect")
     .description(
       "Check that the bootstrap servers and each broker's advertised address resolve, accept " +
-        "connections, speak Kafka, and reach the right broker. Run it where the client runs. " +
+        "connections, speak Kafka, and reach the right broker. Warn about other ports of the " +
+        "cluster that accept connections without credentials. Run it where the client runs. " +
         "It works with any Kafka cluster.",
     )
     .requiredOption(
@@ -56,8 +68,35 @@ async function runChecks(servers: readonly Address[], options: ProbeOptions): Pr
   if (first === undefined) return checks;
   const advertised = first.brokers
     .toSorted((a, b) => a.nodeId - b.nodeId)
-    .map(async (broker) => checkAdvertised(broker, await probe(broker, options), first));
-  return [...checks, ...(await Promise.all(advertised))];
+    .map(async (broker) => ({ broker, result: await probe(broker, options) }));
+  const brokers = await Promise.all(advertised);
+  return [
+    ...checks,
+    ...brokers.map(({ broker, result }) => checkAdvertised(broker, result, first)),
+    ...(await checkOtherPorts(brokers, options)),
+  ];
+}
+
+/** Tries, without credentials, the ports that the brokers' configs leave unprotected. */
+async function checkOtherPorts(
+  brokers: readonly { readonly broker: AdvertisedBroker; readonly result: ProbeResult }[],
+  { security, timeoutMs }: ProbeOptions,
+): Promise<Check[]> {
+  const isSecured = security.tls !== undefined || security.sasl !== undefined;
+  const ports = brokers.flatMap(({ broker, result }) =>
+    result.kind === "broker" && result.nodeId === broker.nodeId
+      ? unprotectedPortsOf(broker, result.configs, isSecured)
+      : [],
+  );
+  const distinct = new Map<string, UnprotectedPort>();
+  for (const port of ports) {
+    const isKnown = typeof distinct.get(addressText(port))?.nodeId === "number";
+    if (!isKnown) distinct.set(addressText(port), port);
+  }
+  const checks = [...distinct.values()].map(async (port) =>
+    checkUnprotectedPort(port, await probe(port, { security: {}, timeoutMs }), isSecured),
+  );
+  return (await Promise.all(checks)).filter((check) => check !== null);
 }
 
 function reportText(checks: readonly Check[]): string {

@@ -3,7 +3,7 @@ import type { Address, AdvertisedBroker, ProbeFailure, ProbeResult } from "./pro
 
 /** The result of checking one address. */
 export interface Check {
-  /** The broker that advertises the address, or null for a bootstrap address. */
+  /** The node that advertises or owns the address, or null for a bootstrap address. */
   readonly broker: number | null;
   readonly address: string;
   readonly status: "ok" | "warning" | "failed";
@@ -101,7 +101,10 @@ export function checkAdvertised(
     return check("warning", "Works only for clients on this machine", loopbackRemedy);
   }
   if (result.nodeId !== null) return check("ok", `Reaches broker ${nodeId}`);
-  return check("ok", "Reaches a broker of this cluster, which does not reveal its id");
+  return check(
+    "ok",
+    "Reaches a broker of this cluster, which does not reveal its id or its other ports",
+  );
 }
 
 /** Formats an address as `host:port`, with an IPv6 address in brackets. */
@@ -154,6 +157,7 @@ function otherBrokerText(
   return `broker ${reached.nodeId} instead of broker ${expected.nodeId}`;
 }
 
-function isLoopback(host: string): boolean {
+/** Whether a host name or address means the machine on which it is used. */
+export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d+){3}|::1)$/i.test(host);
 }

@@ -34,6 +34,8 @@ export interface ReachedBroker {
   readonly nodeId: number | null;
   readonly clusterId: string | null;
   readonly brokers: readonly AdvertisedBroker[];
+  /** The configs that name the broker's ports. Empty if the broker does not reveal them. */
+  readonly configs: ReadonlyMap<string, string>;
 }
 
 /** The first step that failed. `cause` is the error of the operating system, TLS or SASL. */
@@ -52,6 +54,15 @@ const MAX_FRAME_BYTES = 16 * 1024 * 1024;
 /** The last version before the flexible ones. Brokers since Kafka 2.3 support it. */
 const PREFERRED_METADATA_VERSION = 8;
 const BROKER_RESOURCE_TYPE = 4;
+const PORT_KEYS = [
+  "listeners",
+  "listener.security.protocol.map",
+  "controller.listener.names",
+  "controller.quorum.voters",
+  "controller.quorum.bootstrap.servers",
+  "holdfast.peer.listener",
+  "holdfast.admin.address",
+];
 const CLIENT_ID = "holdfast-doctor";
 
 /** Resolves the address, connects to it, and requests the cluster's metadata and the broker's id. */
@@ -176,12 +187,15 @@ async function describeBroker(
   const resources = brokers.map(({ nodeId }) => ({
     resourceType: BROKER_RESOURCE_TYPE,
     resourceName: String(nodeId),
-    configurationKeys: ["node.id"],
+    configurationKeys: ["node.id", ...PORT_KEYS],
   }));
-  const configs = await connection.request(APIS.describeConfigs, 1, { resources });
-  const [own, ...others] = configs?.results.filter(({ errorCode }) => errorCode === 0) ?? [];
-  const nodeId = own === undefined || others.length > 0 ? null : Number(own.resourceName);
-  return { kind: "broker", nodeId, clusterId, brokers };
+  const response = await connection.request(APIS.describeConfigs, 1, { resources });
+  const [own, ...others] = response?.results.filter(({ errorCode }) => errorCode === 0) ?? [];
+  if (own === undefined || others.length > 0) {
+    return { kind: "broker", nodeId: null, clusterId, brokers, configs: new Map() };
+  }
+  const configs = new Map(own.configs.map(({ name, value }) => [name, value ?? ""]));
+  return { kind: "broker", nodeId: Number(own.resourceName), clusterId, brokers, configs };
 }
 
 /** Finds out what a server speaks that did not respond to ApiVersions. */

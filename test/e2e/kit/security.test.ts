@@ -7,6 +7,8 @@ import { connect } from "node:tls";
 import { inspect } from "node:util";
 import kafkajs, { type KafkaConfig } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import type { Check } from "../../../src/cli/doctor/diagnosis.ts";
+import { propertiesText } from "../../../src/cluster/api/client-config.ts";
 import { TcpClient } from "../../../src/cluster/tcp-client.ts";
 import {
   type Acl,
@@ -266,6 +268,31 @@ test.each(["scram-sha-512", "oauthbearer"] as const)(
     await api.until("topics", {}, ({ items }) => items[0]?.name === "orders");
   },
 );
+
+test("doctor reports every peer port, and the files with credentials are private", async () => {
+  const dataDir = join(folder, "peer-ports");
+  await using cluster = await start({
+    dataDir,
+    nodes: [{ roles: ["controller"] }, { roles: ["broker"] }],
+    security: { sasl: "scram-sha-512" },
+  });
+  const path = join(folder, "peer-ports.properties");
+  writeFileSync(path, propertiesText(cluster.clientConfig("java")));
+  const target = `${cluster.bootstrapServers} --command-config ${path}`;
+  const { stdout } = await holdfast(`doctor --json --bootstrap-server ${target}`);
+  const { checks } = JSON.parse(stdout) as { checks: Check[] };
+  const warnings = checks.filter(({ status }) => status === "warning");
+  expect(warnings.map(({ address }) => address).sort()).toEqual(
+    cluster.nodes.map(({ controllerAddress }) => controllerAddress).sort(),
+  );
+
+  await cluster.close();
+  const readable = readdirSync(dataDir, { recursive: true, encoding: "utf8" }).filter((name) => {
+    const stats = statSync(join(dataDir, name));
+    return name.includes("/") && stats.isFile() && (stats.mode & 0o077) !== 0;
+  });
+  expect(readable).toEqual([]);
+});
 
 test("holdfast run hands its command the credentials, and keeps them out of the report", async () => {
   writeFileSync(

@@ -5,6 +5,10 @@ import { createServer as createTlsServer } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { checkAdvertised, checkBootstrap } from "../../../src/cli/doctor/diagnosis.ts";
 import { type Address, probe, type ProbeResult } from "../../../src/cli/doctor/probe.ts";
+import {
+  checkUnprotectedPort,
+  unprotectedPortsOf,
+} from "../../../src/cli/doctor/unprotected-ports.ts";
 
 const PLAINTEXT = { security: {}, timeoutMs: 60_000 };
 
@@ -68,6 +72,7 @@ describe("diagnosis", () => {
   const reached = (nodeId: number | null, clusterId = "A"): ProbeResult => ({
     ...{ kind: "broker", nodeId, clusterId },
     brokers: [{ nodeId: 1, host: "one", port: 9092 }],
+    configs: new Map(),
   });
   const refused: ProbeResult = { kind: "unreachable", cause: "ECONNREFUSED" };
 
@@ -94,5 +99,64 @@ describe("diagnosis", () => {
       status: "failed",
       message: "Belongs to another cluster than kafka.example:9092",
     });
+  });
+});
+
+describe("unprotected ports", () => {
+  const BROKER_ONLY = {
+    listeners: "SECURE://:9092",
+    "listener.security.protocol.map": "SECURE:SASL_SSL,OLD:PLAINTEXT,CONTROLLER:PLAINTEXT",
+    "controller.listener.names": "CONTROLLER",
+    "controller.quorum.voters": "1@one:9093",
+    "holdfast.peer.listener": ":10092",
+    "holdfast.admin.address": "127.0.0.1:9644",
+  };
+  const MUTUAL_TLS = {
+    "listener.security.protocol.map": "SECURE:SSL,OLD:PLAINTEXT,CONTROLLER:SSL",
+  };
+  const MORE_PORTS = {
+    ...MUTUAL_TLS,
+    listeners: "SECURE://:9092,OLD://0.0.0.0:9094",
+    "holdfast.admin.address": "[fd00::4]:9644",
+  };
+
+  test.each<[string, object, boolean, string[]]>([
+    ["plaintext peer ports", {}, true, ["peer 4 four 10092", "peer 1 one 9093"]],
+    [
+      "the controllers of a dynamic quorum",
+      { "controller.quorum.voters": "", "controller.quorum.bootstrap.servers": "one:9093" },
+      false,
+      ["peer 4 four 10092", "peer null one 9093"],
+    ],
+    ["nothing with mutual TLS", MUTUAL_TLS, true, []],
+    [
+      "no port on another machine's loopback",
+      { "holdfast.peer.listener": "localhost:1" },
+      true,
+      ["peer 1 one 9093"],
+    ],
+    [
+      "the other ports of a secured broker",
+      MORE_PORTS,
+      true,
+      ["client 4 four 9094", "admin 4 fd00::4 9644"],
+    ],
+    ["only peer ports to a client without credentials", MORE_PORTS, false, []],
+  ])("lists %s", (_what, overrides, isSecured, expected) => {
+    const configs = new Map(Object.entries({ ...BROKER_ONLY, ...overrides }));
+    const ports = unprotectedPortsOf({ nodeId: 4, host: "four", port: 9092 }, configs, isSecured);
+    expect(
+      ports.map(({ kind, nodeId, host, port }) => `${kind} ${nodeId} ${host} ${port}`),
+    ).toEqual(expected);
+  });
+
+  test.each([
+    { kind: "controller", isLocal: false, isSecured: false, status: "warning" },
+    { kind: "controller", isLocal: true, isSecured: true, status: "warning" },
+    { kind: "controller", isLocal: true, isSecured: false, status: "ok" },
+    { kind: "silent", isLocal: false, isSecured: true, status: undefined },
+  ] as const)("rates a peer port: %j", ({ kind, isLocal, isSecured, status }) => {
+    const port = { kind: "peer", nodeId: 4, host: "four", port: 10092, isLocal } as const;
+    expect(checkUnprotectedPort(port, { kind }, isSecured)?.status).toBe(status);
   });
 });
