@@ -22,7 +22,12 @@ import type { LogSegments } from "../log/segments.ts";
 import { OffsetMap } from "./offset-map.ts";
 import type { ProducerSnapshotEntry } from "../format/producer-snapshot.ts";
 import type { Segment } from "../segment/segment.ts";
-import { type CleanedSegment, cleanGroup, buildOffsetMap } from "./segment-cleaner.ts";
+import {
+  type CleanedSegment,
+  cleanGroup,
+  buildOffsetMap,
+  type SourceSegment,
+} from "./segment-cleaner.ts";
 import { removeCleaned, swapSegments } from "../segment/swap.ts";
 import type { SegmentSummary } from "../log/types.ts";
 
@@ -182,8 +187,18 @@ export class LogCleaner {
     if (await this.#isOverdue(log, log.segments.active)) log.rollSegment();
     const { segments } = log;
     if (segments.list.length === 1) return null;
-    const plan = await this.#plan(log);
-    return (await this.#isDue(log, plan)) ? { log, segments, plan } : null;
+    for (;;) {
+      const plan = await this.#plan(log);
+      if (this.#throttle.isStopped || !(await this.#isDue(log, plan))) return null;
+      // Only the batches prove that a segment is older than min.compaction.lag.ms (rule
+      // `verify-before-delete`).
+      const { firstDirtyOffset, firstUncleanableOffset } = plan;
+      const isProven =
+        log.config.minCompactionLagMs === 0 ||
+        plan.segments.every((each) => each.isVerified || each.endOffset <= firstDirtyOffset);
+      if (isProven) return { log, segments, plan };
+      if (!(await log.verifySegments(firstDirtyOffset, firstUncleanableOffset))) return null;
+    }
   }
 
   async #plan(log: Log): Promise<CleaningPlan> {
@@ -227,13 +242,14 @@ export class LogCleaner {
     let rest: readonly Segment[] = segmentsOf(log, plan);
     const checkAborted = (): void => this.#checkAborted(log, segments, rest);
     checkAborted();
-    const dependencies = { ...this.#dependencies, throttle: this.#throttle, checkAborted };
+    const epochAt = (offset: number): number => log.leaderEpochAt(offset);
+    const dependencies = { ...this.#dependencies, throttle: this.#throttle, checkAborted, epochAt };
     const map = new OffsetMap({
       keyCount: firstUncleanableOffset - firstDirtyOffset,
       maxBytes: this.#options.dedupeBufferBytes,
     });
     const mappedOffset = await buildOffsetMap(dependencies, directory, {
-      segments: plan.segments,
+      segments: sourcesOf(log, rest),
       startOffset: firstDirtyOffset,
       map,
       transactions: await transactionsOf(log, firstDirtyOffset, firstUncleanableOffset),
@@ -244,7 +260,7 @@ export class LogCleaner {
     const sizes = { before: 0, after: 0 };
     for (const group of await this.#group(log, plan, touched)) {
       const cleaned = await cleanGroup(dependencies, directory, {
-        baseOffsets: group.map(({ baseOffset }) => baseOffset),
+        segments: sourcesOf(log, group),
         rules,
         transactions,
         indexIntervalBytes: log.config.indexIntervalBytes,
@@ -392,6 +408,7 @@ async function cleanableSegments(log: Log): Promise<readonly SegmentSummary[]> {
     endOffset: list[index + 1]?.baseOffset ?? log.logEndOffset,
     sizeBytes,
     maxTimestampMs: -1,
+    isVerified: false,
     isActive: state !== "inactive",
   }));
 }
@@ -417,6 +434,18 @@ async function locateCorruption({ log, plan }: DirtyLog): Promise<void> {
 function segmentsOf(log: Log, plan: CleaningPlan): readonly Segment[] {
   const bases = new Set(plan.segments.map(({ baseOffset }) => baseOffset));
   return log.segments.list.filter(({ baseOffset }) => bases.has(baseOffset));
+}
+
+/** Returns the current extents of segments. A repair may have changed them since the plan was made. */
+function sourcesOf(log: Log, segments: readonly Segment[]): SourceSegment[] {
+  const { list } = log.segments;
+  const endOffsets = new Map(list.map((each, index) => [each, list[index + 1]?.baseOffset]));
+  return segments.map((segment) => {
+    const endOffset = endOffsets.get(segment);
+    if (endOffset === undefined)
+      throw new CleaningAbortedError("a segment was removed during cleaning");
+    return { baseOffset: segment.baseOffset, endOffset, sizeBytes: segment.sizeBytes };
+  });
 }
 
 async function transactionsOf(

@@ -8,7 +8,6 @@ import {
   batchLastOffset,
   batchMagic,
   batchSizeBytes,
-  isBatchCrcValid,
   isControl,
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
@@ -17,11 +16,16 @@ import { CleaningAbortedError, type CleanerThrottle } from "./throttle.ts";
 import { compactBatch, type CompactionRules, trackTransactions, visitKeys } from "./compaction.ts";
 import { offsetFileName } from "../format/file-names.ts";
 import type { OffsetMap } from "./offset-map.ts";
+import type { SegmentSummary } from "../log/types.ts";
+import { findBatchCorruption } from "../segment/batch-scanner.ts";
 import { SegmentIndexes } from "../segment/indexes.ts";
 import { cleanedPath, removeCleanedAfterShortage } from "../segment/swap.ts";
 import { encodeTxnIndex } from "../format/txn-index.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
+
+/** A segment to read, with the extent that its file must have. */
+export type SourceSegment = Pick<SegmentSummary, "baseOffset" | "endOffset" | "sizeBytes">;
 
 export interface SegmentCleanerDependencies {
   readonly disk: Disk;
@@ -30,6 +34,8 @@ export interface SegmentCleanerDependencies {
   readonly throttle: CleanerThrottle;
   /** Throws CleaningAbortedError if the log has changed so that the round must stop. */
   readonly checkAborted: () => void;
+  /** Returns the leader epoch of the batch that starts at `baseOffset`, or -1 if it is unknown. */
+  readonly epochAt: (baseOffset: number) => number;
 }
 
 /**
@@ -41,7 +47,7 @@ export async function buildOffsetMap(
   dependencies: SegmentCleanerDependencies,
   directory: string,
   options: {
-    readonly segments: readonly { readonly baseOffset: number; readonly endOffset: number }[];
+    readonly segments: readonly SourceSegment[];
     readonly startOffset: number;
     readonly map: OffsetMap;
     readonly transactions: CleanedTransactions;
@@ -49,10 +55,11 @@ export async function buildOffsetMap(
 ): Promise<number> {
   const { startOffset, map, transactions } = options;
   let mappedOffset = startOffset;
-  for (const { baseOffset, endOffset } of options.segments) {
+  for (const segment of options.segments) {
+    const { endOffset } = segment;
     if (endOffset <= startOffset) continue;
     const reached = { isFull: false };
-    await visitBatches(dependencies, directory, baseOffset, async (bytes, at) => {
+    await visitBatches(dependencies, directory, segment, async (bytes, at) => {
       const isAborted = await trackTransactions(bytes, at, transactions, dependencies.offload);
       if (batchLastOffset(bytes, at) < startOffset) return "continue";
       if (!isAborted && !isControl(bytes, at)) {
@@ -98,8 +105,8 @@ export async function cleanGroup(
   dependencies: SegmentCleanerDependencies,
   directory: string,
   options: {
-    /** Base offsets of the segments to compact, ascending. */
-    readonly baseOffsets: readonly number[];
+    /** The segments to compact, ascending. */
+    readonly segments: readonly SourceSegment[];
     readonly rules: CompactionRules;
     readonly transactions: CleanedTransactions;
     readonly indexIntervalBytes: number;
@@ -107,7 +114,7 @@ export async function cleanGroup(
 ): Promise<CleanedSegment> {
   const { disk, offload } = dependencies;
   const { rules, transactions, indexIntervalBytes } = options;
-  const baseOffset = must(options.baseOffsets[0], "a group must have a segment");
+  const { baseOffset } = must(options.segments[0], "a group must have a segment");
   const file = await disk.open(cleanedPath(directory, baseOffset, ".log"), {
     create: true,
     truncate: true,
@@ -116,13 +123,14 @@ export async function cleanGroup(
     const target = new CleanedFile(dependencies, file, baseOffset, indexIntervalBytes);
     let oldSizeBytes = 0;
     let purgedEndOffset = 0;
-    let isUnchanged = options.baseOffsets.length === 1;
-    for (const [index, sourceBase] of options.baseOffsets.entries()) {
-      const isLastSegment = index === options.baseOffsets.length - 1;
-      oldSizeBytes += await visitBatches(
+    let isUnchanged = options.segments.length === 1;
+    for (const [index, source] of options.segments.entries()) {
+      const isLastSegment = index === options.segments.length - 1;
+      oldSizeBytes += source.sizeBytes;
+      await visitBatches(
         dependencies,
         directory,
-        sourceBase,
+        source,
         async (bytes, at, isLast) => {
           const remaining = await compactBatch(bytes, at, {
             rules,
@@ -247,22 +255,24 @@ type AsyncBatchVisitor = (
 ) => Promise<"continue" | "stop">;
 
 /**
- * Visits each batch of an inactive segment after verifying its CRC. A rewritten batch gets a new
- * CRC, which must never mask corruption (invariant `batch-checksum-valid`). `afterChunk` is called
- * before the read buffer is reused. Returns the size of the segment.
+ * Visits each batch of an inactive segment after validating it. A rewritten batch gets a new CRC,
+ * which must never mask corruption (invariant `batch-checksum-valid`). The CRC does not cover the
+ * base offset, by which a key's latest value is chosen, so the offsets must also be in order (rule
+ * `verify-before-delete`). `afterChunk` is called before the read buffer is reused.
  */
 async function visitBatches(
   dependencies: SegmentCleanerDependencies,
   directory: string,
-  baseOffset: number,
+  { baseOffset, endOffset, sizeBytes: endPosition }: SourceSegment,
   visit: AsyncBatchVisitor,
   afterChunk: () => Promise<void> = () => Promise.resolve(),
-): Promise<number> {
-  const { disk, throttle } = dependencies;
+): Promise<void> {
+  const { disk, throttle, epochAt } = dependencies;
+  const checks = { minOffset: baseOffset, endOffset, epochAt, checksCrc: true };
+  const before = { nextOffset: baseOffset, leaderEpoch: -1 };
   const path = `${directory}/${offsetFileName(baseOffset, ".log")}`;
   const file = await openSource(disk, path);
   try {
-    const endPosition = await file.size();
     let position = 0;
     let chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, endPosition));
     while (position < endPosition) {
@@ -274,15 +284,16 @@ async function visitBatches(
       let at = 0;
       for (; isBatchWhole(bytes, at); at += batchSizeBytes(bytes, at)) {
         await throttle.maybeYield();
-        if (!isBatchCrcValid(bytes, at)) throw corruptBatchError(path, position + at);
+        if (findBatchCorruption(bytes, at, before, checks) !== null)
+          throw corruptBatchError(path, position + at);
+        before.nextOffset = batchLastOffset(bytes, at) + 1;
         const isLast = position + at + batchSizeBytes(bytes, at) === endPosition;
-        if ((await visit(bytes, at, isLast)) === "stop") return endPosition;
+        if ((await visit(bytes, at, isLast)) === "stop") return;
       }
       await afterChunk();
       if (at === 0) chunk = Buffer.allocUnsafe(largerChunk(bytes, endPosition, position, path));
       position += at;
     }
-    return endPosition;
   } finally {
     await file.close();
   }

@@ -265,6 +265,14 @@ export class Log {
     return await this.#reads.segmentSummaries();
   }
 
+  /**
+   * Checks the CRCs of the next 64 MiB of unverified, inactive segments in the offset range. Returns
+   * false if there were none (rule `verify-before-delete`). Throws the same errors as `read`.
+   */
+  async verifySegments(startOffset: number, endOffset: number): Promise<boolean> {
+    return await this.#reads.verifySegments(startOffset, endOffset);
+  }
+
   /** Returns the current producer state as snapshot entries. */
   producerEntries(): readonly ProducerSnapshotEntry[] {
     return this.#state.producers.snapshot();

@@ -1,3 +1,4 @@
+import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import { DiskError, isNotFound } from "../../base/disk.ts";
 import { maxInt64, toWideInt64 } from "../../base/int64.ts";
@@ -8,16 +9,19 @@ import type { LogReadResult } from "../segment/batch-reader.ts";
 import {
   findFirstAtOrAfter,
   findMaxTimestamp,
+  type SearchDependencies,
   type SearchRange,
   type TimestampedOffset,
 } from "../segment/timestamp-search.ts";
 import type { LogSegments } from "./segments.ts";
 import { readSegment } from "../segment/reader.ts";
-import type { Segment, SegmentContext } from "../segment/segment.ts";
+import type { Segment, SegmentContext, SegmentLimits } from "../segment/segment.ts";
 import type { LogTail } from "../segment/tail-cache.ts";
 import type { AbortedTransaction } from "../format/txn-index.ts";
 
 const NO_BYTES = Buffer.alloc(0);
+/** Bytes that one verification step reads. A truncation or shutdown has to wait for that step. */
+const VERIFICATION_STEP_BYTES = 64 * 1024 * 1024;
 
 /** The view of a Log that reads need. Its values change, so each read fetches them again. */
 export interface ReadableLog {
@@ -97,14 +101,14 @@ export class LogReads {
     offload: Offload,
   ): Promise<TimestampedOffset | null> {
     const target = maxInt64(toWideInt64(timestampMs), -1);
-    const dependencies = { clock: this.#clock, offload };
+    const dependencies = this.#searchDependencies(offload);
     return await this.#runRead(() =>
       findFirstAtOrAfter(dependencies, this.#log.segments.list, target, this.#range(endOffset)),
     );
   }
 
   async findMaxTimestamp(endOffset: number, offload: Offload): Promise<TimestampedOffset | null> {
-    const dependencies = { clock: this.#clock, offload };
+    const dependencies = this.#searchDependencies(offload);
     return await this.#runRead(() =>
       findMaxTimestamp(dependencies, this.#log.segments.list, this.#range(endOffset)),
     );
@@ -139,35 +143,68 @@ export class LogReads {
 
   async segmentSummaries(): Promise<readonly SegmentSummary[]> {
     return await this.#runRead(async () => {
-      const { list } = this.#log.segments;
-      const summaries: SegmentSummary[] = [];
-      for (const segment of list) {
-        const maxTimestampMs = await segment.maxTimestampMs();
-        const next = list[list.indexOf(segment) + 1];
-        const { baseOffset, sizeBytes, state } = segment;
-        const endOffset = next?.baseOffset ?? this.#log.logEndOffset;
-        summaries.push({
-          baseOffset,
-          endOffset,
-          sizeBytes,
-          maxTimestampMs,
-          isActive: state !== "inactive",
-        });
+      for (;;) {
+        const { list } = this.#log.segments;
+        const summaries: SegmentSummary[] = [];
+        for (const index of list.keys()) summaries.push(await this.#summarize(list, index));
+        // After a roll, the last summary would span offsets that its timestamp does not cover.
+        if (list === this.#log.segments.list) return summaries;
       }
-      return summaries;
     });
+  }
+
+  async verifySegments(startOffset: number, endOffset: number): Promise<boolean> {
+    return await this.#runRead(async () => {
+      const segments = this.#log.segments.from(startOffset);
+      let restBytes = VERIFICATION_STEP_BYTES;
+      let hasAdvanced = false;
+      for (const [index, segment] of segments.entries()) {
+        const next = segments[index + 1];
+        if (next === undefined || next.baseOffset > endOffset || restBytes <= 0) break;
+        if (segment.isVerified || segment.state !== "inactive") continue;
+        restBytes -= await segment.verify(this.#limitsOf(segment, segments), restBytes);
+        hasAdvanced = true;
+      }
+      return hasAdvanced;
+    });
+  }
+
+  async #summarize(list: readonly Segment[], index: number): Promise<SegmentSummary> {
+    const segment = must(list[index], "the segment index must be in range");
+    await segment.loadMaxTimestamp();
+    while (segment.hasUnlocatedCorruption)
+      await segment.verify(this.#limitsOf(segment, list), VERIFICATION_STEP_BYTES);
+    const { logStartOffset } = this.#log;
+    const isCorrupt = segment.corruptRanges.all.some((range) => range.endOffset > logStartOffset);
+    return {
+      baseOffset: segment.baseOffset,
+      endOffset: list[index + 1]?.baseOffset ?? this.#log.logEndOffset,
+      isActive: segment.state !== "inactive",
+      sizeBytes: segment.validBytes,
+      maxTimestampMs: isCorrupt ? Infinity : segment.maxTimestampMs,
+      isVerified: isCorrupt || segment.isVerified,
+    };
   }
 
   #segmentContext(): SegmentContext {
     const { list } = this.#log.segments;
-    const neighborOf = (segment: Segment, step: number): Segment | undefined =>
-      list[list.indexOf(segment) + step];
     return {
-      previousOf: (segment) => neighborOf(segment, -1),
-      limitsOf: (segment) => ({
-        endOffset: neighborOf(segment, 1)?.baseOffset ?? this.#log.logEndOffset,
-        epochAt: (offset) => this.#log.leaderEpochAt(offset),
-      }),
+      previousOf: (segment) => list[list.indexOf(segment) - 1],
+      limitsOf: (segment) => this.#limitsOf(segment, list),
+    };
+  }
+
+  #searchDependencies(offload: Offload): SearchDependencies {
+    const limitsOf = (segment: Segment): SegmentLimits =>
+      this.#limitsOf(segment, this.#log.segments.list);
+    return { clock: this.#clock, offload, limitsOf };
+  }
+
+  #limitsOf({ baseOffset }: Segment, list: readonly Segment[]): Required<SegmentLimits> {
+    const next = list.find((each) => each.baseOffset > baseOffset);
+    return {
+      endOffset: next?.baseOffset ?? this.#log.logEndOffset,
+      epochAt: (offset) => this.#log.leaderEpochAt(offset),
     };
   }
 

@@ -186,8 +186,14 @@ export interface SegmentSummary {
   readonly baseOffset: number;
   /** The next segment's base offset, or the log end offset for the last segment. */
   readonly endOffset: number;
+  /** Size of the segment, without the bytes that are known to be corrupt. */
   readonly sizeBytes: number;
-  /** The max timestamp in the segment, or -1 if no batch has one. */
+  /**
+   * The max timestamp in the segment, or -1 if no batch has one. Infinity if the segment has corrupt
+   * batches, which could have any timestamp.
+   */
   readonly maxTimestampMs: number;
+  /** Whether `maxTimestampMs` cannot be too low. If false, it comes from the time index. */
+  readonly isVerified: boolean;
   readonly isActive: boolean;
 }

@@ -586,7 +586,10 @@ export class LogManager {
     });
     const retention = new Retention(this.#dependencies.clock);
     const retain = (): Promise<void> =>
-      retention.apply(retainedLogs(this.#directories, this.#retentionLimitOf));
+      retention.apply(
+        retainedLogs(this.#directories, this.#retentionLimitOf),
+        () => this.#background.isClosed,
+      );
     this.#background.every(retentionCheckIntervalMs, retain, initialTaskDelayMs);
     this.#cleaner?.start();
     for (const directory of this.#directories) this.#startDirectory(directory);

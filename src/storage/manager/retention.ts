@@ -35,7 +35,8 @@ type RetentionConfig = Pick<LogConfig, "cleanupPolicy" | "retentionBytes" | "ret
  *
  * If a segment's max timestamp is missing or in the future, its age is the time for which it has
  * been observed unchanged. Kafka instead keeps such a segment until the future timestamp has
- * expired.
+ * expired. A corrupt or unverified segment is never taken to be older than that, because the
+ * followers delete whatever their leader deletes (rule `verify-before-delete`).
  */
 export function findDeletableSegments(
   segments: readonly SegmentSummary[],
@@ -70,16 +71,17 @@ function deletionReason(
   if (excessBytes >= segment.sizeBytes) {
     return `the log exceeds retention.bytes=${config.retentionBytes}`;
   }
-  const { maxTimestampMs } = segment;
+  const { maxTimestampMs, isVerified } = segment;
+  const { retentionMs } = config;
   const hasUsableTimestamp = maxTimestampMs >= 0 && maxTimestampMs <= context.nowMs;
-  const ageMs = hasUsableTimestamp
-    ? context.nowMs - maxTimestampMs
-    : context.unchangedForMs(segment);
-  if (ageMs <= config.retentionMs) return null;
-  const age = hasUsableTimestamp
-    ? `its newest record is ${ageMs} ms old`
-    : `it was written at least ${Math.floor(ageMs)} ms ago (its max timestamp ${maxTimestampMs} is missing or in the future)`;
-  return `${age}, retention.ms=${config.retentionMs}`;
+  if (hasUsableTimestamp) {
+    const ageMs = context.nowMs - maxTimestampMs;
+    if (ageMs <= retentionMs) return null;
+    if (isVerified) return `its newest record is ${ageMs} ms old, retention.ms=${retentionMs}`;
+  }
+  const unchangedMs = context.unchangedForMs(segment);
+  if (unchangedMs <= retentionMs) return null;
+  return `it was written at least ${Math.floor(unchangedMs)} ms ago (its max timestamp is unknown or in the future), retention.ms=${retentionMs}`;
 }
 
 /**
@@ -98,8 +100,8 @@ export interface RetainedLog {
 }
 
 /**
- * Yields the open logs that have not failed. Each high watermark is looked up lazily, when its log
- * is reached.
+ * Yields the open logs that have not failed. Each high watermark is looked up on every use, because a
+ * replica's role may change while retention runs.
  */
 export function* retainedLogs(
   directories: readonly LogDirectory[],
@@ -109,7 +111,12 @@ export function* retainedLogs(
     for (const [key, log] of logs) {
       const partition = partitions.get(key);
       if (log.failure !== null || partition === undefined) continue;
-      yield { log, highWatermark: highWatermarkOf(log, partition) };
+      yield {
+        log,
+        get highWatermark() {
+          return highWatermarkOf(log, partition);
+        },
+      };
     }
   }
 }
@@ -131,38 +138,51 @@ export class Retention {
   }
 
   /**
-   * Deletes the expired segments of each log in turn. Skips logs that fail or are closed meanwhile.
+   * Deletes the expired segments of each log. Logs with segments to verify first take one step each
+   * per round, so that a large backlog does not delay the others. Skips logs that fail or are closed
+   * meanwhile, and returns early once `isStopped`.
    */
-  async apply(logs: Iterable<RetainedLog>): Promise<void> {
+  async apply(logs: Iterable<RetainedLog>, isStopped = (): boolean => false): Promise<void> {
     const slices = new BatchTimeSlice(this.#clock);
-    for (const each of logs) {
-      if (slices.isOver()) await slices.next();
-      try {
-        await this.#applyTo(each);
-      } catch (error) {
-        // The log and its directory have already reported the failure.
-        if (!(error instanceof KafkaError)) throw error;
+    for (let round = [...logs]; round.length > 0;) {
+      const unfinished: RetainedLog[] = [];
+      for (const each of round) {
+        if (slices.isOver()) await slices.next();
+        if (isStopped()) return;
+        try {
+          if (await this.#applyTo(each)) unfinished.push(each);
+        } catch (error) {
+          // The log and its directory have already reported the failure.
+          if (!(error instanceof KafkaError)) throw error;
+        }
       }
+      round = unfinished;
     }
   }
 
-  async #applyTo({ log, highWatermark }: RetainedLog): Promise<void> {
+  /** Returns true if it has verified segments, which the next call may then delete. */
+  async #applyTo(retained: RetainedLog): Promise<boolean> {
+    const { log } = retained;
     // Old segments are rarely read, so nothing else may notice that one is gone.
     await log.markRemovedSegments();
     const segments = await log.segmentSummaries();
     const observations = this.#observe(log, segments);
     const nowMs = this.#clock.nowMs();
-    const deletable = findDeletableSegments(segments, log.config, {
+    const context: RetentionContext = {
       nowMs: this.#clock.wallMs(),
       logStartOffset: log.logStartOffset,
-      highWatermark,
+      highWatermark: retained.highWatermark,
       unchangedForMs: ({ baseOffset }) => nowMs - (observations.get(baseOffset)?.sinceMs ?? nowMs),
-    });
-    if (deletable === null) return;
+    };
+    const byIndexes = segments.map((segment) => ({ ...segment, isVerified: true }));
+    const candidates = findDeletableSegments(byIndexes, log.config, context);
+    if (candidates === null) return false;
+    const deletable = findDeletableSegments(segments, log.config, context);
     // A rolled segment can be deleted only once it is durable. If it is not yet, the next check
     // deletes it.
-    if (deletable.includesActive && log.rollSegment()) await log.flush();
-    await log.removeSegmentsBelow(deletable.endOffset, deletable.reason);
+    if (candidates.includesActive && log.rollSegment()) await log.flush();
+    if (deletable !== null) await log.removeSegmentsBelow(deletable.endOffset, deletable.reason);
+    return await log.verifySegments(deletable?.endOffset ?? 0, candidates.endOffset);
   }
 
   #observe(log: Log, segments: readonly SegmentSummary[]): ReadonlyMap<number, SegmentObservation> {

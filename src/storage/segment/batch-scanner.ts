@@ -63,6 +63,9 @@ export interface ScanOptions {
   readonly readsAhead?: boolean;
 }
 
+/** The constraints that each batch must satisfy on its own. */
+type BatchChecks = Omit<ScanOptions, "startPosition" | "endPosition">;
+
 /** The point at which a scan stopped, and the reason. */
 export interface ScanResult {
   /** File position just after the last valid batch visited. */
@@ -175,11 +178,11 @@ async function scan(
 }
 
 /** Returns what is wrong with a batch that is fully in `bytes`, or null if it is valid. */
-function findBatchCorruption(
+export function findBatchCorruption(
   bytes: Buffer,
   at: number,
-  before: Readonly<ScanCursor>,
-  options: ScanOptions,
+  before: Readonly<Omit<ScanCursor, "position">>,
+  options: BatchChecks,
 ): string | null {
   if (batchMagic(bytes, at) !== MAGIC_V2) return "batch magic is not 2";
   if (batchLastOffsetDelta(bytes, at) < 0) return "batch has a negative last offset delta";
@@ -195,8 +198,8 @@ function findBatchCorruption(
 function findEpochCorruption(
   leaderEpoch: number,
   baseOffset: number,
-  before: Readonly<ScanCursor>,
-  { epochAt }: ScanOptions,
+  before: Readonly<Pick<ScanCursor, "leaderEpoch">>,
+  { epochAt }: BatchChecks,
 ): string | null {
   if (leaderEpoch < before.leaderEpoch) return "batch leader epoch is lower than the previous one";
   const knownEpoch = epochAt?.(baseOffset) ?? -1;
@@ -204,7 +207,7 @@ function findEpochCorruption(
   return isWrong ? "batch leader epoch does not match the leader epoch cache" : null;
 }
 
-function isOutOfBounds(baseOffset: number, lastOffset: number, options: ScanOptions): boolean {
+function isOutOfBounds(baseOffset: number, lastOffset: number, options: BatchChecks): boolean {
   const { minOffset, endOffset = Infinity, boundaryOffset = Infinity } = options;
   return (
     lastOffset - minOffset > MAX_RELATIVE_OFFSET ||

@@ -9,7 +9,12 @@ import {
   batchSizeBytes,
 } from "../../protocol/records/batch.ts";
 import { readSmallFile } from "../format/atomic-file.ts";
-import { scanBatches, type ScanOptions, type AwaitableBatchVisitor } from "./batch-scanner.ts";
+import {
+  MAX_RELATIVE_OFFSET,
+  scanBatches,
+  type ScanOptions,
+  type AwaitableBatchVisitor,
+} from "./batch-scanner.ts";
 import { CorruptFileError } from "../format/checkpoint.ts";
 import { OffsetIndex } from "../format/offset-index.ts";
 import { type TolerantScanResult, scanSkippingCorruption } from "./resync.ts";
@@ -192,26 +197,31 @@ export async function loadIndexes(
 }
 
 /**
- * Loads the indexes of an inactive segment. If that fails, rebuilds them from the batches and
- * writes them to disk. Throws DiskError.
+ * Loads the indexes of an inactive segment. If that fails, rebuilds them from the valid batches,
+ * skipping any others, and writes them to disk. Throws DiskError.
  */
 export async function loadOrScanIndexes(
   { logger, ...dependencies }: IndexDependencies & { readonly logger: Logger },
   paths: IndexPaths,
   segment: IndexedSegment,
-): Promise<SegmentIndexes> {
+): Promise<{ readonly indexes: SegmentIndexes; readonly hasSkippedBytes: boolean }> {
   const stored = await loadIndexes(dependencies, paths, segment);
-  if (stored !== null) return stored;
+  if (stored !== null) return { indexes: stored, hasSkippedBytes: false };
   logger.warn(
     { segment: dependencies.file.path },
     "Segment indexes are missing or corrupt; rebuilding them",
   );
   const { logBytes: endPosition, ...options } = segment;
-  const scanOptions = { ...options, endPosition, checksCrc: false };
-  const { indexes } = await scanIndexes(dependencies, scanOptions);
+  const { indexes, scan } = await scanIndexes(dependencies, {
+    ...options,
+    endPosition,
+    endOffset: segment.baseOffset + MAX_RELATIVE_OFFSET + 1,
+    checksCrc: true,
+    durableOffset: Infinity,
+  });
   indexes.appendMaxTimestamp();
   await indexes.store(dependencies.disk, paths, true, false);
-  return indexes;
+  return { indexes, hasSkippedBytes: scan.corruptRanges.length > 0 };
 }
 
 /**

@@ -7,7 +7,7 @@ import { writeSynced } from "../format/atomic-file.ts";
 import { offsetFileName, type SegmentSuffix } from "../format/file-names.ts";
 import { openUnlessMissing } from "../format/log-files.ts";
 import type { RecoveryReport } from "./recovery-report.ts";
-import { CorruptRanges } from "./corruption.ts";
+import { type CorruptRange, CorruptRanges } from "./corruption.ts";
 import { MAX_RELATIVE_OFFSET } from "./batch-scanner.ts";
 import type { SegmentCache, Unloadable } from "./cache.ts";
 import {
@@ -18,6 +18,7 @@ import {
 } from "./transactions.ts";
 import { type IndexPaths, loadOrScanIndexes, scanIndexes, SegmentIndexes } from "./indexes.ts";
 import { type AbortedTransaction, TxnIndex } from "../format/txn-index.ts";
+import { SegmentVerification } from "./verification.ts";
 
 const MAX_READ_HINTS = 16;
 /**
@@ -137,8 +138,10 @@ export class Segment implements Unloadable {
   #whenUnused: (() => void)[] = [];
   /** Set while the segment is frozen. New users wait for `opened`. */
   #gate: { readonly opened: Promise<void>; readonly open: () => void } | null = null;
-  /** Cached max timestamp. Set only for an inactive segment, which no longer changes. */
-  #maxTimestampMs: number | null = null;
+  /** The max timestamp that the time index had when it was first loaded. */
+  #indexedTimestampMs: number | null = null;
+  #verification: SegmentVerification;
+  #hasUnlocatedCorruption = false;
 
   private constructor(
     dependencies: SegmentDependencies,
@@ -155,6 +158,7 @@ export class Segment implements Unloadable {
     this.#indexes = state === "active" ? SegmentIndexes.empty(options.baseOffset) : null;
     this.#txns = state === "active" ? new TxnIndex() : null;
     this.#isTxnIndexVerified = state === "active";
+    this.#verification = new SegmentVerification(options.baseOffset, state === "active");
   }
 
   /**
@@ -182,6 +186,7 @@ export class Segment implements Unloadable {
     },
   ): Segment {
     const segment = new Segment(dependencies, options, "active");
+    segment.#verification = new SegmentVerification(options.baseOffset, found.sizeBytes === 0);
     segment.#file = found.file;
     segment.#indexes = found.indexes;
     segment.#txns = found.txns;
@@ -269,6 +274,7 @@ export class Segment implements Unloadable {
   add(batch: Buffer): void {
     assert(this.#state === "active", "batches can be added only to the active segment");
     this.#activeIndexes().addBatch(batch, 0, this.#sizeBytes, this.indexIntervalBytes);
+    this.#verification.add(batch, 0);
     this.#sizeBytes += batchSizeBytes(batch);
   }
 
@@ -423,7 +429,7 @@ export class Segment implements Unloadable {
    * Rebuilds the indexes from the batches and records any corruption found. Called when an index
    * entry does not match the file. Throws DiskError.
    */
-  rebuildIndexes(limits: SegmentLimits = {}): Promise<void> {
+  rebuildIndexes(limits: SegmentLimits): Promise<void> {
     this.#rebuilding ??= this.#rebuild(limits).finally(() => {
       this.#rebuilding = null;
     });
@@ -483,18 +489,66 @@ export class Segment implements Unloadable {
     }
   }
 
+  /** Whether this process has appended or scanned every batch of the segment. */
+  get isVerified(): boolean {
+    return this.#verification.isComplete;
+  }
+
+  /** Whether an index rebuild has skipped invalid bytes, whose offsets `verify` has yet to record. */
+  get hasUnlocatedCorruption(): boolean {
+    return this.#hasUnlocatedCorruption && !this.isVerified;
+  }
+
+  /** `sizeBytes` without the bytes that are known to hold no valid batch. */
+  get validBytes(): number {
+    const invalidBytes = this.corruptRanges.all.reduce(
+      (sum, { position, endPosition }) => sum + endPosition - position,
+      this.#verification.trailingBytes,
+    );
+    return Math.max(0, this.#sizeBytes - invalidBytes);
+  }
+
   /**
-   * Returns the max timestamp of the segment's batches, or -1 if none has one. Throws DiskError.
+   * The max timestamp of the segment's batches, or -1 if none has one. It may be too low unless the
+   * segment is verified and has no corrupt range. Call `loadMaxTimestamp` first.
    */
-  async maxTimestampMs(): Promise<number> {
-    if (this.#maxTimestampMs !== null) return this.#maxTimestampMs;
-    // The file may not exist yet, but the indexes are in memory.
-    if (this.#state !== "inactive") return this.#activeIndexes().maxTimestamp.timestampMs;
-    const maxTimestampMs = await this.use(({ indexes }) =>
+  get maxTimestampMs(): number {
+    const seenMs = this.#verification.maxTimestampMs;
+    return this.isVerified ? seenMs : Math.max(seenMs, this.#indexedTimestampMs ?? -1);
+  }
+
+  /** Reads the max timestamp from the time index, unless that is unnecessary. Throws DiskError. */
+  async loadMaxTimestamp(): Promise<void> {
+    if (this.isVerified) return;
+    this.#indexedTimestampMs ??= await this.use(({ indexes }) =>
       Promise.resolve(indexes.maxTimestamp.timestampMs),
     );
-    this.#maxTimestampMs = maxTimestampMs;
-    return maxTimestampMs;
+  }
+
+  /**
+   * Continues the scan that verifies an inactive segment, and records any corruption found. Returns
+   * the number of bytes covered. Throws DiskError.
+   */
+  async verify(limits: Required<SegmentLimits>, maxBytes: number): Promise<number> {
+    assert(this.#state === "inactive", "only an inactive segment can be verified");
+    const { clock, logger } = this.#dependencies;
+    const segment = this.path(".log");
+    const onCorrupt = (range: CorruptRange): void => {
+      logger.error(
+        { segment, ...range },
+        "Segment has corrupt batches, which will be fetched from another replica",
+      );
+      this.corruptRanges.add(range);
+    };
+    return await this.use(async ({ file }) => {
+      const step = { endPosition: this.#sizeBytes, maxBytes, ...limits };
+      try {
+        return await this.#verification.step({ file, clock }, step, onCorrupt);
+      } catch (error) {
+        logger.warn({ segment, error }, "Failed to read the segment to verify its age; will retry");
+        throw error;
+      }
+    });
   }
 
   /**
@@ -611,16 +665,18 @@ export class Segment implements Unloadable {
     const { disk, clock, logger } = this.#dependencies;
     const file = await disk.open(this.path(".log"));
     try {
-      const sizeBytes = await file.size();
-      const indexes = await loadOrScanIndexes({ disk, file, clock, logger }, this.indexPaths, {
+      // The size is read only once. A file that has shrunk since must not pass for a complete one.
+      const sizeBytes = this.#sizeBytes > 0 ? this.#sizeBytes : await file.size();
+      const loaded = await loadOrScanIndexes({ disk, file, clock, logger }, this.indexPaths, {
         baseOffset: this.baseOffset,
         logBytes: sizeBytes,
         intervalBytes: this.indexIntervalBytes,
       });
       this.#sizeBytes = this.#writtenBytes = this.#flushedBytes = sizeBytes;
       this.#file = file;
-      this.#indexes = indexes;
-      return { file, indexes };
+      this.#indexes = loaded.indexes;
+      this.#hasUnlocatedCorruption ||= loaded.hasSkippedBytes;
+      return { file, indexes: loaded.indexes };
     } catch (error) {
       await file.close();
       throw error;

@@ -1,7 +1,8 @@
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import { type Disk, DiskError, isNotFound, isResourceExhausted } from "../../base/disk.ts";
-import { scanBatches } from "./batch-scanner.ts";
+import { batchNextOffset } from "../../protocol/records/batch.ts";
+import { scanSkippingCorruption } from "./resync.ts";
 import {
   offsetFileName,
   offsetOfFileName,
@@ -182,7 +183,10 @@ async function renameIfExists(disk: Disk, from: string, to: string): Promise<boo
   }
 }
 
-/** Returns the offset after the last batch of a `.log.swap` file. */
+/**
+ * Returns the offset after the last valid batch of a `.log.swap` file. The segments below it are
+ * deleted, so a corrupt header must not raise it (rule `verify-before-delete`).
+ */
 async function findEnd(
   { disk, clock }: { readonly disk: Disk; readonly clock: Clock },
   directory: string,
@@ -191,17 +195,22 @@ async function findEnd(
   const path = `${directory}/${offsetFileName(baseOffset, ".log")}${SWAP_SUFFIX}`;
   const file = await disk.open(path);
   try {
-    const scan = await scanBatches(
+    let endOffset = baseOffset;
+    await scanSkippingCorruption(
       { file, clock },
       {
         startPosition: 0,
         endPosition: await file.size(),
         minOffset: baseOffset,
-        checksCrc: false,
+        checksCrc: true,
+        durableOffset: Infinity,
       },
-      () => "continue",
+      (bytes, at) => {
+        endOffset = batchNextOffset(bytes, at);
+        return "continue";
+      },
     );
-    return scan.nextOffset;
+    return endOffset;
   } finally {
     await file.close();
   }

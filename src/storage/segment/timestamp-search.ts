@@ -14,7 +14,7 @@ import {
 import { decompressBatch, iterateBatchRecords } from "../../protocol/records/record.ts";
 import { type BatchVisitor, scanBatches, BatchTimeSlice } from "./batch-scanner.ts";
 import { isMissingRange } from "./corruption.ts";
-import type { Segment, SegmentView } from "./segment.ts";
+import type { Segment, SegmentLimits, SegmentView } from "./segment.ts";
 import type { TimestampOffset } from "../format/time-index.ts";
 
 /** Max decompressed size of a batch during a timestamp lookup. */
@@ -30,6 +30,8 @@ export interface TimestampedOffset {
 export interface SearchDependencies {
   readonly clock: Clock;
   readonly offload: Offload;
+  /** Bounds a corrupt range at the end of a segment, so that another replica can fill it. */
+  readonly limitsOf: (segment: Segment) => SegmentLimits;
 }
 
 /** The offsets that a timestamp lookup considers. */
@@ -59,7 +61,7 @@ export async function findFirstAtOrAfter(
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   for (const segment of segmentsIn(segments, range)) {
-    const found = await withRebuild(segment, (view) =>
+    const found = await withRebuild(dependencies, segment, (view) =>
       searchSegment(dependencies, segment, view, timestampMs, range),
     );
     throwIfMissing(segment, { ...range, endOffset: found?.offset ?? range.endOffset });
@@ -82,7 +84,7 @@ export async function findMaxTimestamp(
   // segments.
   for (const segment of segmentsIn(segments, range).reverse()) {
     const minMs: WideInt64 = best === null ? 0 : best.timestampMs;
-    const found: TimestampedOffset | null = await withRebuild(segment, (view) =>
+    const found: TimestampedOffset | null = await withRebuild(dependencies, segment, (view) =>
       searchMaxTimestamp(dependencies, segment, view, minMs, range),
     );
     if (found !== null) best = found;
@@ -111,6 +113,7 @@ function segmentsIn(segments: readonly Segment[], range: SearchRange): Segment[]
 }
 
 async function withRebuild<T>(
+  { limitsOf }: SearchDependencies,
   segment: Segment,
   search: (view: SegmentView) => Promise<T>,
 ): Promise<T> {
@@ -120,7 +123,7 @@ async function withRebuild<T>(
     if (!(error instanceof IndexMismatchError)) throw error;
   }
   segment.hints.clear();
-  await segment.rebuildIndexes();
+  await segment.rebuildIndexes(limitsOf(segment));
   try {
     return await segment.use(search);
   } catch (error) {

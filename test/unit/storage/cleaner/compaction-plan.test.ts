@@ -14,6 +14,7 @@ import type { SegmentSummary } from "../../../../src/storage/log/types.ts";
 function segments(count: number): SegmentSummary[] {
   return Array.from({ length: count }, (_, index) => ({
     baseOffset: 100 * index,
+    isVerified: true,
     endOffset: 100 * index + 100,
     sizeBytes: 1000,
     maxTimestampMs: 10 * index,

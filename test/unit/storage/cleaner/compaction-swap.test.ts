@@ -102,8 +102,18 @@ async function fill(world: SimWorld): Promise<void> {
 
 async function compact(disk: Disk, clock: ProcessClock): Promise<readonly string[]> {
   const throttle = new CleanerThrottle(clock, { maxBytesPerSecond: Infinity });
-  const dependencies = { disk, clock, offload, throttle, checkAborted: () => undefined };
-  const segments = BASES.map((baseOffset) => ({ baseOffset, endOffset: baseOffset + 20 }));
+  const dependencies = {
+    disk,
+    clock,
+    offload,
+    throttle,
+    checkAborted: () => undefined,
+    epochAt: () => -1,
+  };
+  const segments = BASES.map((baseOffset) => {
+    const sizeBytes = Buffer.concat(sourceSegments().get(baseOffset)!).length;
+    return { baseOffset, endOffset: baseOffset + 20, sizeBytes };
+  });
   const map = new OffsetMap({ keyCount: 100, maxBytes: 100_000 });
   const transactions = (): CleanedTransactions => {
     const found = new CleanedTransactions();
@@ -121,7 +131,7 @@ async function compact(disk: Disk, clock: ProcessClock): Promise<readonly string
     isNeededByProducer: () => false,
   };
   await cleanGroup(dependencies, LOG, {
-    baseOffsets: BASES,
+    segments,
     rules,
     transactions: transactions(),
     indexIntervalBytes: INTERVAL_BYTES,

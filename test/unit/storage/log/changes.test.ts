@@ -421,13 +421,13 @@ describe("segments", () => {
       { baseOffset: 0, endOffset: 3, sizeBytes: 3 * SIZE, maxTimestampMs: 1_002, isActive: false },
       { baseOffset: 3, endOffset: 5, sizeBytes: 2 * SIZE, maxTimestampMs: 1_004, isActive: true },
     ];
-    expect(await log.segmentSummaries()).toEqual(expected);
+    expect(await log.segmentSummaries()).toMatchObject(expected);
     expect(log.sizeBytes).toBe(5 * SIZE);
     await log.close();
     const again = logWorld(world.disk.clone());
     const reopened = await again.open(SMALL, { isClean: true, recoveryPoint: 5 });
     expect(reopened.sizeBytes).toBe(5 * SIZE);
-    expect(await reopened.segmentSummaries()).toEqual(expected);
+    expect(await reopened.segmentSummaries()).toMatchObject(expected);
     const calls = again.disk.calls.length;
     await reopened.segmentSummaries();
     expect(again.disk.calls.length).toBe(calls);

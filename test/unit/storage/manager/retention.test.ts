@@ -33,6 +33,7 @@ function segments(...agesMs: number[]): SegmentSummary[] {
     endOffset: index * 10 + 10,
     sizeBytes: 100,
     maxTimestampMs: NOW_MS - ageMs,
+    isVerified: true,
     isActive: index === agesMs.length - 1,
   }));
 }
