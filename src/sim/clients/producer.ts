@@ -46,6 +46,8 @@ export interface ProducerOptions {
   readonly keyCount?: number;
   /** Whether batch headers claim a max timestamp that is too low, as kafka-go's can. Default: false. */
   readonly understatesMaxTimestamp?: boolean;
+  /** Most batches get a timestamp that is up to this much in the past. Default: 0. */
+  readonly maxBackdateMs?: number;
   /** The producer finishes after it has created this many records. Default: no limit. */
   readonly maxRecords?: number;
   /** No new batch is created while this many are unfinished. Default: no limit. */
@@ -198,6 +200,7 @@ export class SimProducer {
       variesRecords: false,
       keyCount: 0,
       understatesMaxTimestamp: false,
+      maxBackdateMs: 0,
       maxRecords: Infinity,
       maxPendingBatches: Infinity,
       retries: "until-timeout",
@@ -309,6 +312,13 @@ export class SimProducer {
       isInDoubt: false,
       isSettled: false,
     });
+  }
+
+  #nextTimestampMs(): number {
+    const { random, clock } = this.#world;
+    const { maxBackdateMs } = this.#options;
+    if (maxBackdateMs === 0 || randomBelow(random, 8) === 0) return clock.wallMs;
+    return clock.wallMs - maxBackdateMs + randomBelow(random, maxBackdateMs / 4);
   }
 
   #makeRecord(fillerBytes: number): NewRecord {
@@ -442,7 +452,7 @@ export class SimProducer {
     const baseSequence = queue.nextSequence;
     queue.nextSequence += records.length;
     batch.number = queue.encodedCount;
-    batch.timestampMs = this.#world.clock.wallMs;
+    batch.timestampMs = this.#nextTimestampMs();
     queue.encodedCount += 1;
     const { producerId } = this.#producer;
     const { producerEpoch } = queue;

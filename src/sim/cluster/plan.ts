@@ -20,6 +20,8 @@ export interface PlannedTopic extends ClientTopic {
   readonly replicas?: readonly number[];
   /** Whether retention or compaction removes records. Such a topic has clients of its own. */
   readonly hasCleanup?: boolean;
+  /** How far into the past those clients may date a batch. Default: 0. */
+  readonly maxBackdateMs?: number;
 }
 
 /** The cluster that a run simulates. Workloads spread DEFAULT_PLAN and override what they need. */

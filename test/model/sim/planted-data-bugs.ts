@@ -128,6 +128,17 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
     to: "const isFollower = false;",
   },
   {
+    name: "verify-before-delete: retention trusts the time index of a corrupt segment",
+    file: "storage/log/reads.ts",
+    from: "    await segment.loadMaxTimestamp();\n",
+    to:
+      "    await segment.loadMaxTimestamp();\n" +
+      "    const { baseOffset, sizeBytes, maxTimestampMs, state } = segment;\n" +
+      "    const { endOffset } = this.#limitsOf(segment, list);\n" +
+      '    const isActive = state !== "inactive";\n' +
+      "    return { baseOffset, endOffset, sizeBytes, maxTimestampMs, isActive, isVerified: true };\n",
+  },
+  {
     name: "best-log-election: a log that cannot be opened is awaited",
     file: "replica/manager.ts",
     from: "return [hosted.log === null ? offlineLogEnd(log) : logEndOf(log, hosted)];",

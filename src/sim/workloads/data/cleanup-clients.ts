@@ -34,6 +34,7 @@ export async function runCleanupClients(
       compression: "lz4",
       keyCount: 40,
       understatesMaxTimestamp: true,
+      maxBackdateMs: topic.maxBackdateMs ?? 0,
     },
   );
   const consumerWorld: ConsumerWorld = {

@@ -9,6 +9,7 @@ import { drawFaultMix } from "../../cluster/swarm.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import { Triggers } from "../../cluster/triggers.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
+import { corruptSegmentsFault } from "./corrupt-segments.ts";
 import { dataFaults } from "./faults.ts";
 import { lostFileFaults } from "./lost-files.ts";
 import type { DataPlan } from "./plan.ts";
@@ -79,7 +80,13 @@ export class DataCluster {
       ...drawFaultMix(Object.keys(general), this.#random.fork("mix")),
       ...drawFaultMix(Object.keys(lostFiles), this.#random.fork("lost files")),
     ];
-    return { faults: { ...general, ...lostFiles }, mix };
+    const faults = { ...general, ...lostFiles };
+    const { corruptedTopic: topic } = this.#plan;
+    if (topic === undefined) return { faults, mix };
+    const name = "corrupt segments";
+    const corrupt = corruptSegmentsFault({ topic, partitionIndex: 0 }, checks, admin);
+    const share = Array.from({ length: Math.ceil(mix.length / 3) }, () => name);
+    return { faults: { ...faults, [name]: corrupt }, mix: [...mix, ...share] };
   }
 
   /** Starts a producer, which gets its metadata only from `broker` if that is given. */

@@ -32,7 +32,7 @@ export async function checkFinalLogs(world: ClusterWorld, checks: ReplicaChecks)
     const highWatermark = Math.min(...replicas.map(({ replica }) => replica.highWatermark));
     let first: { readonly id: number; readonly bytes: Buffer } | null = null;
     for (const { id, replica } of replicas) {
-      const { offset, endOffset, bytes } = await readBelow(replica, highWatermark);
+      const { offset, endOffset, bytes } = await readBelow(world, replica, highWatermark);
       if (first === null || cleanup.hasRetention || cleanup.policy.compacts) {
         first = { id, bytes };
         const records = decodeRecords(bytes);
@@ -56,8 +56,15 @@ function replicasOf(world: ClusterWorld, partition: PartitionRef) {
   });
 }
 
-/** Reads a log from its start, and starts over if retention overtakes the read. */
-async function readBelow(replica: Replica, endOffset: number): Promise<LogContent> {
+/**
+ * Reads a log from its start. Starts over if retention overtakes the read, or once the corruption
+ * that the read has found is repaired.
+ */
+async function readBelow(
+  world: ClusterWorld,
+  replica: Replica,
+  endOffset: number,
+): Promise<LogContent> {
   const { log } = replica;
   const { logStartOffset } = log;
   const parts: Buffer[] = [];
@@ -70,8 +77,13 @@ async function readBelow(replica: Replica, endOffset: number): Promise<LogConten
       offset = nextOffset;
     }
   } catch (error) {
-    if (!(error instanceof KafkaError) || log.logStartOffset === logStartOffset) throw error;
-    return await readBelow(replica, endOffset);
+    if (!(error instanceof KafkaError)) throw error;
+    const isSound = (): boolean => log.corruptRanges.length === 0;
+    const mayRetry = isSound()
+      ? log.logStartOffset > logStartOffset
+      : await until(world, isSound, "the corruption that the final read found to be repaired");
+    if (!mayRetry) throw error;
+    return await readBelow(world, replica, endOffset);
   }
   return { offset: logStartOffset, endOffset, bytes: Buffer.concat(parts) };
 }

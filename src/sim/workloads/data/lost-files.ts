@@ -95,12 +95,14 @@ export function lostFileFaults(losses: LossChecks): Readonly<Record<string, Faul
 }
 
 /** Stops a broker, cleanly or not, calls `lose`, and starts the broker again. */
-async function whileDown(
+export async function whileDown(
   schedule: FaultSchedule,
   lose: (node: ClusterNode) => void,
+  chosen?: ClusterNode,
 ): Promise<void> {
   const { world } = schedule;
-  const node = schedule.below(2) === 0 ? schedule.anyNode() : await makeLastInSync(schedule);
+  const node =
+    chosen ?? (schedule.below(2) === 0 ? schedule.anyNode() : await makeLastInSync(schedule));
   world.result.logEvent(`  node ${node.id}`);
   if (schedule.below(2) === 0) await Promise.race([node.stop(), world.sleep(MAX_SHUTDOWN_MS)]);
   else node.kill();
@@ -243,7 +245,7 @@ function segments(
 }
 
 /** Finds a replica's files. Returns null unless they are in exactly one log directory. */
-function storedLog(
+export function storedLog(
   world: ClusterWorld,
   node: ClusterNode,
   partition: PartitionRef,
@@ -263,7 +265,11 @@ function storedLog(
   return { directory, names, baseOffsets };
 }
 
-function recoveryPointOf(node: ClusterNode, log: StoredLog, partition: PartitionRef): number {
+export function recoveryPointOf(
+  node: ClusterNode,
+  log: StoredLog,
+  partition: PartitionRef,
+): number {
   const bytes = node.disk.durable.contentOf(`${parentDirectory(log.directory)}/${RECOVERY_POINTS}`);
   const entry = (bytes === null ? [] : decodeOffsetCheckpoint(bytes)).find(
     ({ topic, partitionIndex }) =>

@@ -13,6 +13,8 @@ export interface DataPlan extends ClusterPlan {
   readonly hasRecreatedTopic: boolean;
   /** Whether the faults include the loss of files on stopped brokers. */
   readonly losesFiles: boolean;
+  /** The topic whose old segments get corrupted on one broker. Default: none. */
+  readonly corruptedTopic?: string | undefined;
 }
 
 /** Draws a random plan. Callers that need a specific case spread the result and override fields. */

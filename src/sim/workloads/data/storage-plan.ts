@@ -16,24 +16,42 @@ const CLEANUP_CONFIGS: readonly Readonly<Record<string, string>>[] = [
   { ...COMPACTED, "cleanup.policy": "compact,delete", "retention.ms": "25000" },
 ];
 
+/** A topic whose segments hold a few young batches among many that expire much sooner. */
+const MIXED_AGES = {
+  maxBackdateMs: 20_000,
+  config: { "retention.ms": "30000", "segment.ms": "23000" },
+};
+
 /**
  * Varies how a plan's records are stored. Independently, and each in about half of the runs, the
- * last topic gets retention or compaction, and brokers lose files.
+ * last topic gets retention or compaction, and brokers lose files. If no files are lost, one broker's
+ * segments of that topic get corrupted instead, and mostly hold records of mixed age.
  */
 export function withStorageVariations(plan: DataPlan, random: Random): DataPlan {
   const hasCleanup = randomBelow(random, 2) === 0;
   const losesFiles = randomBelow(random, 2) === 0;
   const minIsr = { "min.insync.replicas": randomBelow(random, 3) === 0 ? "1" : "2" };
   const cleanup = { "delete.retention.ms": "86400000", ...pick(random, CLEANUP_CONFIGS) };
+  const isCorrupted = hasCleanup && !losesFiles;
+  const hasMixedAges = isCorrupted && randomBelow(random, 4) > 0;
   const vary = (topic: PlannedTopic): PlannedTopic => {
     const config = { ...topic.config, ...(losesFiles && SMALL_SEGMENTS) };
     if (topic !== plan.topics.at(-1)) return { ...topic, config };
     if (!hasCleanup) return { ...topic, config: { ...config, ...minIsr } };
-    return { ...topic, hasCleanup, config: { ...minIsr, ...SMALL_SEGMENTS, ...cleanup } };
+    const { maxBackdateMs, config: limits } = hasMixedAges
+      ? MIXED_AGES
+      : { maxBackdateMs: 0, config: cleanup };
+    return {
+      ...topic,
+      hasCleanup,
+      maxBackdateMs,
+      config: { ...minIsr, ...SMALL_SEGMENTS, ...limits },
+    };
   };
   return {
     ...plan,
     losesFiles,
+    corruptedTopic: isCorrupted ? plan.topics.at(-1)?.name : undefined,
     topics: plan.topics.map(vary),
     config: { ...plan.config, ...storageConfig({ hasCleanup }) },
   };
