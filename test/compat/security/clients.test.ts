@@ -48,7 +48,6 @@ describe.each(modes)("%s", (_mode, security, feature) => {
     cluster = await startCluster({
       security,
       topics: Object.fromEntries(clients.map(({ name }) => [name, {}])),
-      config: { "connections.max.reauth.ms": 3_000 },
       timeoutMs: START_TIMEOUT_MS,
     });
   });
@@ -94,6 +93,17 @@ describe.each(modes)("%s", (_mode, security, feature) => {
 
   if (security.sasl === undefined) return;
   test("each client re-authenticates its open connections (KIP-368)", async () => {
+    // Sessions are short only in this test, which closes no connection. If a connection closes just
+    // as librdkafka 2.16's re-authentication timer fires, the client starts a SASL handshake without
+    // a socket ("DOWN -> REAUTH" in its debug log) and does not reconnect to that broker. It does
+    // the same with Apache Kafka 4.3, with or without sparse connections.
+    await cluster.node(1).restart({
+      config: { "connections.max.reauth.ms": 3_000 },
+      timeoutMs: START_TIMEOUT_MS,
+    });
+    await cluster.waitUntilHealthy({ timeoutMs: START_TIMEOUT_MS });
+    for (const { name } of clients) await cluster.moveLeader(name, 0, { to: 1 });
+
     // One client at a time, because the metric does not tell them apart.
     for (const client of clients) {
       const before = await reauthenticationCount();

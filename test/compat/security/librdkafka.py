@@ -21,9 +21,7 @@ class Driver:
                 raise KafkaException(errors[0])
 
     def open(self, config):
-        # With sparse connections, a librdkafka 2.16 producer that has only a retry queued sometimes learns of
-        # the new leader but does not connect to it for minutes.
-        config = {**json.loads(config), "reconnect.backoff.max.ms": 200, "enable.sparse.connections": False}
+        config = {**json.loads(config), "reconnect.backoff.max.ms": 200}
         self.values = []
         self.producer = Producer({**config, "enable.idempotence": True})
         self.consumer = Consumer({**config, "group.id": NAME, "auto.offset.reset": "earliest"})
