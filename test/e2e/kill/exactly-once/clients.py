@@ -117,7 +117,11 @@ class Processor:
         self.group_metadata = consumer.consumer_group_metadata()
 
     def new_producer(self):
-        producer = Producer({**COMMON, "transactional.id": f"librdkafka-{self.abandoned_count}",
+        # After all brokers were down, librdkafka 2.16 bootstraps again but keeps the discarded broker in its cache of
+        # group coordinators. send_offsets_to_transaction() then sends no TxnOffsetCommit, and ignores its timeout,
+        # until some connection opens or closes. It does the same with Apache Kafka 4.3.
+        producer = Producer({**COMMON, "metadata.recovery.strategy": "none",
+                             "transactional.id": f"librdkafka-{self.abandoned_count}",
                              "transaction.timeout.ms": self.transaction_timeout_ms, "linger.ms": 0})
         producer.init_transactions(CALL_TIMEOUT_SECONDS)
         # Otherwise the first send waits up to a second for the topic's metadata.
