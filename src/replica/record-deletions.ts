@@ -41,9 +41,7 @@ export class RecordDeletions {
   ): Promise<DeletionOutcome> {
     const { logStarts, deadlines, logger } = this.#dependencies;
     const startOffset = newLogStartOffset(partition, offset);
-    const advanced = logStarts.advance(partition.log, startOffset);
-    partition.notifyFollowers();
-    await advanced;
+    await logStarts.advance(partition.log, startOffset);
     const { topic, partitionIndex } = partition;
     logger.info(
       { topic, partitionIndex, startOffset },

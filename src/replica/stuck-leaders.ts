@@ -152,8 +152,8 @@ export class StuckLeaders {
     if (log === null) return this.#isOfflineStuck(partition);
     const { failure, safeEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
-    const lacksMetadata = this.#lacksMetadata();
-    if (failure === null && !this.#mayBeStalled(log) && !lacksMetadata) {
+    const cannotAck = log.isDiskFull || this.#lacksMetadata();
+    if (failure === null && !this.#mayBeStalled(log) && !cannotAck) {
       this.#stalls.delete(log);
       return false;
     }
@@ -163,7 +163,7 @@ export class StuckLeaders {
     // Other disk failures are reported in broker heartbeats instead, so that the controller treats
     // unsynced data as lost (rule `fsync-failure-is-final`).
     return failure === null
-      ? lacksMetadata || stall.checkCount > MAX_STALLED_CHECKS
+      ? cannotAck || stall.checkCount > MAX_STALLED_CHECKS
       : isResourceExhausted(failure);
   }
 
@@ -258,7 +258,7 @@ function resignationReason(
 ): string {
   if (log === null) return "the log cannot be opened";
   if (hasLostRecords) return "a full disk lost records that followers may have";
-  if (hasMetadataLogFailed() || log.failure !== null) return "the disk is full";
+  if (hasMetadataLogFailed() || log.failure !== null || log.isDiskFull) return "the disk is full";
   return isMetadataStale()
     ? "the broker has fallen behind the metadata log"
     : "the disk has stalled";

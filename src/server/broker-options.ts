@@ -43,6 +43,11 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
       config["replica.high.watermark.checkpoint.interval.ms"].value,
     producerIdExpirationMs: () => config["producer.id.expiration.ms"],
     tailCacheBytes: config["holdfast.tail.cache.bytes"].value,
+    // An emulated page cache would keep the reserve in memory, where it reserves nothing.
+    reserveBytes:
+      config["holdfast.disk.page.cache"] === "os"
+        ? config["holdfast.log.dir.reserve.bytes"].value
+        : 0,
     retentionCheckIntervalMs: config["log.retention.check.interval.ms"].value,
     initialTaskDelayMs: config["log.initial.task.delay.ms"].value,
     ...(config["log.cleaner.enable"]

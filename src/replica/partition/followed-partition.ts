@@ -23,7 +23,7 @@ export interface FollowedPartitionDependencies {
   readonly logStarts: Pick<LogStarts, "advance" | "durableStartOf">;
   /** Called when the partition's log has failed and cannot accept records. */
   readonly onFailed: (partition: FollowedPartition) => void;
-  /** Called when the log has recovered or moved to another directory, so replication can resume. */
+  /** Called when the log has recovered, has disk space again or has moved, so replication can resume. */
   readonly onReady: (partition: FollowedPartition) => void;
 }
 
@@ -121,6 +121,10 @@ export class FollowedPartition implements FollowedLog {
     return this.#dependencies.logStarts.durableStartOf(this.#log);
   }
 
+  get isDiskFull(): boolean {
+    return this.#log.isDiskFull;
+  }
+
   get receivedOffset(): number {
     return this.#log.writtenEndOffset;
   }
@@ -131,10 +135,12 @@ export class FollowedPartition implements FollowedLog {
    * checkpoint covers them.
    *
    * A replica outside the ISR reports nothing as safe while it lacks segments, so that it cannot
-   * join before it is repaired (rule `local-loss-stays-local`).
+   * join before it is repaired (rule `local-loss-stays-local`). Nor does it while its disk is full,
+   * when it would only hold back the high watermark.
    */
   get safeOffset(): number {
-    if (!this.#isInSync && this.#log.corruptRanges.some(isMissingRange)) return 0;
+    if (!this.#isInSync && (this.isDiskFull || this.#log.corruptRanges.some(isMissingRange)))
+      return 0;
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
   }
 
@@ -153,8 +159,7 @@ export class FollowedPartition implements FollowedLog {
     const highWatermark = Math.min(frame.highWatermark, log.logEndOffset);
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark);
     this.reads.advance();
-    this.#followLogStart(frame.logStartOffset);
-    return "appended";
+    return this.#followLogStart(frame.logStartOffset);
   }
 
   async reconcile(reason: SessionEndReason): Promise<"now" | "later" | "never"> {
@@ -250,6 +255,9 @@ export class FollowedPartition implements FollowedLog {
         this.reads.onTruncated();
         this.#dependencies.onReady(this);
       },
+      onDiskSpace: () => {
+        if (!this.#isClosed && this.leaderId >= 0) this.#dependencies.onReady(this);
+      },
     });
   }
 
@@ -311,18 +319,21 @@ export class FollowedPartition implements FollowedLog {
 
   /**
    * Advances the log start offset to the leader's, but not beyond the high watermark (invariant
-   * `delete-only-committed`).
+   * `delete-only-committed`). Returns the result of `appendFrame`.
    */
-  #followLogStart(logStartOffset: number): void {
+  #followLogStart(logStartOffset: number): "appended" | Promise<void> {
+    // The leader has deleted records that this replica had no space for. The next session resets the log.
+    if (this.isDiskFull && logStartOffset > this.#log.logEndOffset) return Promise.resolve();
     const { logStarts } = this.#dependencies;
     const offset = Math.min(logStartOffset, this.#highWatermark);
-    if (offset <= logStarts.durableStartOf(this.#log)) return;
+    if (offset <= logStarts.durableStartOf(this.#log)) return "appended";
     logStarts.advance(this.#log, offset).then(
       () => this.#onProgress?.(),
       (error: unknown) => {
         if (!isStorage(error)) throw error;
       },
     );
+    return "appended";
   }
 
   /**

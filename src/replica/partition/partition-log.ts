@@ -17,6 +17,7 @@ export type PartitionLog = Pick<
   | "firstUnstableOffset"
   | "flush"
   | "flushedEndOffset"
+  | "isDiskFull"
   | "isFlushQueued"
   | "generation"
   | "hasSeenProducer"

@@ -271,8 +271,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * returns "duplicate" with its original offsets, and must wait for its ack like the original
    * (invariant `retry-returns-same-offset`).
    *
-   * Throws KafkaError and appends nothing on any error from `rejection`, the guard or Log.append, or with
-   * NOT_ENOUGH_REPLICAS (rules `strict-min-isr` and `first-batch-first`).
+   * Throws KafkaError and appends nothing on any error from `rejection`, the guard or Log.append, with
+   * KAFKA_STORAGE_ERROR if the disk is full, or with NOT_ENOUGH_REPLICAS (rules `strict-min-isr` and `first-batch-first`).
    */
   append(batch: Buffer, options: AppendOptions): LogAppendResult {
     this.#checkAppendable(options);
@@ -507,11 +507,6 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#advance();
   }
 
-  /** Notifies the replication sessions that the log start offset has advanced. */
-  notifyFollowers(): void {
-    this.#sessions.notifyAll();
-  }
-
   /**
    * Switches to the log in another directory and resumes serving in the same leader epoch. The old
    * log must have been closed cleanly. Called only by ReplicaManager.
@@ -594,7 +589,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
         this.#writtenBeforeFailure = this.log.writtenEndOffset;
         this.#end(new KafkaError("KAFKA_STORAGE_ERROR", undefined, { cause: error }));
       },
-      onLogStartAdvance: () => this.#notifyChange(),
+      onLogStartAdvance: () => {
+        this.#notifyChange();
+        this.#sessions.notifyAll();
+      },
       onRecovered: () => this.#resume(),
       purgeLimitOffset: () => this.#sessions.minCopiedOffset,
       onPurge: (endOffset) => this.#sessions.onPurge(endOffset),
@@ -641,7 +639,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   #checkAppendable({ requiredAcks }: AppendOptions): void {
-    const rejection = this.rejection(-1);
+    const rejection = this.rejection(-1) ?? (this.log.isDiskFull ? "KAFKA_STORAGE_ERROR" : null);
     if (rejection !== null || (requiredAcks === -1 && !hasEnoughInsyncReplicas(this.#isrSizes))) {
       // The rejected batch may be the one that an unknown producer's later batch is waiting for.
       this.#unknownProducers = null;

@@ -67,12 +67,15 @@ interface Followed {
   /** The records of the partial frames received since the last complete one, and their size. */
   parts: Buffer[];
   partsBytes: number;
+  /** Whether this session's records are discarded, because the disk was full when some arrived. */
+  isDiscarding: boolean;
   /** Number of frames that did not match the log since records were last appended. */
   mismatchCount: number;
   backoffMs: number;
   retry: Timer | null;
 }
 
+const NO_RECORDS = Buffer.alloc(0);
 const MIN_BACKOFF_MS = 200;
 const MAX_BACKOFF_MS = 1_000;
 /** Delay before retrying while the leader's address or this broker's epoch is unknown. */
@@ -156,6 +159,7 @@ export class LeaderStream {
       inFlight: new SizesByOffset(),
       parts: [],
       partsBytes: 0,
+      isDiscarding: false,
       mismatchCount: 0,
       backoffMs: 0,
       retry: null,
@@ -266,9 +270,10 @@ export class LeaderStream {
     for (const end of message.sessionEnds) this.#onSessionEnd(end);
   }
 
-  #onFrame(followed: Followed | undefined, frame: Frame): void {
+  #onFrame(followed: Followed | undefined, received: Frame): void {
+    this.#receivedBytes += received.records.length;
+    const frame = followed === undefined ? received : this.#discardIfFull(followed, received);
     const sizeBytes = frame.records.length;
-    this.#receivedBytes += sizeBytes;
     const outcome = followed?.log.appendFrame(frame);
     // Check again: if the append failed the log, its owner may have stopped or moved it during the
     // call.
@@ -283,6 +288,19 @@ export class LeaderStream {
     this.#consume(sizeBytes);
     if (outcome instanceof Promise) void this.#onMismatch(followed, outcome);
     else this.unfollow(followed.log);
+  }
+
+  /**
+   * Returns the frame without its records if the disk is or was full during this session. The session
+   * stays open, because only the leader's log start offset lets the follower delete segments. The leader
+   * soon stops sending records, since none are reported as received.
+   */
+  #discardIfFull(followed: Followed, frame: Frame): Frame {
+    if (frame.records.length === 0) return frame;
+    followed.isDiscarding ||= followed.log.isDiskFull;
+    if (!followed.isDiscarding) return frame;
+    this.#consume(frame.records.length);
+    return { ...frame, records: NO_RECORDS };
   }
 
   #onAppended(followed: Followed, { records, highWatermark }: Frame): void {
@@ -397,6 +415,7 @@ export class LeaderStream {
     this.#pausedLogs.forget(followed.log);
     followed.parts = [];
     followed.partsBytes = 0;
+    followed.isDiscarding = false;
     this.#consume(followed.inFlight.clear());
   }
 

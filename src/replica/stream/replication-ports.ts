@@ -95,6 +95,8 @@ export interface FollowedLog {
   /** End offset of the records written to the OS. See Progress for this and `safeOffset`. */
   readonly receivedOffset: number;
   readonly safeOffset: number;
+  /** Whether the log must be given no records. ReplicaManager calls `follow` again when that ends. */
+  readonly isDiskFull: boolean;
   /**
    * Appends a frame of the current session, synchronously. Returns one of:
    * - "appended": the frame was applied.

@@ -213,6 +213,12 @@ export const HOLDFAST_KEYS = {
     { min: 1048576 },
     "The maximum size of the emulated page cache. Applies if holdfast.disk.page.cache is file or process.",
   ),
+  "holdfast.log.dir.reserve.bytes": long(
+    16777216,
+    { min: 0 },
+    "The disk space that each log directory sets aside, so that retention and deletions work on a full disk. It takes at most " +
+      "1/16 of the file system. There is no reserve with 0, or with an emulated page cache.",
+  ),
   "holdfast.tail.cache.bytes": long(
     67108864,
     { min: 0 },

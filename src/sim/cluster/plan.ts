@@ -102,6 +102,8 @@ export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNode
     "node.id": String(node.nodeId),
     ...(isSingle ? { listeners: clientListener } : quorumConfig(plan, node, clientListener)),
     "log.dirs": [LOG_DIRECTORY, ...otherDirectories].join(","),
+    // The simulated disks keep their files in memory.
+    "holdfast.log.dir.reserve.bytes": "512",
     "log.segment.bytes": "1048576",
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",

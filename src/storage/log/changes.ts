@@ -294,7 +294,7 @@ export class LogChanges {
       for (const range of replacement.corruptRanges) fresh.corruptRanges.add(range);
       this.#log.invalidateCacheBelow(segments.endOffsetOf(last, state.logEndOffset));
       segments.replaceAll(segments.list.toSpliced(at, old.length, fresh));
-      this.#deleted.removeAfter(this.#log.config().fileDeleteDelayMs, deletedPaths);
+      this.#removeLater(deletedPaths);
     } finally {
       await Promise.all(old.map((segment) => segment.close()));
     }
@@ -373,10 +373,16 @@ export class LogChanges {
     try {
       const paths = await markDeleted(disk, directory, segment.baseOffset);
       state.segments.replaceAll(state.segments.list.filter((each) => each !== segment));
-      this.#deleted.removeAfter(this.#log.config().fileDeleteDelayMs, paths);
+      this.#removeLater(paths);
     } finally {
       await segment.close();
     }
+  }
+
+  /** Schedules the removal of `.deleted` files. No read uses them, so a full disk need not wait. */
+  #removeLater(paths: readonly string[]): void {
+    const isDiskFull = this.#log.options.isDiskFull?.() === true;
+    this.#deleted.removeAfter(isDiskFull ? 0 : this.#log.config().fileDeleteDelayMs, paths);
   }
 
   async #truncateFully(state: LogState, offset: number): Promise<void> {

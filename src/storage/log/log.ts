@@ -218,6 +218,14 @@ export class Log {
     return this.#state.failure;
   }
 
+  /**
+   * Whether the log directory is running on its reserve (decision 0032). The log can be read, truncated
+   * and deleted from, but its owner must append no records.
+   */
+  get isDiskFull(): boolean {
+    return this.#options.isDiskFull?.() === true;
+  }
+
   /** The known corrupt ranges that end above the log start offset, oldest first. */
   get corruptRanges(): readonly CorruptRange[] {
     const all = this.segments.list.flatMap(({ corruptRanges }) => corruptRanges.all);
@@ -545,8 +553,8 @@ export class Log {
 
   /**
    * Deletes the inactive segments that end at or below `offset`, advances the log start offset past
-   * them, and returns their number. The files are removed after file.delete.delay.ms. `reason` is
-   * for the log message. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * them, and returns their number. The files are removed after file.delete.delay.ms, or at once if
+   * the disk is full. `reason` is for the log message. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async removeSegmentsBelow(offset: number, reason: string): Promise<number> {
     this.ensureUsable();
@@ -606,6 +614,11 @@ export class Log {
   async recover(): Promise<void> {
     if (this.failure === null || this.#isClosed) return;
     if (await this.#changes().recover()) this.#listener?.onRecovered?.();
+  }
+
+  /** Notifies the listener that `isDiskFull` has become false. */
+  onDiskSpace(): void {
+    if (this.failure === null && !this.#isClosed) this.#listener?.onDiskSpace?.();
   }
 
   #changes(): LogChanges {

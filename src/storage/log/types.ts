@@ -32,6 +32,8 @@ export interface LogListener {
    * Called when the log is usable again after a full disk, or when corruption has been repaired.
    */
   onRecovered?(): void;
+  /** Called when `Log.isDiskFull` has become false. */
+  onDiskSpace?(): void;
   /** Returns the offset from which compaction should keep expired tombstones and markers. */
   purgeLimitOffset?(): number;
   /** Called before expired tombstones or markers below `endOffset` are removed from the log. */
@@ -164,6 +166,8 @@ export interface LogOptions {
    * must checkpoint that offset, or recovery would report them as missing.
    */
   readonly beforeDeletion?: () => Promise<void>;
+  /** Returns the value of `Log.isDiskFull`. Default: false. */
+  readonly isDiskFull?: () => boolean;
   /**
    * Called when new corruption is found, either by a read or by recovery (before the log is open).
    */

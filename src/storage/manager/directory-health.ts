@@ -3,6 +3,7 @@ import { type Disk, DiskError, isOutOfSpace, isResourceExhausted } from "../../b
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { spaceOf } from "./disk-reserve.ts";
 import type { LogDirectory } from "./log-directory.ts";
 
 /** Interval at which a full log directory is checked for free space. */
@@ -23,7 +24,7 @@ export interface DirectoryHealthDependencies {
   readonly disk: Pick<Disk, "statfs">;
   readonly logger: Logger;
   readonly timers: TimerQueue;
-  /** Returns all logs in the directory. */
+  /** Returns all logs in the directory, in the order in which they should recover. */
   readonly logsOf: (directory: LogDirectory) => Iterable<DirectoryLog>;
   /** Rewrites the directory's checkpoint files once space is available again. Throws DiskError. */
   readonly rewrite: (directory: LogDirectory) => Promise<void>;
@@ -34,6 +35,8 @@ export interface DirectoryHealthDependencies {
  * Tracks the health of log directories based on disk errors.
  * - A resource shortage (no space, too many open files) marks the directory as full. It is probed
  *   every second, and its logs recover once space is available. Writes that failed are not retried.
+ *   If the directory's reserve provides that space, the logs serve reads and deletions, but accept
+ *   records only once the reserve has been restored.
  * - Any other error takes the directory and all its logs offline until restart, because a failed
  *   fsync may have lost data (rule `fsync-failure-is-final`).
  */
@@ -104,7 +107,7 @@ export class DirectoryHealth {
   #becomeFull(directory: LogDirectory, error: DiskError): void {
     if (directory.shortage === null) {
       const [state, remedy] = isOutOfSpace(error)
-        ? ["is full", "Free up disk space"]
+        ? ["is full", "Lower the retention, delete topics or free up disk space,"]
         : ["has hit the open file limit", "Raise the limit"];
       this.#dependencies.logger.error(
         { directory: directory.path, error },
@@ -131,27 +134,36 @@ export class DirectoryHealth {
   }
 
   async #probe(directory: LogDirectory): Promise<void> {
-    const { disk, logger, logsOf, rewrite, onRecovered } = this.#dependencies;
-    const { shortage } = directory;
+    const { disk, logger, onRecovered } = this.#dependencies;
+    const { shortage, reserve } = directory;
+    const isReleased = await this.guard(directory, () => reserve.maybeRelease());
     // statfs does not show quotas or the open file limit. If one of those is the cause, the next
     // write fails again.
-    if (!(await hasFreeSpace(disk, directory.path))) return;
-    const isRecovered = await this.guard(directory, async () => {
-      for (const log of logsOf(directory)) {
-        if (this.#isClosed) return false;
-        if (log.failure !== null && isResourceExhausted(log.failure)) await log.recover();
-      }
-      await rewrite(directory);
-      return true;
-    });
+    if (isReleased !== true && !(await hasFreeSpace(disk, directory.path))) return;
+    const isRecovered = await this.guard(directory, () => this.#recoverLogs(directory));
+    if ((await this.guard(directory, () => reserve.maybeRestore())) === true) {
+      for (const log of directory.logs.values()) log.onDiskSpace();
+    }
+    if (isRecovered !== true || reserve.isInUse) return;
     // Another operation may have hit a shortage in the meantime.
-    if (isRecovered !== true || this.#isClosed || directory.shortage !== shortage) return;
+    if (this.#isClosed || directory.shortage !== shortage) return;
     directory.shortage = null;
     logger.warn(
       { directory: directory.path },
       "Log directory has free space again; resuming writes",
     );
     onRecovered();
+  }
+
+  /** Recovers the failed logs and the checkpoints. Returns false if it was closed first. */
+  async #recoverLogs(directory: LogDirectory): Promise<boolean> {
+    const { logsOf, rewrite } = this.#dependencies;
+    for (const log of logsOf(directory)) {
+      if (this.#isClosed) return false;
+      if (log.failure !== null && isResourceExhausted(log.failure)) await log.recover();
+    }
+    await rewrite(directory);
+    return true;
   }
 }
 
@@ -163,11 +175,7 @@ export function storageError({ path, failure, shortage }: LogDirectory): KafkaEr
 
 /** Whether the directory has enough free space to be worth a write attempt. */
 export async function hasFreeSpace(disk: Pick<Disk, "statfs">, path: string): Promise<boolean> {
-  try {
-    return (await disk.statfs(path)).usableBytes >= MIN_USABLE_BYTES;
-  } catch (error) {
-    // A failed statfs loses no data and proves nothing, so let the write decide.
-    if (!(error instanceof DiskError)) throw error;
-    return true;
-  }
+  const space = await spaceOf(disk, path);
+  // If the free space is unknown, let the write decide.
+  return space === null || space.usableBytes >= MIN_USABLE_BYTES;
 }

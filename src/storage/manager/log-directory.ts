@@ -9,6 +9,7 @@ import { CorruptFileError } from "../format/checkpoint.ts";
 import { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { asDirectoryError, DirectoryError } from "../format/directory-error.ts";
 import { removeDirectory, sizeOf, syncParents } from "./directory-files.ts";
+import { DiskReserve, RESERVE_FILE } from "./disk-reserve.ts";
 import { DirectorySync } from "../format/directory-sync.ts";
 import {
   isMarkedForDeletion,
@@ -57,6 +58,8 @@ export interface LogDirectoryDependencies {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly recordFlushTime?: (elapsedMs: number) => void;
+  /** Max size of the directory's reserve. 0 disables it. */
+  readonly reserveBytes: number;
 }
 
 /**
@@ -75,6 +78,7 @@ export class LogDirectory {
   readonly sync: DirectorySync;
   readonly checkpoints: DirectoryCheckpoints;
   readonly journal: Journal;
+  readonly reserve: DiskReserve;
   readonly flushSlots = new FlushSlots();
   /** The partitions stored here, keyed by partition directory name. */
   readonly partitions = new Map<string, StoredPartition>();
@@ -109,13 +113,14 @@ export class LogDirectory {
   private constructor(
     dependencies: LogDirectoryDependencies,
     path: string,
-    lock: DiskLock,
+    { lock, reserve }: { readonly lock: DiskLock; readonly reserve: DiskReserve },
     meta: MetaProperties | null,
   ) {
     this.#dependencies = dependencies;
     this.path = path;
     this.sync = new DirectorySync(dependencies.disk, path);
     this.#lock = lock;
+    this.reserve = reserve;
     this.#meta = meta;
     this.#wasEmpty = meta === null;
     this.checkpoints = new DirectoryCheckpoints(dependencies, this);
@@ -137,15 +142,19 @@ export class LogDirectory {
     isForMetadata: boolean,
   ): Promise<LogDirectory> {
     const { disk } = dependencies;
+    const random = dependencies.random.fork(`reserve of ${path}`);
+    const reserve = new DiskReserve({ disk, random }, path, dependencies.reserveBytes);
     let lock: DiskLock | null = null;
     try {
       await disk.mkdir(path);
+      // The lock is a file too, for which a full disk may have no space.
+      await reserve.releaseForStartup();
       lock = await disk.lock(path);
       const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
       const meta = bytes === null ? null : decodeMetaProperties(bytes);
       if (meta === null) await ensureNoPartitions(disk, path);
       else if (!isForMetadata) await ensureNoMetadataLog(disk, path);
-      return new LogDirectory(dependencies, path, lock, meta);
+      return new LogDirectory(dependencies, path, { lock, reserve }, meta);
     } catch (error) {
       await lock?.release();
       if (!(error instanceof CorruptFileError)) throw asDirectoryError(path, error);
@@ -218,8 +227,9 @@ export class LogDirectory {
   }
 
   /**
-   * Replays the journal, loads the partition list and the checkpoints, and durably deletes the clean
-   * shutdown marker (rule `restart-fencing`). Throws DiskError or DirectoryError.
+   * Replays the journal, sets the reserve aside, loads the partition list and the checkpoints, and
+   * durably deletes the clean shutdown marker (rule `restart-fencing`). Throws DiskError or
+   * DirectoryError.
    */
   async load(limiter: Limiter): Promise<void> {
     const { disk } = this.#dependencies;
@@ -234,6 +244,8 @@ export class LogDirectory {
     // before the fsync. A power loss must not leave logs without that file.
     await this.sync.sync();
     const names = await disk.list(this.path);
+    if (this.reserve.isEnabled) await this.reserve.maybeRestore();
+    else if (names.includes(RESERVE_FILE)) await removeFile(disk, this.reserve.path);
     this.#strayNames = names.filter(isStrayDirectoryName);
     const toRemove = names.filter(isMarkedForDeletion);
     for (const name of names) {

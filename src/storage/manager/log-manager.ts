@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import type { DiskError } from "../../base/disk.ts";
+import { DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
@@ -14,6 +14,7 @@ import {
 import { partitionDirectoryName } from "../format/file-names.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { Log, type LogConfig, type LogDependencies } from "../log/log.ts";
+import { Mailbox } from "../../base/mailbox.ts";
 import type { LogCleaner } from "../cleaner/log-cleaner.ts";
 import type { LogDirectory, StoredPartition } from "./log-directory.ts";
 import { type LogMove, LogMoves } from "./log-moves.ts";
@@ -60,6 +61,8 @@ const MAX_OPEN_SEGMENTS = 256;
 const OPEN_SEGMENTS_SHARE = 1 / 8;
 /** producer.id.expiration.check.interval.ms. */
 const PRODUCER_CHECK_INTERVAL_MS = 600_000;
+/** Interval of the retention checks in a full log directory, and of the retries of log removals. */
+const FULL_DISK_CHECK_INTERVAL_MS = 5_000;
 /**
  * Manages the broker's partition logs across all log directories: opening, placement, deletion,
  * checkpoints, retention and compaction.
@@ -126,12 +129,12 @@ export class LogManager {
     this.#directories = [...usable];
     this.#metadataDirectory = metadata;
     this.clusterId = clusterId;
-    const owner = { nodeId: options.nodeId, clusterId };
+    const opening = { ...dependencies, limiter, reserveBytes: options.reserveBytes ?? 0 };
     this.#unusable = new UnusableDirectories(
       {
         ...dependencies,
         background: this.#background,
-        open: (path) => openSkippedDirectory({ ...dependencies, limiter }, path, owner),
+        open: (path) => openSkippedDirectory(opening, path, { ...options, clusterId }),
         onOpened: (directory) => this.#onOpenedLate(directory),
       },
       unusable,
@@ -178,7 +181,8 @@ export class LogManager {
     options: LogManagerOptions,
   ): Promise<LogManager> {
     const limiter = new Limiter(MAX_CONCURRENT_LOGS);
-    const opened = await openDirectories({ ...dependencies, limiter }, options);
+    const { reserveBytes = 0 } = options;
+    const opened = await openDirectories({ ...dependencies, limiter, reserveBytes }, options);
     const manager = new LogManager(dependencies, options, opened, limiter);
     manager.#start();
     return manager;
@@ -525,6 +529,7 @@ export class LogManager {
         topicId: id.topicId,
         replicaRole: this.#roleOf(id),
         allowsUnflushedRecovery: true,
+        isDiskFull: () => directory.reserve.isInUse,
         beforeDeletion: async () => {
           // The deletion goes ahead even if the disk is too full for the checkpoint.
           await this.#health.guard(directory, () => directory.checkpoints.writeStartOffsets());
@@ -547,9 +552,10 @@ export class LogManager {
   }
 
   *#logsOf(directory: LogDirectory): IterableIterator<DirectoryLog> {
-    yield* directory.logs.values();
+    // The metadata log comes first, because the changes that free space arrive through it.
     const adopted = this.#adopted.get(directory);
     if (adopted !== undefined) yield adopted;
+    yield* directory.logs.values();
   }
 
   /**
@@ -575,8 +581,6 @@ export class LogManager {
       checkpointIntervalMs = 60_000,
       highWatermarkCheckpointIntervalMs = 5_000,
       producerIdExpirationMs = () => 86_400_000,
-      retentionCheckIntervalMs = 300_000,
-      initialTaskDelayMs = 30_000,
     } = this.#options;
     this.#background.every(checkpointIntervalMs, () => this.#checkpointAll(true));
     this.#background.every(highWatermarkCheckpointIntervalMs, () => this.#checkpointAll(false));
@@ -584,16 +588,41 @@ export class LogManager {
       for (const log of this.logsOnline()) log.expireProducers(producerIdExpirationMs());
       return Promise.resolve();
     });
-    const retention = new Retention(this.#dependencies.clock);
-    const retain = (): Promise<void> =>
-      retention.apply(
-        retainedLogs(this.#directories, this.#retentionLimitOf),
-        () => this.#background.isClosed,
-      );
-    this.#background.every(retentionCheckIntervalMs, retain, initialTaskDelayMs);
+    this.#startRetention();
     this.#cleaner?.start();
     for (const directory of this.#directories) this.#startDirectory(directory);
+    for (const directory of this.#allDirectories()) this.#reportIfFull(directory);
     this.#unusable.start();
+  }
+
+  #startRetention(): void {
+    const { retentionCheckIntervalMs = 300_000, initialTaskDelayMs = 30_000 } = this.#options;
+    const retention = new Retention(this.#dependencies.clock);
+    const checks = new Mailbox();
+    const retain = (directories: readonly LogDirectory[]): Promise<void> =>
+      checks.run(() =>
+        retention.apply(
+          retainedLogs(directories, this.#retentionLimitOf),
+          () => this.#background.isClosed,
+        ),
+      );
+    const freeSpace = async (): Promise<void> => {
+      for (const key of this.#removal.failedKeys) {
+        if (this.#closing !== null) return;
+        await this.#withPartitionLock(key, () => this.#removal.retry(key));
+      }
+      const full = this.#directories.filter(({ reserve }) => reserve.isInUse);
+      if (full.length > 0) await retain(full);
+    };
+    const retainAll = (): Promise<void> => retain(this.#directories);
+    this.#background.every(retentionCheckIntervalMs, retainAll, initialTaskDelayMs);
+    this.#background.every(FULL_DISK_CHECK_INTERVAL_MS, freeSpace, initialTaskDelayMs);
+  }
+
+  /** Marks a directory that was just opened as full, if it had no space for its reserve. */
+  #reportIfFull(directory: LogDirectory): void {
+    const { isInUse, path } = directory.reserve;
+    if (isInUse) this.#health.failed(directory, new DiskError("ENOSPC", path, "write"));
   }
 
   /** Adds a directory that was full at startup and has now been opened. */
@@ -602,6 +631,7 @@ export class LogManager {
     this.#directories.push(directory);
     this.#recoveryReport.expect(directory.path, directory.partitions.size);
     this.#startDirectory(directory);
+    this.#reportIfFull(directory);
     this.#onRecovered();
     // During startup, `finishStart` takes care of this.
     if (this.#placement.hasStarted)

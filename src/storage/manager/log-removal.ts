@@ -10,7 +10,7 @@ import {
   suffixedDirectoryName,
   PARTITION_METADATA,
 } from "../format/file-names.ts";
-import type { LogDirectory } from "./log-directory.ts";
+import type { LogDirectory, StoredPartition } from "./log-directory.ts";
 import { listLogFiles } from "../format/log-files.ts";
 import type { PartitionId } from "./options.ts";
 
@@ -24,9 +24,16 @@ export interface LogRemovalDependencies {
   readonly isClosing: () => boolean;
 }
 
+/** A deletion that could not rename the partition directory, because the disk was full. */
+interface FailedRemoval {
+  readonly directory: LogDirectory;
+  readonly partition: StoredPartition;
+}
+
 /** Closes logs and deletes their partition directories, or renames them to `-stray`. */
 export class LogRemoval {
   readonly #dependencies: LogRemovalDependencies;
+  readonly #failed = new Map<string, FailedRemoval>();
 
   constructor(dependencies: LogRemovalDependencies) {
     this.#dependencies = dependencies;
@@ -39,10 +46,29 @@ export class LogRemoval {
   async remove(directory: LogDirectory, key: string): Promise<void> {
     const { disk, health, background, isClosing } = this.#dependencies;
     const path = await this.#moveAside(directory, key, "delete");
-    if (path === null) return;
+    if (path === null) {
+      const partition = directory.partitions.get(key);
+      if (partition !== undefined) this.#failed.set(key, { directory, partition });
+      return;
+    }
     background.start(async () => {
       await health.guard(directory, () => removeDirectory(disk, path, () => !isClosing()));
     });
+  }
+
+  /** The directory names of the partitions whose `remove` should be retried. */
+  get failedKeys(): readonly string[] {
+    return [...this.#failed.keys()];
+  }
+
+  /** Repeats a failed `remove`, unless the partition has been opened or replaced since. */
+  async retry(key: string): Promise<void> {
+    const failed = this.#failed.get(key);
+    if (failed === undefined) return;
+    this.#failed.delete(key);
+    const { directory, partition } = failed;
+    if (directory.partitions.get(key) === partition && !directory.logs.has(key))
+      await this.remove(directory, key);
   }
 
   /** Renames the partition directory to `-stray`, where it stays until an operator deletes it. */

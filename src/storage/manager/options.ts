@@ -45,6 +45,8 @@ export interface LogManagerOptions {
   readonly producerIdExpirationMs?: () => number;
   /** holdfast.tail.cache.bytes. Default: 0, which disables the cache. */
   readonly tailCacheBytes?: number;
+  /** holdfast.log.dir.reserve.bytes. Default: 0, which disables the reserve. */
+  readonly reserveBytes?: number;
   /** log.retention.check.interval.ms. Default: 300000. */
   readonly retentionCheckIntervalMs?: number;
   /** log.initial.task.delay.ms. Default: 30000. */

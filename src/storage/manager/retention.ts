@@ -12,6 +12,8 @@ export interface RetentionContext {
   readonly nowMs: number;
   readonly logStartOffset: number;
   readonly highWatermark: number;
+  /** Whether the active segment is deleted too if it is entirely below the log start offset. */
+  readonly isDiskFull?: boolean;
   /** Returns how long this process has observed the segment without a change. */
   readonly unchangedForMs: (segment: SegmentSummary) => number;
 }
@@ -63,8 +65,8 @@ function deletionReason(
   config: RetentionConfig,
   context: RetentionContext,
 ): string | null {
-  const { logStartOffset } = context;
-  if (!segment.isActive && segment.endOffset <= logStartOffset) {
+  const { logStartOffset, isDiskFull = false } = context;
+  if ((!segment.isActive || isDiskFull) && segment.endOffset <= logStartOffset) {
     return `the segment is below the log start offset ${logStartOffset}`;
   }
   if (!config.cleanupPolicy.deletes) return null;
@@ -168,10 +170,15 @@ export class Retention {
     const segments = await log.segmentSummaries();
     const observations = this.#observe(log, segments);
     const nowMs = this.#clock.nowMs();
+    const { highWatermark } = retained;
+    // On full disks, the high watermark may be stuck inside an expired segment. A leader that moves its
+    // log start offset up to there lets the followers delete their copies, and then replicate the rest.
+    const mayBeStuck = log.isDiskFull && highWatermark > log.logStartOffset;
     const context: RetentionContext = {
       nowMs: this.#clock.wallMs(),
       logStartOffset: log.logStartOffset,
-      highWatermark: retained.highWatermark,
+      highWatermark: mayBeStuck ? Infinity : highWatermark,
+      isDiskFull: log.isDiskFull,
       unchangedForMs: ({ baseOffset }) => nowMs - (observations.get(baseOffset)?.sinceMs ?? nowMs),
     };
     const byIndexes = segments.map((segment) => ({ ...segment, isVerified: true }));
@@ -181,7 +188,10 @@ export class Retention {
     // A rolled segment can be deleted only once it is durable. If it is not yet, the next check
     // deletes it.
     if (candidates.includesActive && log.rollSegment()) await log.flush();
-    if (deletable !== null) await log.removeSegmentsBelow(deletable.endOffset, deletable.reason);
+    if (deletable !== null) {
+      if (deletable.endOffset > highWatermark) await log.advanceLogStartOffset(highWatermark);
+      else await log.removeSegmentsBelow(deletable.endOffset, deletable.reason);
+    }
     return await log.verifySegments(deletable?.endOffset ?? 0, candidates.endOffset);
   }
 
