@@ -205,9 +205,9 @@ function recordsFor(
 }
 
 /**
- * Returns records that restore the ELR and last known ELR of leaderless partitions after a
- * ClearElrRecord. Those partitions cannot commit anything, so both sets remain valid. Without them
- * only an unclean election could bring the partition back.
+ * Returns records that restore what a ClearElrRecord clears from leaderless partitions. Those
+ * partitions cannot commit anything, so the sets remain valid. Without them only an unclean election
+ * could bring the partition back.
  */
 function restoreElrOfLeaderless(image: MetadataImage, topicName: string): Buffer[] {
   const only = image.topicsByName.get(topicName);
@@ -215,15 +215,17 @@ function restoreElrOfLeaderless(image: MetadataImage, topicName: string): Buffer
     topicName === "" ? [...image.topicsById.values()] : only === undefined ? [] : [only];
   return topics.flatMap(({ topicId, partitions }) =>
     partitions
-      .filter(({ leader, eligibleLeaderReplicas, lastKnownElr }) => {
-        return leader === NO_LEADER && eligibleLeaderReplicas.length + lastKnownElr.length > 0;
+      .filter(({ leader, eligibleLeaderReplicas, lastKnownElr, completeReplicas }) => {
+        const cleared = [...eligibleLeaderReplicas, ...lastKnownElr, ...completeReplicas];
+        return leader === NO_LEADER && cleared.length > 0;
       })
-      .map(({ partitionIndex: partitionId, eligibleLeaderReplicas, lastKnownElr }) =>
+      .map(({ partitionIndex, eligibleLeaderReplicas, lastKnownElr, completeReplicas }) =>
         metadataRecord("partitionChange", {
           topicId,
-          partitionId,
+          partitionId: partitionIndex,
           eligibleLeaderReplicas,
           lastKnownElr,
+          ...(completeReplicas.length > 0 && { completeReplicas }),
         }),
       ),
   );

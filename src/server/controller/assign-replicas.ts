@@ -68,7 +68,7 @@ export function assignReplicasToDirs(
 }
 
 /**
- * Demotes a replica that has lost records, or returns null if it is not a leader candidate anyway.
+ * Demotes a replica that has lost records, or returns null if no election relies on it anyway.
  * If no other candidate is certain to have had the committed records, any replica may hold the best
  * remaining copy, so all of them become candidates of the best-log election.
  */
@@ -77,14 +77,18 @@ function targetAfterLoss(
   brokerId: number,
   { minInsyncReplicas, isElrEnabled }: PartitionRules,
 ): PartitionTarget | null {
-  const { isr, eligibleLeaderReplicas, lastKnownElr, replicas } = partition;
-  if (!isInIsrOrElr(partition, brokerId) && !lastKnownElr.includes(brokerId)) return null;
+  const { isr, eligibleLeaderReplicas, lastKnownElr, completeReplicas, replicas } = partition;
+  if (!isInIsrOrElr(partition, brokerId) && !lastKnownElr.includes(brokerId)) {
+    return completeReplicas.includes(brokerId) ? { incompleteReplica: brokerId } : null;
+  }
   const hasOther = (ids: readonly number[]): boolean => ids.some((id) => id !== brokerId);
+  const completeCandidates = lastKnownElr.filter((id) => completeReplicas.includes(id));
   const hasOtherCopy =
     hasOther([...isr, ...eligibleLeaderReplicas]) ||
-    (hasOther(lastKnownElr) && isElrEnabled && minInsyncReplicas > 1);
+    (hasOther(completeCandidates) && isElrEnabled && minInsyncReplicas > 1);
   return {
     uncleanReplica: brokerId,
+    incompleteReplica: brokerId,
     bumpsLeaderEpoch: isInIsrOrElr(partition, brokerId),
     addedCandidates: hasOtherCopy ? [] : replicas,
   };

@@ -36,7 +36,7 @@ export type BestLog =
   | { readonly kind: "elect"; readonly brokerId: number; readonly mayLoseData: boolean };
 
 export interface BestLogOptions {
-  /** The number of candidates that are known to have received every committed record. */
+  /** The number of corrupt or offline logs at which the intact ones may lack committed records. */
   readonly copyCount: number;
   /** Whether to elect from the available logs even if that can lose committed records. */
   readonly isUnclean: boolean;
@@ -130,22 +130,24 @@ function currentLogEnds(
 }
 
 /**
- * Returns how many last known ELR members are known to have received every committed record.
+ * Returns the `copyCount` of a partition's election: min ISR (rule `strict-min-isr`), or 1 if no log
+ * may be left out.
  *
- * Records are committed on at least min ISR replicas (rule `strict-min-isr`). A wiped replica may
- * have been one of them, so it counts as a lost copy even if it has fetched some records again.
- * Only the ELR keeps track of the copies that left the ISR. Without it, every replica must be
- * compared.
+ * Min ISR alone proves nothing. It may have been raised since the records were committed, and a
+ * reassignment or a wiped disk may have removed copies. One of the intact candidates must therefore
+ * be known to have received every committed record. Without the ELR, every replica must be compared.
  */
 function copyCountOf(
-  { replicas, lastKnownElr, wipedReplicas }: PartitionImage,
+  { replicas, lastKnownElr, completeReplicas }: PartitionImage,
   { minInsyncReplicas, isElrEnabled }: PartitionRules,
   logEnds: ReadonlyMap<number, ReportedLogEnd>,
 ): number {
   const isCompared = (id: number): boolean =>
     lastKnownElr.includes(id) && logEnds.get(id)?.isOffline === false;
+  const isIntact = (id: number): boolean => isCompared(id) && logEnds.get(id)?.isCorrupt === false;
+  if (!completeReplicas.some(isIntact)) return 1;
   if (!isElrEnabled && !replicas.every(isCompared)) return 1;
-  return Math.max(1, Math.min(minInsyncReplicas, replicas.length) - wipedReplicas.length);
+  return Math.min(minInsyncReplicas, replicas.length);
 }
 
 /** Returns the first of the most complete logs, or null if there is none. */

@@ -23,7 +23,7 @@ import {
 } from "../metadata/image.ts";
 import { endPointFields, featureFields } from "./image-records.ts";
 import { validateNode } from "./node-validation.ts";
-import { canLeadIn, partitionRules, updatePartitions } from "./partition-change.ts";
+import { canLeadIn, updatePartitions } from "./partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { checkBrokerSupport, REGISTERED_FEATURES } from "./upgrade-gate.ts";
@@ -132,7 +132,6 @@ export function fenceReplicas(
   const broker = registeredBroker(image, brokerId);
   assert(broker.isFenced, "broker must be fenced while its replicas are demoted");
   const lostReplicas: string[] = [];
-  const rulesOf = partitionRules(image, topicConfigs);
   const records = updatePartitions(image, topicConfigs, (topic, partition) => {
     if (!partition.replicas.includes(brokerId)) return null;
     const isLost = !hasOfflineDirectories && !isReplicaDirectoryOnline(broker, partition);
@@ -143,8 +142,8 @@ export function fenceReplicas(
       partition.lastKnownElr.includes(brokerId) ||
       partition.leader === brokerId;
     if (!isMember) {
-      // Without the ELR, any replica may have been one of the copies of the committed records.
-      return isLost && !rulesOf(topic).isElrEnabled ? { lostReplica: brokerId } : null;
+      const isCopyLost = isLost && partition.completeReplicas.includes(brokerId);
+      return isCopyLost ? { lostReplica: brokerId } : null;
     }
     const fate = isLost ? { lostReplica: brokerId } : { uncleanReplica: brokerId };
     return { ...fate, bumpsLeaderEpoch: true };

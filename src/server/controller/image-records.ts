@@ -86,7 +86,7 @@ export function partitionRecord(topicId: TopicImage["topicId"], partition: Parti
     // Kafka writes empty lists as null.
     eligibleLeaderReplicas: eligibleLeaderReplicas.length === 0 ? null : eligibleLeaderReplicas,
     lastKnownElr: lastKnownElr.length === 0 ? null : lastKnownElr,
-    wipedReplicas: partition.wipedReplicas.length === 0 ? null : partition.wipedReplicas,
+    completeReplicas: partition.completeReplicas.length === 0 ? null : partition.completeReplicas,
   });
 }
 

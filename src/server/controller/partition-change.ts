@@ -45,6 +45,8 @@ export interface PartitionTarget {
    * member (rule `restart-fencing`).
    */
   readonly lostReplica?: number;
+  /** A replica that has reported a loss of records, and so is no longer a complete copy. */
+  readonly incompleteReplica?: number;
   /** Replicas that join the last known ELR, so that a best-log election compares their logs too. */
   readonly addedCandidates?: readonly number[];
   /** Whether to increment the leader epoch even if the leader does not change. */
@@ -135,7 +137,9 @@ export function changePartition(
   // members are no longer eligible.
   const hasMinIsr = meetsMinIsr(elected.isr, assigned.replicas, rules);
   const eligibleLeaderReplicas = hasMinIsr ? [] : elected.eligibleLeaderReplicas;
-  const wipedReplicas = hasMinIsr ? [] : wipedReplicasAfter(partition, elected.isr, target);
+  const completeReplicas = hasMinIsr
+    ? []
+    : completeReplicasAfter(partition, assigned, elected, target);
   const isReplicaRemoved = partition.replicas.some((id) => !assigned.replicas.includes(id));
   const isRaised = isReplicaRemoved || target.bumpsLeaderEpoch === true;
   const recoveryState = elected.recoveryState ?? target.leaderRecoveryState;
@@ -147,7 +151,7 @@ export function changePartition(
     ...changed("isr", partition.isr, elected.isr),
     ...changed("eligibleLeaderReplicas", partition.eligibleLeaderReplicas, eligibleLeaderReplicas),
     ...changed("lastKnownElr", partition.lastKnownElr, elected.lastKnownElr),
-    ...changed("wipedReplicas", partition.wipedReplicas, wipedReplicas),
+    ...changed("completeReplicas", partition.completeReplicas, completeReplicas),
     ...(elected.leader !== partition.leader || isRaised ? { leader: elected.leader } : {}),
     ...(recoveryState === undefined || recoveryState === partition.leaderRecoveryState
       ? {}
@@ -262,13 +266,17 @@ function candidateSetsAfter(
   return { isr, eligibleLeaderReplicas, lastKnownElr };
 }
 
-/** Returns the wiped replicas after a change that leaves the ISR below min.insync.replicas. */
-function wipedReplicasAfter(
-  { wipedReplicas }: PartitionImage,
-  isr: readonly number[],
-  { lostReplica }: PartitionTarget,
+/** Returns `completeReplicas` after a change that leaves the ISR too small to commit. */
+function completeReplicasAfter(
+  { isr, eligibleLeaderReplicas, completeReplicas }: PartitionImage,
+  { replicas }: Assigned,
+  next: CandidateSets,
+  { lostReplica, incompleteReplica }: PartitionTarget,
 ): number[] {
-  return without(union(wipedReplicas, lostReplica === undefined ? [] : [lostReplica]), isr);
+  const complete = union(completeReplicas, [...eligibleLeaderReplicas, ...isr]);
+  return without(complete, [...next.isr, ...next.eligibleLeaderReplicas]).filter(
+    (id) => replicas.includes(id) && id !== lostReplica && id !== incompleteReplica,
+  );
 }
 
 /**

@@ -293,11 +293,14 @@ export class ImageBuilder {
     for (const { topicId } of cleared) {
       const partitions = this.#partitionsOf(topicId);
       for (const [index, partition] of partitions.entries()) {
-        if (partition.eligibleLeaderReplicas.length + partition.lastKnownElr.length === 0) continue;
+        const { eligibleLeaderReplicas, lastKnownElr, completeReplicas } = partition;
+        if ([...eligibleLeaderReplicas, ...lastKnownElr, ...completeReplicas].length === 0)
+          continue;
         partitions[index] = {
           ...partition,
           eligibleLeaderReplicas: [],
           lastKnownElr: [],
+          completeReplicas: [],
           partitionEpoch: partition.partitionEpoch + 1,
         };
       }

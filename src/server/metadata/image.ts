@@ -36,11 +36,11 @@ export interface PartitionImage {
    */
   readonly lastKnownElr: readonly number[];
   /**
-   * Former leader candidates whose disks were wiped since the ISR last met min.insync.replicas, and
-   * that have not rejoined it. Each may have been one of the copies of a committed record (rule
-   * `best-log-election`). Kafka has no such field.
+   * Replicas outside the ISR and ELR that received every committed record: nothing has been
+   * committed since they left, and no loss of their logs is known. They may still have lost unsynced
+   * records (rule `best-log-election`). Kafka has no such field.
    */
-  readonly wipedReplicas: readonly number[];
+  readonly completeReplicas: readonly number[];
   /** Broker id of the leader, or NO_LEADER. */
   readonly leader: number;
   readonly leaderRecoveryState: number;

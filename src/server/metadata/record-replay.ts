@@ -151,7 +151,7 @@ export function partitionOf(record: RecordOf<"partition">): PartitionImage {
     addingReplicas: record.addingReplicas,
     eligibleLeaderReplicas: record.eligibleLeaderReplicas ?? [],
     lastKnownElr: record.lastKnownElr ?? [],
-    wipedReplicas: record.wipedReplicas ?? [],
+    completeReplicas: record.completeReplicas ?? [],
     leader: record.leader,
     leaderRecoveryState: record.leaderRecoveryState,
     leaderEpoch: record.leaderEpoch,
@@ -178,7 +178,7 @@ export function mergeChange(
     addingReplicas: change.addingReplicas ?? partition.addingReplicas,
     eligibleLeaderReplicas: change.eligibleLeaderReplicas ?? partition.eligibleLeaderReplicas,
     lastKnownElr: change.lastKnownElr ?? partition.lastKnownElr,
-    wipedReplicas: change.wipedReplicas ?? partition.wipedReplicas,
+    completeReplicas: change.completeReplicas ?? partition.completeReplicas,
     leader: isLeaderChanged ? change.leader : partition.leader,
     leaderRecoveryState:
       change.leaderRecoveryState === RECOVERY_STATE_UNCHANGED

@@ -19,11 +19,11 @@ export const removeTopicRecord = message(
 export type RemoveTopicRecord = Infer<typeof removeTopicRecord>;
 
 /**
- * Holdfast's addition to the partition records (see `PartitionImage.wipedReplicas`). Its tag is far
+ * Holdfast's addition to the partition records (see `PartitionImage.completeReplicas`). Its tag is far
  * above Kafka's, whose tools skip tagged fields that they do not know.
  */
-const wipedReplicas = () =>
-  array(int32(), { versions: "2+", nullable: true, default: null, tag: 10_000 });
+const completeReplicas = () =>
+  array(int32(), { versions: "2+", nullable: true, default: null, tag: 10_001 });
 
 /** Kafka's PartitionRecord. */
 export const partitionRecord = message(
@@ -48,7 +48,7 @@ export const partitionRecord = message(
       tag: 1,
     }),
     lastKnownElr: array(int32(), { versions: "2+", nullable: true, default: null, tag: 2 }),
-    wipedReplicas: wipedReplicas(),
+    completeReplicas: completeReplicas(),
   },
 );
 
@@ -75,7 +75,7 @@ export const partitionChangeRecord = message(
       tag: 6,
     }),
     lastKnownElr: array(int32(), { versions: "2+", nullable: true, default: null, tag: 7 }),
-    wipedReplicas: wipedReplicas(),
+    completeReplicas: completeReplicas(),
   },
 );
 

@@ -428,7 +428,7 @@ describe("AssignReplicasToDirs", () => {
     ],
     [
       "one of two candidates that had every committed record",
-      { leader: NO_LEADER, isr: [], lastKnownElr: [2, 3] },
+      { leader: NO_LEADER, isr: [], lastKnownElr: [2, 3], completeReplicas: [2, 3] },
       { leader: NO_LEADER, lastKnownElr: [2, 3] },
     ],
     [

@@ -6,7 +6,7 @@ import {
   type ReportedLogEnd,
 } from "../../../../src/server/controller/best-log.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
-import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import { LOST_DIRECTORY, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import {
   balanceLeaders,
   electLeaderlessPartitions,
@@ -17,7 +17,10 @@ import {
   partitionRules,
   type PartitionTarget,
 } from "../../../../src/server/controller/partition-change.ts";
+import { alterConfigs } from "../../../../src/server/controller/alter-configs.ts";
+import { assignReplicasToDirs } from "../../../../src/server/controller/assign-replicas.ts";
 import { partitionRecord } from "../../../../src/server/controller/image-records.ts";
+import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apply, clusterOf, DEFAULTS, topic, uuid, withTopics } from "./cluster-image.ts";
 
 const { topicConfigs } = DEFAULTS;
@@ -139,7 +142,12 @@ function changed(fields: object, image = IMAGE): MetadataImage {
 const partitionOf = (image: MetadataImage) => image.topicsById.get(topicId)!.partitions[0]!;
 
 describe("electBestLog", () => {
-  const leaderless = changed({ leader: -1, isr: [], lastKnownElr: [2, 3] });
+  const leaderless = changed({
+    leader: -1,
+    isr: [],
+    lastKnownElr: [2, 3],
+    completeReplicas: [2, 3],
+  });
   const reported = (image: MetadataImage, ...ends: (readonly [number, number])[]) =>
     new Map(
       ends.map(([id, end]) => [
@@ -232,7 +240,7 @@ describe("electBestLog", () => {
   );
 
   test("elects a corrupt log that may be the only copy", () => {
-    const wiped = changed({ wipedReplicas: [1] }, apply(leaderless, [minIsrTwo]));
+    const wiped = changed({ completeReplicas: [2] }, apply(leaderless, [minIsrTwo]));
     expect(leaderWith(wiped, { isCorrupt: true })).toBe(2);
     // Min ISR is 1.
     expect(leaderWith(leaderless, { isCorrupt: true })).toBe(2);
@@ -285,6 +293,84 @@ describe("electBestLog", () => {
 
     test("elects a replica that had replaced the wiped one in the ISR", () => {
       expect(leaderOf(after(wipe, { isr: [2, 3] }, { uncleanReplica: 3 }, crash))).toBe(3);
+    });
+  });
+
+  describe("when the log of broker 2 is offline and broker 3 is out of sync", () => {
+    type Step = (image: MetadataImage) => MetadataImage;
+    const change =
+      (target: PartitionTarget): Step =>
+      (image) => {
+        const topicImage = image.topicsById.get(topicId)!;
+        const rules = partitionRules(image, topicConfigs)(topicImage);
+        const fields = changePartition(image, partitionOf(image), rules, target);
+        return fields === null ? image : changed(fields, image);
+      };
+    const setMinIsr =
+      (value: number): Step =>
+      (image) => {
+        const values = new Map([["min.insync.replicas", String(value)]]);
+        const resources = [
+          { resourceType: 2, resourceName: "x", change: { kind: "replace", values } as const },
+        ];
+        const context = { topicConfigs, brokerText: () => null, brokerListDefault: () => null };
+        const command = { resources, validateOnly: false };
+        return apply(image, alterConfigs(image, command, context, UNRESTRICTED).records);
+      };
+    const setElr =
+      (featureLevel: number): Step =>
+      (image) => {
+        const name = "eligible.leader.replicas.version";
+        return apply(image, [metadataRecord("featureLevel", { name, featureLevel })]);
+      };
+    const reportLoss =
+      (brokerId: number): Step =>
+      (image) => {
+        const { brokerEpoch } = image.brokers.get(brokerId)!;
+        const topics = [{ topicId, partitions: [{ partitionIndex: 0 }] }];
+        const command = { brokerId, brokerEpoch, directories: [{ id: LOST_DIRECTORY, topics }] };
+        return apply(image, assignReplicasToDirs(image, command, topicConfigs).records);
+      };
+    const crash = (uncleanReplica: number) => change({ uncleanReplica });
+    const compareAll = change({ uncleanReplica: 2, addedCandidates: [1, 2, 3] });
+    const leaderAfter = (steps: Step[]) => {
+      const image = steps.reduce((before, step) => step(before), changed({ leader: 2 }));
+      expect(needsBestLogElection(partitionOf(image))).toBe(true);
+      const { brokerEpoch } = image.brokers.get(2)!;
+      const offline = log(-1, 0, { brokerEpoch, isCorrupt: true, isOffline: true });
+      return elect(image, reported(image, [1, 4], [3, 3]).set(2, offline)).partition.leader;
+    };
+    /** Brokers 1 and 2 can commit records without broker 3. */
+    const twoCopies = [setMinIsr(2), crash(3)];
+
+    test.each<[string, Step[]]>([
+      ["min ISR was raised without a leader", [crash(3), crash(1), crash(2), setMinIsr(2)]],
+      ["min ISR was raised before the crash", [crash(3), crash(1), setMinIsr(2), compareAll]],
+      [
+        "min ISR was 1 for a while",
+        [...twoCopies, crash(1), setMinIsr(1), setMinIsr(2), compareAll],
+      ],
+      [
+        "replicas were added to a sole replica",
+        [setMinIsr(2), change({ replicas: [2] }), change({ replicas: [2, 1, 3] }), compareAll],
+      ],
+      ["the other copy was removed", [...twoCopies, change({ replicas: [2, 3] }), crash(2)]],
+      [
+        "the other copy left before the ELR was enabled",
+        [setElr(0), ...twoCopies, change({ isr: [2] }), setElr(1), crash(2)],
+      ],
+      ["the other copy has reported a loss", [...twoCopies, reportLoss(1), crash(2)]],
+      [
+        "the other copy reported a loss while it was no candidate",
+        [setElr(0), ...twoCopies, change({ isr: [2] }), reportLoss(1), setElr(1), compareAll],
+      ],
+    ])("waits if %s", (_name, steps) => {
+      expect(leaderAfter(steps)).toBe(-1);
+    });
+
+    test("elects the other copy, even if min ISR was raised since", () => {
+      const steps = [...twoCopies, crash(1), crash(2)];
+      expect([leaderAfter(steps), leaderAfter([...steps, setMinIsr(3)])]).toEqual([1, 1]);
     });
   });
 

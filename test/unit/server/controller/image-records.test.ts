@@ -65,7 +65,7 @@ const partition = fc.record({
   addingReplicas: ids,
   eligibleLeaderReplicas: ids,
   lastKnownElr: ids,
-  wipedReplicas: ids,
+  completeReplicas: ids,
   leader: fc.integer({ min: -1, max: 1000 }),
   leaderRecoveryState: fc.nat({ max: 1 }),
   leaderEpoch: int,
