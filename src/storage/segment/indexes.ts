@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
+import { type Disk, DiskError, type DiskFile, isNotFound, isOutOfSpace } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
   batchBaseOffset,
@@ -198,7 +198,7 @@ export async function loadIndexes(
 
 /**
  * Loads the indexes of an inactive segment. If that fails, rebuilds them from the valid batches,
- * skipping any others, and writes them to disk. Throws DiskError.
+ * skipping any others, and writes them to disk if they fit. Throws DiskError.
  */
 export async function loadOrScanIndexes(
   { logger, ...dependencies }: IndexDependencies & { readonly logger: Logger },
@@ -220,7 +220,12 @@ export async function loadOrScanIndexes(
     durableOffset: Infinity,
   });
   indexes.appendMaxTimestamp();
-  await indexes.store(dependencies.disk, paths, true, false);
+  try {
+    await indexes.store(dependencies.disk, paths, true, false);
+  } catch (error) {
+    // Retention needs the indexes to free a full disk. The next load rebuilds them again.
+    if (!(error instanceof DiskError && isOutOfSpace(error))) throw error;
+  }
   return { indexes, hasSkippedBytes: scan.corruptRanges.length > 0 };
 }
 

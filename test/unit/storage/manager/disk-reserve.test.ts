@@ -174,6 +174,21 @@ describe("a log directory whose disk is full", () => {
   });
 });
 
+test("a segment whose rebuilt indexes do not fit on the disk can be read, and expires", async () => {
+  const before = await start(new SmallDisk(), 0);
+  await write(before.log, 15);
+  await before.manager.close(null);
+  const { clock, log, small } = await start(before.small, 0);
+  for (const suffix of ["index", "timeindex"])
+    await small.remove(`/a/topic-0/${"0".repeat(20)}.${suffix}`);
+  small.fillUp();
+  expect(await readAll(log)).toHaveLength(15);
+  log.updateConfig({ ...FLUSHED, retentionBytes: 100 * KIB });
+  await clock.advance(400_000);
+  expect(log.segmentBaseOffsets).toEqual([10]);
+  expect(small.freeBytes).toBeGreaterThan(900 * KIB);
+});
+
 test("a shortage of file descriptors leaves the reserve alone", async () => {
   const { clock, disk, log, reservedBytes } = await start();
   disk.setRules([{ operations: ["create"], fault: { kind: "error", code: "EMFILE" } }]);
