@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import { ledgerFileName } from "../../lab/ledger/file-names.ts";
 import type { LedgerManifest, LedgerProcess } from "../../lab/ledger/reader.ts";
-import { machineTimeMs } from "../../server/process/ledger.ts";
+import { machineTimeMs } from "../../intercept/ledger/files.ts";
 import type { BrokerMessage, LedgerOptions, LedgerSizes } from "../../server/process/parent.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { ClusterSpec } from "../api/types.ts";

@@ -1,8 +1,8 @@
 import { SeededRandom } from "../../base/random.ts";
 import type { Api } from "../../protocol/apis.ts";
 import { errorNamed } from "../../protocol/errors/kafka-error.ts";
-import { canName, canThrottle, SERVED_APIS } from "../../server/faults/apis.ts";
-import type { RequestRule } from "../../server/faults/rules.ts";
+import { canName, canThrottle, SERVED_APIS } from "../../intercept/faults/apis.ts";
+import type { RequestRule } from "../../intercept/faults/rules.ts";
 import { ClusterError } from "../api/errors.ts";
 import type { FaultInfo, RequestFaultRule, RequestMatch } from "../api/types.ts";
 import type { InjectedFault } from "./faults.ts";

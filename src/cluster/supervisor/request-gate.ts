@@ -1,4 +1,4 @@
-import type { HeldRequestRecord } from "../../server/faults/rules.ts";
+import type { HeldRequestRecord } from "../../intercept/faults/rules.ts";
 import type { BrokerMessage } from "../../server/process/parent.ts";
 import type { SupervisedNode } from "./node.ts";
 

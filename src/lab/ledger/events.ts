@@ -18,4 +18,4 @@ export type {
   ProduceResultEvent,
   ProducedPartition,
   TransactionalProducer,
-} from "../../server/ledger/events.ts";
+} from "../../intercept/ledger/events.ts";

@@ -4,7 +4,7 @@ import {
   type Frame,
   FRAME_HEADER_BYTES,
   frameSizeBytes,
-} from "../../server/ledger/frames.ts";
+} from "../../intercept/ledger/frames.ts";
 
 /** The size of a read, unless a frame is larger. */
 const CHUNK_BYTES = 256 * 1024;

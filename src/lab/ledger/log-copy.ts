@@ -9,7 +9,7 @@ import {
   isControl,
   isTransactional,
 } from "../../protocol/records/batch.ts";
-import { FrameEncoder } from "../../server/ledger/frames.ts";
+import { FrameEncoder } from "../../intercept/ledger/frames.ts";
 import { readEndMarker } from "../../storage/format/end-marker.ts";
 import { readFrames } from "./frame-reader.ts";
 import type { FinalBatch, FinalLog, OpenTransaction } from "./source.ts";

@@ -4,7 +4,7 @@ import type {
   ChangedTopic,
   MetadataChange,
   TopicDurability,
-} from "../../server/ledger/metadata-changes.ts";
+} from "../../server/metadata/ledger-feed.ts";
 import { GROUP_METADATA_TOPIC } from "../../server/metadata/topic-names.ts";
 import type { LedgerTopic, OffsetsTopic, PartitionState } from "./source.ts";
 

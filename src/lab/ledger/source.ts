@@ -1,4 +1,4 @@
-import type { TopicDurability } from "../../server/ledger/metadata-changes.ts";
+import type { TopicDurability } from "../../server/metadata/ledger-feed.ts";
 import type { LedgerEvent } from "./events.ts";
 
 export type { TopicDurability };

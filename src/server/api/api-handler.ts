@@ -6,7 +6,7 @@ import type { ConnectionInfo } from "../network/connection.ts";
 import type { RequestMeter } from "../quota/request-meter.ts";
 import type { Principal } from "../security/principal.ts";
 import { errorCodesOf } from "./request-stats.ts";
-import type { Struct } from "./layout.ts";
+import type { Struct } from "../../protocol/requests/layout.ts";
 import type { Access } from "../security/acl/access.ts";
 import { type Authorization, denialOf, deniedResponse } from "./authorization.ts";
 

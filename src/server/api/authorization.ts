@@ -3,9 +3,9 @@ import type { Encodable, Message } from "../../protocol/codec/schema.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { Access } from "../security/acl/access.ts";
 import type { Operation } from "../security/acl/binding.ts";
-import { errorResponse } from "./error-response.ts";
-import { requestLayout, responseLayout, type Struct } from "./layout.ts";
-import { targetsOf } from "./targets.ts";
+import { errorResponse } from "../../protocol/requests/error-response.ts";
+import { requestLayout, responseLayout, type Struct } from "../../protocol/requests/layout.ts";
+import { targetsOf } from "../../protocol/requests/targets.ts";
 
 /** Authorization of an API that every client may use. */
 export const PUBLIC = "public";

@@ -1,6 +1,6 @@
 import type { LinkFault, NodeAddress } from "../../rpc/faulty-rpc.ts";
 import type { Broker } from "../broker.ts";
-import type { HeldRequestRecord, RequestRule } from "../faults/rules.ts";
+import type { HeldRequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
 
 // The messages on the IPC channel between a node and its parent process.
 

@@ -6,7 +6,7 @@ import type {
   RequestFaultHost,
   RequestRecord,
   RequestRule,
-} from "../faults/rules.ts";
+} from "../../intercept/faults/rules.ts";
 import { notifyParent, SUPERVISOR_CLIENT_ID } from "./parent.ts";
 import { RequestLogWriter } from "./request-log.ts";
 

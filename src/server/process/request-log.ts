@@ -2,7 +2,7 @@ import { closeSync, fstatSync, openSync, renameSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { type Clock, nextPoll, SystemClock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { RequestRecord } from "../faults/rules.ts";
+import type { RequestRecord } from "../../intercept/faults/rules.ts";
 
 // The request log of one node: a file of JSON lines that the node appends to and the supervisor
 // reads. A request has one line for its arrival and one for its response. The second is written with

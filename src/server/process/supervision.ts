@@ -7,7 +7,7 @@ import type { Broker } from "../broker.ts";
 import { ConfigError } from "../config/error.ts";
 import { NO_LEADER } from "../metadata/image.ts";
 import { DiskFaults } from "./disk-faults.ts";
-import { LedgerWriter } from "./ledger.ts";
+import { LedgerWriter } from "../../intercept/ledger/files.ts";
 import {
   type LedgerOptions,
   type NodeCall,

@@ -2,7 +2,7 @@ import { type Uuid, uuidFromBytes, ZERO_UUID } from "../../../src/base/ids.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import { type Field, type Fields, includesVersion } from "../../../src/protocol/codec/schema.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
-import type { Struct } from "../../../src/server/api/layout.ts";
+import type { Struct } from "../../../src/protocol/requests/layout.ts";
 import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
 import { allow, type Client, errorsIn, type Right } from "./clients.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ledgerFileName } from "../../../../src/lab/ledger/file-names.ts";
 import { type LedgerProcess, LedgerReader } from "../../../../src/lab/ledger/reader.ts";
-import { LedgerWriter } from "../../../../src/server/process/ledger.ts";
+import { LedgerWriter } from "../../../../src/intercept/ledger/files.ts";
 import { RecordingLogger } from "../../server/support/recording-logger.ts";
 
 const END_MS = 100;

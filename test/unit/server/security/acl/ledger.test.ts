@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { APIS } from "../../../../../src/protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../../../src/protocol/errors/kafka-error.ts";
-import { DESCRIBERS } from "../../../../../src/server/ledger/requests.ts";
+import { DESCRIBERS } from "../../../../../src/intercept/ledger/requests.ts";
 import { ANONYMOUS } from "../../../../../src/server/security/principal.ts";
 import { newFetchSessions } from "../../support/fetch-sessions.ts";
 

@@ -1,5 +1,5 @@
 import { APIS } from "../../../../../src/protocol/apis.ts";
-import type { Struct } from "../../../../../src/server/api/layout.ts";
+import type { Struct } from "../../../../../src/protocol/requests/layout.ts";
 import { createBroker } from "../../../../../src/server/broker.ts";
 import { resolveConfig } from "../../../../../src/server/config/config.ts";
 import { InlineOffload } from "../../../../../src/server/process/offload.ts";

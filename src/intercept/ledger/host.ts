@@ -1,5 +1,5 @@
 import type { LedgerEvent, PartitionRef, ProduceEvent } from "./events.ts";
-import type { MetadataChange } from "./metadata-changes.ts";
+import type { MetadataChange } from "../../server/metadata/ledger-feed.ts";
 
 /** An event as it is written. The batches of a Produce request are the payload of its frame. */
 export type StoredEvent =

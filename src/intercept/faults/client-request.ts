@@ -11,9 +11,14 @@ import {
   batchProducerEpoch,
 } from "../../protocol/records/batch.ts";
 import type { FetchSessions } from "../../replica/fetch/sessions.ts";
-import { type Call, type CallResult, CLOSE_CONNECTION } from "../api/api-handler.ts";
-import { errorResponse, type Failure, withErrors } from "../api/error-response.ts";
-import { type Layout, requestLayout, responseLayout, type Struct } from "../api/layout.ts";
+import { type Call, type CallResult, CLOSE_CONNECTION } from "../../server/api/api-handler.ts";
+import { errorResponse, type Failure, withErrors } from "../../protocol/requests/error-response.ts";
+import {
+  type Layout,
+  requestLayout,
+  responseLayout,
+  type Struct,
+} from "../../protocol/requests/layout.ts";
 import type { SequencedBatch } from "./rejected-batches.ts";
 import {
   type ErrorRule,
@@ -29,10 +34,10 @@ import {
   targetsOf,
   withKeys,
   withoutTargets,
-} from "../api/targets.ts";
-import { CREATE_ACLS, DELETE_ACLS } from "../controller/acl-commands.ts";
-import type { ControllerCommand } from "../controller/commands.ts";
-import { apiError } from "../controller/controller.ts";
+} from "../../protocol/requests/targets.ts";
+import { CREATE_ACLS, DELETE_ACLS } from "../../server/controller/acl-commands.ts";
+import type { ControllerCommand } from "../../server/controller/commands.ts";
+import { apiError } from "../../server/controller/controller.ts";
 
 export interface ClientRequestDependencies {
   readonly fetchSessions: Pick<FetchSessions, "targetsOf" | "resetReportedOffsets">;

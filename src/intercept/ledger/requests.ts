@@ -60,8 +60,8 @@ import type {
   TransactionalProducer,
 } from "./events.ts";
 import { partitionRefOf, PartitionTable, type TopicKey, type Topics } from "./partitions.ts";
-import type { Struct } from "../api/layout.ts";
-import type { Principal } from "../security/principal.ts";
+import type { Struct } from "../../protocol/requests/layout.ts";
+import type { Principal } from "../../server/security/principal.ts";
 
 // How each API other than Produce becomes an event. A response is not decoded but comes from a handler
 // or a fault, so it may lack the fields that have their default value.

@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../base/ids.ts";
-import { type Field, type FieldKind, includesVersion } from "../../protocol/codec/schema.ts";
-import { errorCode, errorMessage, type ErrorName } from "../../protocol/errors/kafka-error.ts";
+import { type Field, type FieldKind, includesVersion } from "../codec/schema.ts";
+import { errorCode, errorMessage, type ErrorName } from "../errors/kafka-error.ts";
 import type { Layout, Struct } from "./layout.ts";
 import { asEntry, elementsOf, type Target } from "./targets.ts";
 

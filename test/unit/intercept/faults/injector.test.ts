@@ -11,14 +11,14 @@ import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { handlerFor, NO_RESPONSE } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
-import { FaultInjector } from "../../../../src/server/faults/injector.ts";
-import type { RequestFaultHost, RequestRule } from "../../../../src/server/faults/rules.ts";
+import { FaultInjector } from "../../../../src/intercept/faults/injector.ts";
+import type { RequestFaultHost, RequestRule } from "../../../../src/intercept/faults/rules.ts";
 import { ClientConnection } from "../../../../src/server/network/connection.ts";
 import { PartialFrameQueue } from "../../../../src/server/network/partial-frame-queue.ts";
 import { drained, ManualClock } from "../../../support/manual-clock.ts";
-import { newFetchSessions } from "../support/fetch-sessions.ts";
-import { MemoryConnection } from "../support/memory-connection.ts";
-import { RecordingLogger } from "../support/recording-logger.ts";
+import { newFetchSessions } from "../../server/support/fetch-sessions.ts";
+import { MemoryConnection } from "../../server/support/memory-connection.ts";
+import { RecordingLogger } from "../../server/support/recording-logger.ts";
 import { PUBLIC } from "../../../../src/server/api/authorization.ts";
 
 type Action = RequestRule extends infer Rule

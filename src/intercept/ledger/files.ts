@@ -1,10 +1,14 @@
 import { openSync, writeSync } from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
-import { FrameEncoder } from "../ledger/frames.ts";
-import type { LedgerHost, StoredEvent } from "../ledger/host.ts";
-import type { MetadataChange } from "../ledger/metadata-changes.ts";
-import { type LedgerOptions, type LedgerSizes, SUPERVISOR_CLIENT_ID } from "./parent.ts";
+import { FrameEncoder } from "./frames.ts";
+import type { LedgerHost, StoredEvent } from "./host.ts";
+import type { MetadataChange } from "../../server/metadata/ledger-feed.ts";
+import {
+  type LedgerOptions,
+  type LedgerSizes,
+  SUPERVISOR_CLIENT_ID,
+} from "../../server/process/parent.ts";
 
 /**
  * Returns the time of the machine's monotonic clock, in ms. All processes share its origin, so unlike

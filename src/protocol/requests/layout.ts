@@ -1,9 +1,4 @@
-import {
-  type Field,
-  type Fields,
-  includesVersion,
-  type Message,
-} from "../../protocol/codec/schema.ts";
+import { type Field, type Fields, includesVersion, type Message } from "../codec/schema.ts";
 
 // Finds the topics, partitions and groups in the schema of any API. Kafka's schemas use a small
 // vocabulary for them, so a new API needs at most a new word in one of the tables below.

@@ -8,14 +8,14 @@ import {
   type Interceptor,
   NO_RESPONSE,
   type RequestContext,
-} from "../api/api-handler.ts";
+} from "../../server/api/api-handler.ts";
 import type { FaultInjector } from "../faults/injector.ts";
-import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
-import { EMPTY_IMAGE } from "../metadata/image.ts";
-import type { TopicConfigs } from "../metadata/topic-configs.ts";
+import type { MetadataManager } from "../../server/lifecycle/metadata-manager.ts";
+import { EMPTY_IMAGE } from "../../server/metadata/image.ts";
+import type { TopicConfigs } from "../../server/metadata/topic-configs.ts";
 import type { EventOrigin, PartitionRef, PartitionResult } from "./events.ts";
 import type { LedgerHost } from "./host.ts";
-import { metadataChangeOf } from "./metadata-changes.ts";
+import { metadataChangeOf } from "../../server/metadata/ledger-feed.ts";
 import { partitionRefOf, PartitionTable, type TopicKey } from "./partitions.ts";
 import { DESCRIBERS, type RequestLookups } from "./requests.ts";
 

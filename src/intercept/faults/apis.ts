@@ -1,5 +1,5 @@
 import { type Api, APIS } from "../../protocol/apis.ts";
-import { type Key, type Layout, requestLayout } from "../api/layout.ts";
+import { type Key, type Layout, requestLayout } from "../../protocol/requests/layout.ts";
 
 /**
  * The APIs that a request fault may name: all that the broker serves. The list lets another process

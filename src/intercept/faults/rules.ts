@@ -1,5 +1,5 @@
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import type { TargetName } from "../api/targets.ts";
+import type { TargetName } from "../../protocol/requests/targets.ts";
 
 /** The conditions that select requests. A request matches if it meets all that are given. */
 export interface RequestConditions {

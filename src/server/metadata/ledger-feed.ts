@@ -5,9 +5,9 @@ import {
   NO_LEADER,
   type PartitionImage,
   topicOverrides,
-} from "../metadata/image.ts";
-import { toLogConfig, type TopicConfig, type TopicConfigs } from "../metadata/topic-configs.ts";
-import { GROUP_METADATA_TOPIC, isInternalTopic } from "../metadata/topic-names.ts";
+} from "./image.ts";
+import { toLogConfig, type TopicConfig, type TopicConfigs } from "./topic-configs.ts";
+import { GROUP_METADATA_TOPIC, isInternalTopic } from "./topic-names.ts";
 
 /** The changes to a node's metadata since the last change that its process recorded. */
 export interface MetadataChange {

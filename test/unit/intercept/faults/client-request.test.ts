@@ -8,11 +8,11 @@ import { errorCode, type ErrorName } from "../../../../src/protocol/errors/kafka
 import type { FetchRequest } from "../../../../src/protocol/messages/01-fetch.ts";
 import type { PartitionResponse } from "../../../../src/replica/fetch/delayed-fetch.ts";
 import type { Call, RequestContext } from "../../../../src/server/api/api-handler.ts";
-import { canName, SERVED_APIS } from "../../../../src/server/faults/apis.ts";
-import { ClientRequest } from "../../../../src/server/faults/client-request.ts";
-import type { RequestConditions } from "../../../../src/server/faults/rules.ts";
-import { newFetchSessions } from "../support/fetch-sessions.ts";
-import type { Struct } from "../../../../src/server/api/layout.ts";
+import { canName, SERVED_APIS } from "../../../../src/intercept/faults/apis.ts";
+import { ClientRequest } from "../../../../src/intercept/faults/client-request.ts";
+import type { RequestConditions } from "../../../../src/intercept/faults/rules.ts";
+import { newFetchSessions } from "../../server/support/fetch-sessions.ts";
+import type { Struct } from "../../../../src/protocol/requests/layout.ts";
 import { ANONYMOUS } from "../../../../src/server/security/principal.ts";
 
 const TOPIC_ID = uuidFromBytes(Buffer.alloc(16, 1));

@@ -9,9 +9,9 @@ import {
   type Interceptor,
   NO_RESPONSE,
   type RequestContext,
-} from "../api/api-handler.ts";
-import { errorCodesOf } from "../api/request-stats.ts";
-import type { ConnectionInfo } from "../network/connection.ts";
+} from "../../server/api/api-handler.ts";
+import { errorCodesOf } from "../../server/api/request-stats.ts";
+import type { ConnectionInfo } from "../../server/network/connection.ts";
 import { ClientRequest, type ClientRequestDependencies } from "./client-request.ts";
 import { RejectedBatches, type SequencedBatch } from "./rejected-batches.ts";
 import {
@@ -21,7 +21,7 @@ import {
   type RequestFaultHost,
   type RequestRule,
 } from "./rules.ts";
-import type { Struct } from "../api/layout.ts";
+import type { Struct } from "../../protocol/requests/layout.ts";
 
 export interface FaultInjectorDependencies extends ClientRequestDependencies {
   readonly host: RequestFaultHost;
