@@ -4,7 +4,7 @@ import type { LiveTopic } from "../lab/matrix/topic-explanation.ts";
 import { type Api, APIS } from "../protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
 import { errorName } from "../protocol/errors/kafka-error.ts";
-import { ClusterError } from "./api/errors.ts";
+import { ClusterError } from "../client/errors.ts";
 
 /** Sends a request to one broker. Rejects with a ClusterError if there is no response. */
 export type SendRequest = <Req extends Message, Res extends Message>(

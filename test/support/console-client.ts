@@ -1,5 +1,5 @@
 import { expect, onTestFinished } from "vitest";
-import type { ClusterErrorBody } from "../../src/cluster/api/errors.ts";
+import type { ClusterErrorBody } from "../../src/client/errors.ts";
 import {
   type ConsoleInput,
   type ConsoleOperationName,

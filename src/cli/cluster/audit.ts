@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { AuditReport, FindingKind } from "../../lab/audit/types.ts";
 import { formatSummary } from "../../lab/report/summary.ts";
 import { failOnOption, hasColor, processedOption, readProcessedFile } from "../common/audit.ts";

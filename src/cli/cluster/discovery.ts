@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ClusterInfo } from "../../cluster/api/types.ts";
 import type { Connection } from "../../cluster/client/connection.ts";
 import { controlToken } from "../../cluster/client/control-token.ts";

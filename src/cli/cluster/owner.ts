@@ -1,4 +1,4 @@
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { NodeLogEntry } from "../../cluster/api/operations.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../cluster/api/types.ts";
 import { Supervisor } from "../../cluster/client/supervisor.ts";

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { Command } from "commander";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ClusterProfile, ClusterSpec, Config, TopicOptions } from "../../cluster/api/types.ts";
 import { controlToken } from "../../cluster/client/control-token.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";

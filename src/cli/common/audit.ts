@@ -1,7 +1,7 @@
 // The options and the output that `holdfast audit` and `holdfast run` share.
 import { readFile } from "node:fs/promises";
 import { InvalidArgumentError, Option } from "commander";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { FINDING_KINDS, type FindingKind, type ProcessedOffset } from "../../lab/audit/types.ts";
 import { printable } from "../../lab/report/text.ts";
 

@@ -1,4 +1,4 @@
-import type { ClusterErrorCode } from "../../cluster/api/errors.ts";
+import type { ClusterErrorCode } from "../../client/errors.ts";
 
 /** The exit codes of `holdfast`. 78 is EX_CONFIG from sysexits.h. */
 export const EXIT_CODES = {

@@ -1,5 +1,5 @@
 import { type Command, CommanderError, Help } from "commander";
-import { type ClusterErrorBody, errorBodyOf } from "../../cluster/api/errors.ts";
+import { type ClusterErrorBody, errorBodyOf } from "../../client/errors.ts";
 import { EXIT_CODES, exitCodeOf } from "./exit-codes.ts";
 import { print, printDiagnostic } from "./output.ts";
 

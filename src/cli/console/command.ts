@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { controlToken } from "../../cluster/client/control-token.ts";
 import { isLoopback } from "../../cluster/control/access.ts";
 import { parseInteger } from "../common/arguments.ts";
@@ -10,7 +10,7 @@ import {
   type ConnectionFlags,
   connectionSecurityOf,
 } from "../doctor/connection-options.ts";
-import type { Address } from "../doctor/probe.ts";
+import type { Address } from "../../client/probe.ts";
 
 interface ConsoleOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];

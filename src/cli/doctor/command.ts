@@ -14,7 +14,7 @@ import {
   probe,
   type ProbeOptions,
   type ProbeResult,
-} from "./probe.ts";
+} from "../../client/probe.ts";
 import {
   checkUnprotectedPort,
   type UnprotectedPort,

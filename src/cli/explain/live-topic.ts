@@ -1,5 +1,5 @@
 // The network side of `holdfast explain`: reads a topic's configuration from any Kafka cluster.
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { describeTopic, type SendRequest } from "../../cluster/live-topic.ts";
 import type { LiveTopic } from "../../lab/matrix/topic-explanation.ts";
 import { checkBootstrap } from "../doctor/diagnosis.ts";
@@ -9,7 +9,7 @@ import {
   probe,
   type ProbeConnection,
   type ProbeOptions,
-} from "../doctor/probe.ts";
+} from "../../client/probe.ts";
 
 /** Reads the topic from the first server that responds. Throws ClusterError if it cannot. */
 export async function readTopic(

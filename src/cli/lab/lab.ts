@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { SystemClock } from "../../base/clock.ts";
 import { Limiter } from "../../base/limiter.ts";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { REAL_CELLS } from "../../cluster/lab/faults.ts";
 import { countText } from "../../lab/matrix/cell-text.ts";
 import { faultText, topicOf } from "../../lab/matrix/cells.ts";

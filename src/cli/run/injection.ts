@@ -1,5 +1,5 @@
 import { SystemClock } from "../../base/clock.ts";
-import { errorBodyOf } from "../../cluster/api/errors.ts";
+import { errorBodyOf } from "../../client/errors.ts";
 import type { ScenarioName, ScenarioResult } from "../../cluster/api/scenarios.ts";
 import type { Cluster } from "../../cluster/client/cluster.ts";
 import type { Burst, PlannedScenario } from "./plan.ts";

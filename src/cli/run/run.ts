@@ -4,7 +4,7 @@ import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import { randomBelow, SystemRandom } from "../../base/random.ts";
 import { propertiesText } from "../../cluster/api/client-config.ts";
-import { ClusterError, errorBodyOf } from "../../cluster/api/errors.ts";
+import { ClusterError, errorBodyOf } from "../../client/errors.ts";
 import type { ScenarioName } from "../../cluster/api/scenarios.ts";
 import type { ClusterSpec, RequestMatch } from "../../cluster/api/types.ts";
 import type { Cluster } from "../../cluster/client/cluster.ts";

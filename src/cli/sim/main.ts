@@ -1,7 +1,7 @@
 // The entry point of the simulator's process, for both `holdfast sim` and `npm run sim`.
 import { availableParallelism } from "node:os";
 import { must } from "../../base/assert.ts";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { InlineOffload } from "../../server/process/offload.ts";
 import { runNodeSeed } from "../../sim/workloads/node/run.ts";
 import { seedRange } from "../common/arguments.ts";

@@ -1,7 +1,7 @@
 // The entry point of the supervisor process (dist/bin/supervisor.js). It runs one cluster for the
 // process that forked it, its owner, and exits when the cluster has closed.
 import { ignore } from "../../base/ignore.ts";
-import { ClusterError, errorBodyOf } from "../../cluster/api/errors.ts";
+import { ClusterError, errorBodyOf } from "../../client/errors.ts";
 import type {
   OperationName,
   OwnerMessage,

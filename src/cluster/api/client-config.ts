@@ -1,7 +1,7 @@
 // Spells a cluster's addresses and credentials in the configs of each client library. Certificates are
 // inline, so that a config also works where the cluster's files are not, such as outside its container.
-import { ClusterError } from "./errors.ts";
-import { fetchToken } from "./oauth-client.ts";
+import { ClusterError } from "../../client/errors.ts";
+import { fetchToken } from "../../client/oauth-client.ts";
 import { TOKEN_PATH } from "./security-names.ts";
 import type {
   ClientConfigs,

@@ -1,4 +1,4 @@
-import { ClusterError } from "./errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { CoordinatorKey } from "./types.ts";
 
 /** Returns the one key that the input gives. Throws INVALID_ARGUMENT if it gives none or both. */

@@ -1,5 +1,5 @@
 import type { AuditOptions, AuditReport } from "../../lab/audit/types.ts";
-import type { ClusterErrorBody } from "./errors.ts";
+import type { ClusterErrorBody } from "../../client/errors.ts";
 import type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios.ts";
 import type { Acl, CertificateKind, Credentials } from "./security.ts";
 import type {

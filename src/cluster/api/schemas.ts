@@ -4,7 +4,7 @@ import { APIS } from "../../protocol/apis.ts";
 import { errorNames } from "../../protocol/errors/kafka-error.ts";
 import { PROFILES } from "../../server/config/profiles.ts";
 import { auditReport } from "./audit-schemas.ts";
-import { ClusterError } from "./errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { InputOf, OperationName, Operations, OutputOf } from "./operations.ts";
 import { SCENARIO_NAMES } from "./scenarios.ts";
 import { input, oneOf, unknownName, variants } from "./schema-builders.ts";

@@ -11,7 +11,7 @@ import { errorName } from "../../protocol/errors/kafka-error.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../replica/fetch/list-offsets.ts";
 import { DEBUGGING_REPLICA_ID } from "../../server/api/read-replicas.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
-import { TcpClient } from "../tcp-client.ts";
+import { TcpClient } from "../../client/tcp-client.ts";
 import type { AuditJob, BrokerAddress } from "./job.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:

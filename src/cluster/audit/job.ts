@@ -1,7 +1,7 @@
 import type { AuditOptions } from "../../lab/audit/types.ts";
 import type { LedgerManifest } from "../../lab/ledger/reader.ts";
 import type { AuditSource } from "../../lab/ledger/source.ts";
-import type { ConnectionSecurity } from "../tcp-client.ts";
+import type { ConnectionSecurity } from "../../client/tcp-client.ts";
 
 /** The address of a broker's client port, and the credentials for it. */
 export interface BrokerAddress {

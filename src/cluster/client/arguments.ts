@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 
 // Checks for the mistakes of JavaScript callers that would never reach the supervisor's validation.
 

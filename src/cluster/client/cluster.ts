@@ -1,7 +1,7 @@
 import type { AuditOptions, AuditReport } from "../../lab/audit/types.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ScenarioAim, ScenarioName, ScenarioResult } from "../api/scenarios.ts";
 import type {
   Acl,

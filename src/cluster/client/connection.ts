@@ -1,4 +1,4 @@
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo } from "../api/types.ts";
 

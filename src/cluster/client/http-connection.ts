@@ -1,6 +1,6 @@
 import { request } from "node:http";
 import { must } from "../../base/assert.ts";
-import { ClusterError, type ClusterErrorBody } from "../api/errors.ts";
+import { ClusterError, type ClusterErrorBody } from "../../client/errors.ts";
 import { type InputOf, type OperationName, type OutputOf, pathOf } from "../api/operations.ts";
 import type { ClusterInfo } from "../api/types.ts";
 import { type Connection, toJson } from "./connection.ts";

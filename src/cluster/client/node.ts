@@ -1,5 +1,5 @@
 import { must } from "../../base/assert.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { DiskFaultRule, NodeInfo, NodeRole, NodeState, StartOptions } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import type { Connection } from "./connection.ts";

@@ -1,4 +1,4 @@
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { NodeLogEntry } from "../api/operations.ts";
 import type { ClusterSpec } from "../api/types.ts";
 import { checked } from "./arguments.ts";

@@ -4,7 +4,7 @@ import { Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type {
   InputOf,
   NodeLogEntry,

@@ -1,4 +1,4 @@
-import type { ClusterErrorCode } from "../api/errors.ts";
+import type { ClusterErrorCode } from "../../client/errors.ts";
 import type { OperationName } from "../api/operations.ts";
 import { OPERATIONS } from "../api/schemas.ts";
 

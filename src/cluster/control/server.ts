@@ -1,5 +1,5 @@
 import type { FastifyInstance } from "fastify";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { type Operations, pathOf } from "../api/operations.ts";
 import { invoke } from "../api/schemas.ts";
 import type { ControlOptions } from "../api/types.ts";

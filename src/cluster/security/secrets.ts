@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import * as z from "zod";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { SUPERVISOR_USER } from "../api/security-names.ts";
 import { identity, securityOptions, userCredentials } from "../api/security-schemas.ts";
 import type { SecurityOptions, UserCredentials } from "../api/security.ts";

@@ -6,12 +6,12 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from "../../server/metadata/topic-names.ts";
 import { type PartitionView, SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../api/types.ts";
-import { TcpClient } from "../tcp-client.ts";
+import { TcpClient } from "../../client/tcp-client.ts";
 import type { SupervisedNode } from "./node.ts";
 import { nameOf, type PartitionId, type Snapshot } from "./snapshot.ts";
-import { type Deadline, Pending } from "./wait.ts";
+import { type Deadline, Pending } from "../../client/wait.ts";
 
 /** The time limits of one request. A broker that takes longer may be paused, so another is tried. */
 const [MIN_REQUEST_MS, MAX_REQUEST_MS] = [1_000, 5_000];

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { ignore } from "../../base/ignore.ts";
 import type { AuditReport } from "../../lab/audit/types.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { AuditJob } from "../audit/job.ts";
 
 /**

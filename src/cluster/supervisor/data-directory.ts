@@ -14,7 +14,7 @@ import * as z from "zod";
 import { DiskError, type DiskLock } from "../../base/disk.ts";
 import { ignore } from "../../base/ignore.ts";
 import { NodeDisk } from "../../storage/disk/node-disk.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 
 const MANIFEST_FILE = "cluster.json";
 /** Matches the names that a cluster creates in its directory. */

@@ -1,5 +1,5 @@
 import { FaultRuleError, parseFaultRule } from "../../storage/disk/fault-file.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { DiskFaultRule } from "../api/types.ts";
 import type { InjectedFault } from "./faults.ts";
 import type { SupervisedNode } from "./node.ts";

@@ -1,8 +1,8 @@
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { FaultInfo } from "../api/types.ts";
 import type { FaultHistory } from "./fault-history.ts";
 import type { SupervisedNode } from "./node.ts";
-import { type Deadline, Pending } from "./wait.ts";
+import { type Deadline, Pending } from "../../client/wait.ts";
 
 /** A request fault or a disk fault: what it is, and how to put it into the nodes' processes. */
 export interface InjectedFault {

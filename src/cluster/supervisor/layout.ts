@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { randomUuid, SystemRandom } from "../../base/random.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ClusterSpec, NodeOptions, NodeRole } from "../api/types.ts";
 import { securityFilesOf } from "../security/files.ts";
 import type { DataDirectory } from "./data-directory.ts";

@@ -5,10 +5,10 @@ import { ledgerFileName } from "../../lab/ledger/file-names.ts";
 import type { LedgerManifest, LedgerProcess } from "../../lab/ledger/reader.ts";
 import { machineTimeMs } from "../../intercept/ledger/files.ts";
 import type { BrokerMessage, LedgerOptions, LedgerSizes } from "../../server/process/parent.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ClusterSpec } from "../api/types.ts";
 import type { SupervisedNode } from "./node.ts";
-import { within } from "./wait.ts";
+import { within } from "../../client/wait.ts";
 
 /** The folder of the ledger in a cluster's directory. */
 const LEDGER_FOLDER = "audit-ledger";

@@ -1,5 +1,5 @@
 import { ignore } from "../../base/ignore.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { NodeLogEntry } from "../api/operations.ts";
 import type { ClusterInfo, ClusterSpec, ControlOptions } from "../api/types.ts";
 import { checkControlOptions } from "../control/access.ts";
@@ -9,7 +9,7 @@ import { planCluster } from "./layout.ts";
 import { parseLogLine } from "./node-log.ts";
 import { LOOPBACK, PortReservations } from "./ports.ts";
 import { Supervisor } from "./supervisor.ts";
-import { Deadline } from "./wait.ts";
+import { Deadline } from "../../client/wait.ts";
 import { Watchdog } from "./watchdog.ts";
 
 const DEFAULT_START_TIMEOUT_MS = 60_000;

@@ -3,7 +3,7 @@ import { resolveConfig } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { allKeys, type BrokerConfig, specOf } from "../../server/config/keys.ts";
 import { PROFILE_CONFIGS } from "../../server/config/profiles.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ClusterProfile, Config, NodeRole } from "../api/types.ts";
 import type { ClusterSecurity } from "../security/cluster-security.ts";
 import { hostAndPort, LOOPBACK, type NodePorts } from "./ports.ts";

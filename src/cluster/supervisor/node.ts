@@ -12,10 +12,10 @@ import type {
   ReplicaView,
 } from "../../server/process/parent.ts";
 import { PAGE_CACHE_PREFIX } from "../../storage/disk/page-cache-records.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { CertificateKind } from "../api/security.ts";
 import type { NodeInfo, NodeState } from "../api/types.ts";
-import type { ConnectionSecurity } from "../tcp-client.ts";
+import type { ConnectionSecurity } from "../../client/tcp-client.ts";
 import { checkHasNoForeignFiles, removeEntries } from "./data-directory.ts";
 import {
   type ClusterLayout,
@@ -28,7 +28,7 @@ import {
 import { exitReasonIn, lastMessageIn, NodeLog } from "./node-log.ts";
 import { NodeProcess } from "./node-process.ts";
 import { hostAndPort, LOOPBACK } from "./ports.ts";
-import { within } from "./wait.ts";
+import { within } from "../../client/wait.ts";
 
 /** How long a node may take to confirm a call. Only a hung process takes that long. */
 const CALL_TIMEOUT_MS = 15_000;

@@ -4,9 +4,9 @@ import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { DescribeGroupsResponse } from "../../protocol/messages/15-describe-groups.ts";
 import type { ConsumerGroupDescribeResponse } from "../../protocol/messages/69-consumer-group-describe.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { type Admin, type Coordinator, pendingIfFailed } from "./admin.ts";
-import { DEFAULT_TIMEOUT_MS, Pending } from "./wait.ts";
+import { DEFAULT_TIMEOUT_MS, Pending } from "../../client/wait.ts";
 
 type ClassicGroup = DescribeGroupsResponse["groups"][number] & { readonly kind: "classic" };
 type ConsumerGroup = ConsumerGroupDescribeResponse["groups"][number] & {

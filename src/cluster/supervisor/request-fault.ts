@@ -3,7 +3,7 @@ import type { Api } from "../../protocol/apis.ts";
 import { errorNamed } from "../../protocol/errors/kafka-error.ts";
 import { canName, canThrottle, SERVED_APIS } from "../../intercept/faults/apis.ts";
 import type { RequestRule } from "../../intercept/faults/rules.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { FaultInfo, RequestFaultRule, RequestMatch } from "../api/types.ts";
 import type { InjectedFault } from "./faults.ts";
 import type { SupervisedNode } from "./node.ts";

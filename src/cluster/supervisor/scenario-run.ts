@@ -1,14 +1,14 @@
 import { delay, SystemClock } from "../../base/clock.ts";
 import { randomBelow, SeededRandom } from "../../base/random.ts";
 import type { PartitionView } from "../../server/process/parent.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { Operations } from "../api/operations.ts";
 import type { ScenarioAim } from "../api/scenarios.ts";
 import type { DiskFaultRule, RequestAction } from "../api/types.ts";
 import type { FaultHistory } from "./fault-history.ts";
 import type { HeldRequest, RequestGate } from "./request-gate.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";
-import { Deadline, DEFAULT_TIMEOUT_MS, Pending, within } from "./wait.ts";
+import { Deadline, DEFAULT_TIMEOUT_MS, Pending, within } from "../../client/wait.ts";
 
 /** The time limit for nodes to start and catch up. It is generous, because a timeout ends a whole run. */
 export const RECOVERY = { timeoutMs: 120_000 };

@@ -1,4 +1,4 @@
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { ScenarioName } from "../api/scenarios.ts";
 import { RECOVERY, type ScenarioRun, type Target } from "./scenario-run.ts";
 

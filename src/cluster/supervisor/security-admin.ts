@@ -3,7 +3,12 @@ import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { AclBinding } from "../../server/security/acl/binding.ts";
 import type { UserCredentials } from "../api/security.ts";
-import { MIN_SCRAM_ITERATIONS, saltPassword, SCRAM, type ScramMechanism } from "../sasl-client.ts";
+import {
+  MIN_SCRAM_ITERATIONS,
+  saltPassword,
+  SCRAM,
+  type ScramMechanism,
+} from "../../client/sasl-client.ts";
 import { ANY_ACL, filterOf } from "../security/acls.ts";
 import type { Admin } from "./admin.ts";
 

@@ -1,4 +1,4 @@
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { userNamed } from "../api/client-config.ts";
 import { SUPERVISOR_USER } from "../api/security-names.ts";
 import type { Acl, CertificateKind } from "../api/security.ts";

@@ -1,8 +1,8 @@
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { NodeSelector } from "../api/types.ts";
 import type { SupervisedNode } from "./node.ts";
 import type { PartitionId, Snapshot } from "./snapshot.ts";
-import { Pending } from "./wait.ts";
+import { Pending } from "../../client/wait.ts";
 
 /** The nodes that each selector of one operation names. */
 export class Selection {

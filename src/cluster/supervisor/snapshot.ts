@@ -5,10 +5,10 @@ import {
   TRANSACTION_STATE_TOPIC,
 } from "../../server/metadata/topic-names.ts";
 import type { NodeView, PartitionView } from "../../server/process/parent.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { CoordinatorKey, LinkFault } from "../api/types.ts";
 import type { SupervisedNode } from "./node.ts";
-import { Pending } from "./wait.ts";
+import { Pending } from "../../client/wait.ts";
 
 /** Max partitions that `problems` names one by one. */
 const MAX_PARTITION_PROBLEMS = 10;

@@ -4,7 +4,7 @@ import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { LedgerFault } from "../../lab/ledger/source.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
-import { ClusterError } from "../api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { AffectedNodes, InputOf, Operations, OutputOf } from "../api/operations.ts";
 import type {
   ClusterInfo,
@@ -38,7 +38,7 @@ import { ScenarioQueue } from "./scenario-queue.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, nodeWithId, Selection } from "./selectors.ts";
 import { Snapshot } from "./snapshot.ts";
-import { Deadline, Pending, within } from "./wait.ts";
+import { Deadline, Pending, within } from "../../client/wait.ts";
 
 /** How long an admin operation keeps later mutations waiting. One that takes longer is waiting for the cluster. */
 const ADMIN_HOLD_MS = 1_000;

@@ -1,12 +1,12 @@
 import { must } from "../../base/assert.ts";
 import { type Clock, delay } from "../../base/clock.ts";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../cluster/live-topic.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
-import type { ConnectionSecurity } from "../../cluster/tcp-client.ts";
+import type { ConnectionSecurity } from "../../client/tcp-client.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
 import type { PartitionSummary } from "../api/types.ts";
-import { type Address, KafkaClient } from "./kafka/client.ts";
+import { type Address, KafkaClient } from "../../client/cluster-client.ts";
 import { CHANGE_TIMEOUT_MS } from "./kafka/topics.ts";
 import { Monitor } from "./monitor/monitor.ts";
 import { ClusterReader } from "./monitor/reader.ts";

@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply } from "fastify";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, extname, join } from "node:path";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { PUBLIC_ROUTE } from "../../cluster/control/http.ts";
 
 const CONTENT_TYPES: Readonly<Record<string, string>> = {

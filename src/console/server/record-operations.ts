@@ -1,6 +1,6 @@
 // The operations that read and write records.
 import { Limiter } from "../../base/limiter.ts";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../cluster/live-topic.ts";
 import type { ConsoleOperations } from "../api/operations.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "../api/records.ts";

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from "fastify";
 import { SystemClock } from "../../base/clock.ts";
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { parse } from "../../cluster/api/schemas.ts";
 import type { ControlOptions } from "../../cluster/api/types.ts";
 import { type HttpServer, inputOf, startHttpServer } from "../../cluster/control/http.ts";

@@ -1,5 +1,5 @@
 // The operations that describe, create, configure and delete topics.
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { describeTopic } from "../../cluster/live-topic.ts";
 import { explainLiveTopic } from "../../lab/matrix/topic-explanation.ts";
 import type { ConsoleInput, ConsoleOperations } from "../api/operations.ts";

@@ -1,5 +1,5 @@
 // The operations that read the monitor's samples.
-import { within } from "../../cluster/supervisor/wait.ts";
+import { within } from "../../client/wait.ts";
 import type { ConsoleInput, ConsoleOperations } from "../api/operations.ts";
 import type {
   NodeSummary,
@@ -11,7 +11,7 @@ import type {
   Sampled,
 } from "../api/types.ts";
 import type { Attachment } from "./attachment.ts";
-import { textOf } from "./kafka/client.ts";
+import { textOf } from "../../client/cluster-client.ts";
 import { nullIfFailed } from "./kafka/errors.ts";
 import { readReplicaOffsets } from "./kafka/offsets.ts";
 import { MAX_EVENTS } from "./monitor/history.ts";

@@ -1,4 +1,4 @@
-import { ClusterError } from "../../cluster/api/errors.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { ClusterContext } from "./data/cluster.ts";
 import { useQuery } from "./data/use-poll.ts";
 import { TokenPage } from "./pages/token.tsx";

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { clientConfigOf } from "../../../src/cluster/api/client-config.ts";
-import { fetchToken } from "../../../src/cluster/api/oauth-client.ts";
+import { fetchToken } from "../../../src/client/oauth-client.ts";
 import { createAuthority, issueCertificate } from "../../../src/cluster/security/certificates.ts";
 import { createSigningKey, signToken } from "../../../src/cluster/security/tokens.ts";
 import {

@@ -1,4 +1,4 @@
-import { ClusterError, type ClusterErrorCode } from "../../../cluster/api/errors.ts";
+import { ClusterError, type ClusterErrorCode } from "../../../client/errors.ts";
 import { type ErrorName, errorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 
 /** The part of a response that reports success or failure. */

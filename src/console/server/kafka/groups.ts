@@ -3,7 +3,7 @@ import { codecFor } from "../../../protocol/codec/codec.ts";
 import { ProtocolError } from "../../../protocol/errors/kafka-error.ts";
 import { consumerProtocolAssignment } from "../../../protocol/messages/internal/consumer-protocol.ts";
 import type { GroupDetails, TopicPartitions } from "../../api/types.ts";
-import type { Broker } from "./client.ts";
+import type { Broker } from "../../../client/cluster-client.ts";
 import { checked } from "./errors.ts";
 import type { OffsetTable } from "./offsets.ts";
 

@@ -1,6 +1,6 @@
 import { APIS } from "../../../protocol/apis.ts";
 import type { OpenTransaction } from "../../api/types.ts";
-import type { Broker } from "./client.ts";
+import type { Broker } from "../../../client/cluster-client.ts";
 import { checked } from "./errors.ts";
 
 const OPEN_STATES = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "../../../base/clock.ts";
-import { ClusterError } from "../../../cluster/api/errors.ts";
+import { ClusterError } from "../../../client/errors.ts";
 import type { Connection } from "../../api/types.ts";
 import { History } from "./history.ts";
 import type { Reading } from "./reader.ts";

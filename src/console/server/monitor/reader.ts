@@ -4,7 +4,12 @@ import type { SendRequest } from "../../../cluster/live-topic.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import type { OpenTransaction, Quorum, TopicPartitions } from "../../api/types.ts";
-import { type Address, type Broker, type KafkaClient, textOf } from "../kafka/client.ts";
+import {
+  type Address,
+  type Broker,
+  type KafkaClient,
+  textOf,
+} from "../../../client/cluster-client.ts";
 import { type Group, readGroups } from "../kafka/groups.ts";
 import { HIGH_WATERMARK, listOffsets, LOG_START, type OffsetTable } from "../kafka/offsets.ts";
 import { readQuorum } from "../kafka/quorum.ts";

@@ -14,7 +14,7 @@ import type {
   Quorum,
   TopicSummary,
 } from "../../api/types.ts";
-import { textOf } from "../kafka/client.ts";
+import { textOf } from "../../../client/cluster-client.ts";
 import type { Group } from "../kafka/groups.ts";
 import { type SampledGroup, sampleGroup } from "./lag.ts";
 import type { Reading } from "./reader.ts";

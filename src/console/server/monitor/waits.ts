@@ -1,7 +1,7 @@
 // The ways in which the monitor avoids waiting for a broker that is paused or cut off.
 import type { Clock } from "../../../base/clock.ts";
-import { ClusterError } from "../../../cluster/api/errors.ts";
-import { within } from "../../../cluster/supervisor/wait.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import { within } from "../../../client/wait.ts";
 
 /** How long a sample waits for one read, and how long the preferred broker has before others are tried. */
 export const PATIENCE_MS = 1000;

@@ -1,4 +1,4 @@
-import { ClusterError } from "../../../cluster/api/errors.ts";
+import { ClusterError } from "../../../client/errors.ts";
 
 export type Direction = "older" | "newer";
 

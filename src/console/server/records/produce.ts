@@ -1,4 +1,4 @@
-import { ClusterError } from "../../../cluster/api/errors.ts";
+import { ClusterError } from "../../../client/errors.ts";
 import type { SendRequest } from "../../../cluster/live-topic.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { buildBatch } from "../../../protocol/records/batch-builder.ts";

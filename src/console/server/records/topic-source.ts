@@ -1,6 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import { ClusterError } from "../../../cluster/api/errors.ts";
+import { ClusterError } from "../../../client/errors.ts";
 import type { SendRequest } from "../../../cluster/live-topic.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";

@@ -1,5 +1,5 @@
 // Calls to the server: the console's operations, and those of the control API.
-import { ClusterError, type ClusterErrorBody } from "../../../cluster/api/errors.ts";
+import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import {
   type InputOf,
   type OperationName,

@@ -4,7 +4,7 @@ import { type IncomingMessage, type OutgoingHttpHeaders, request } from "node:ht
 import { connect, type Socket } from "node:net";
 import { json } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { ClusterError } from "../../../../src/cluster/api/errors.ts";
+import { ClusterError } from "../../../../src/client/errors.ts";
 import {
   type OperationName,
   type Operations,

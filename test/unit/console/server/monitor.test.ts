@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ClusterError } from "../../../../src/cluster/api/errors.ts";
+import { ClusterError } from "../../../../src/client/errors.ts";
 import type { OpenTransaction } from "../../../../src/console/api/types.ts";
 import type { Group } from "../../../../src/console/server/kafka/groups.ts";
 import { changesBetween } from "../../../../src/console/server/monitor/events.ts";

@@ -1,9 +1,9 @@
-import { type Clock, schedulePeerTimeout } from "../../../base/clock.ts";
-import { ClusterError } from "../../../cluster/api/errors.ts";
-import type { SendRequest } from "../../../cluster/live-topic.ts";
-import { AuthenticationError } from "../../../cluster/sasl-client.ts";
-import { type ConnectionSecurity, TcpClient } from "../../../cluster/tcp-client.ts";
-import { type Api, APIS } from "../../../protocol/apis.ts";
+import { type Clock, schedulePeerTimeout } from "../base/clock.ts";
+import { ClusterError } from "./errors.ts";
+import type { SendRequest } from "../cluster/live-topic.ts";
+import { AuthenticationError } from "./sasl-client.ts";
+import { type ConnectionSecurity, TcpClient } from "./tcp-client.ts";
+import { type Api, APIS } from "../protocol/apis.ts";
 
 /** The address of a broker. */
 export interface Address {

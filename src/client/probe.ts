@@ -3,14 +3,14 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import type { SendRequest } from "../../cluster/live-topic.ts";
-import { authenticate, AuthenticationError } from "../../cluster/sasl-client.ts";
-import type { ConnectionSecurity } from "../../cluster/tcp-client.ts";
-import { type Api, APIS } from "../../protocol/apis.ts";
-import { codecFor } from "../../protocol/codec/codec.ts";
-import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
-import { FrameDecoder } from "../../protocol/frame.ts";
-import { decodeResponseHeader, encodeRequestFrame } from "../../protocol/header.ts";
+import type { SendRequest } from "../cluster/live-topic.ts";
+import { authenticate, AuthenticationError } from "./sasl-client.ts";
+import type { ConnectionSecurity } from "./tcp-client.ts";
+import { type Api, APIS } from "../protocol/apis.ts";
+import { codecFor } from "../protocol/codec/codec.ts";
+import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
+import { FrameDecoder } from "../protocol/frame.ts";
+import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
 
 export interface Address {
   readonly host: string;

@@ -1,5 +1,5 @@
-import { type Clock, delay, SystemClock } from "../../base/clock.ts";
-import { ClusterError } from "../api/errors.ts";
+import { type Clock, delay, SystemClock } from "../base/clock.ts";
+import { ClusterError } from "./errors.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
 /** The pause between attempts grows with the time waited, so short waits are quick and long ones cheap. */

@@ -3,8 +3,8 @@ import { createHash, createHmac, pbkdf2, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { APIS } from "../protocol/apis.ts";
 import { errorName } from "../protocol/errors/kafka-error.ts";
-import { fetchToken, type OAuthClient } from "./api/oauth-client.ts";
-import type { SendRequest } from "./live-topic.ts";
+import { fetchToken, type OAuthClient } from "./oauth-client.ts";
+import type { SendRequest } from "../cluster/live-topic.ts";
 
 /** The hash function of each SCRAM mechanism, and its code in AlterUserScramCredentials. */
 export const SCRAM = {
