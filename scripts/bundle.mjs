@@ -17,7 +17,7 @@ import { thirdPartyNotices } from "./third-party-notices.mjs";
 /** The programs other than the broker, by their names in dist/bin. */
 const PROGRAMS = {
   supervisor: "src/cli/supervisor/main.ts",
-  audit: "src/cluster/audit/main.ts",
+  audit: "src/audit/main.ts",
   holdfast: "src/cli/main.ts",
   simulator: "src/cli/sim/main.ts",
   "lab-worker": "src/cli/lab/worker.ts",

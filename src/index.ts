@@ -35,7 +35,7 @@ export type {
   ProcessedOffset,
   Risk,
   Timeline,
-} from "./lab/audit/types.ts";
+} from "./audit/api/types.ts";
 export type { BrokerOptions, EmbeddedBroker };
 
 /**

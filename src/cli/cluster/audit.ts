@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { AuditReport, FindingKind } from "../../lab/audit/types.ts";
-import { formatSummary } from "../../lab/report/summary.ts";
+import type { AuditReport, FindingKind } from "../../audit/api/types.ts";
+import { formatSummary } from "../../report/summary.ts";
 import { failOnOption, hasColor, processedOption, readProcessedFile } from "../common/audit.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
@@ -50,7 +50,7 @@ async function audit(options: Options): Promise<void> {
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {
-  const { writeReports } = await import("../../lab/report/files.ts");
+  const { writeReports } = await import("../../report/files.ts");
   const { html } = await writeReports(directory, report).catch((cause: unknown) => {
     const message = `Cannot write the report to ${directory} (${String(cause)}). Choose another directory with --report.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });

@@ -2,8 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { InvalidArgumentError, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import { FINDING_KINDS, type FindingKind, type ProcessedOffset } from "../../lab/audit/types.ts";
-import { printable } from "../../lab/report/text.ts";
+import { FINDING_KINDS, type FindingKind, type ProcessedOffset } from "../../audit/api/types.ts";
+import { printable } from "../../report/text.ts";
 
 const MAX_QUOTED_CHARACTERS = 100;
 

@@ -1,7 +1,7 @@
 import * as z from "zod";
-import { FINDING_KINDS } from "../../lab/audit/types.ts";
+import { FINDING_KINDS } from "../../audit/api/types.ts";
 
-// The runtime form of the audit's report (src/lab/audit/types.ts), for the OpenAPI document.
+// The runtime form of the audit's report (src/audit/api/types.ts), for the OpenAPI document.
 
 const texts = z.array(z.string());
 const nodeIds = z.array(z.int());

@@ -1,4 +1,4 @@
-import type { AuditOptions, AuditReport } from "../../lab/audit/types.ts";
+import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
 import type { ClusterErrorBody } from "../../client/errors.ts";
 import type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios.ts";
 import type { Acl, CertificateKind, Credentials } from "./security.ts";

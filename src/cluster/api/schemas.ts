@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { FINDING_KINDS } from "../../lab/audit/types.ts";
+import { FINDING_KINDS } from "../../audit/api/types.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorNames } from "../../protocol/errors/kafka-error.ts";
 import { PROFILES } from "../../server/config/profiles.ts";

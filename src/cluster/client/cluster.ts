@@ -1,4 +1,4 @@
-import type { AuditOptions, AuditReport } from "../../lab/audit/types.ts";
+import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";

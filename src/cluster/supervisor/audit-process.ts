@@ -3,9 +3,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { ignore } from "../../base/ignore.ts";
-import type { AuditReport } from "../../lab/audit/types.ts";
+import type { AuditReport } from "../../audit/api/types.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { AuditJob } from "../audit/job.ts";
+import type { AuditJob } from "../../audit/source/job.ts";
 
 /**
  * Runs an audit in a process of its own, which `signal` ends. The copies of the logs are kept in

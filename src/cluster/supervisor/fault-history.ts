@@ -1,4 +1,4 @@
-import type { LedgerFault } from "../../lab/ledger/source.ts";
+import type { LedgerFault } from "../../audit/source/source.ts";
 import type { FaultInfo, NodeState, RequestFaultRule } from "../api/types.ts";
 
 type Nodes = readonly { readonly id: number }[];

@@ -1,8 +1,8 @@
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
-import { ledgerFileName } from "../../lab/ledger/file-names.ts";
-import type { LedgerManifest, LedgerProcess } from "../../lab/ledger/reader.ts";
+import { ledgerFileName } from "../../audit/source/file-names.ts";
+import type { LedgerManifest, LedgerProcess } from "../../audit/source/reader.ts";
 import { machineTimeMs } from "../../intercept/ledger/files.ts";
 import type { BrokerMessage, LedgerOptions, LedgerSizes } from "../../server/process/parent.ts";
 import { ClusterError } from "../../client/errors.ts";

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
-import type { LedgerFault } from "../../lab/ledger/source.ts";
+import type { LedgerFault } from "../../audit/source/source.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../protocol/records/batch.ts";
 import { decompressSync } from "../../protocol/records/compression.ts";
 import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts";
-import type { Poll, PolledRecord } from "../../lab/checker/operation.ts";
+import type { Poll, PolledRecord } from "../checker/operation.ts";
 import type { CheckResult } from "../runtime/check-result.ts";
 import { AbortedFilter } from "./aborted-filter.ts";
 import { ConnectionLostError } from "./client.ts";

@@ -7,7 +7,7 @@ import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts"
 import type { ProduceResponse } from "../../protocol/messages/00-produce.ts";
 import { stampMaxTimestamp } from "../../protocol/records/batch.ts";
 import { buildBatch, type NewRecord } from "../../protocol/records/batch-builder.ts";
-import type { Outcome, Send } from "../../lab/checker/operation.ts";
+import type { Outcome, Send } from "../checker/operation.ts";
 import { ConnectionLostError, type SimClient } from "./client.ts";
 import {
   checkErrorCode,

@@ -1,13 +1,8 @@
 import { crc32c } from "../../base/crc32c.ts";
 import type { NewRecord } from "../../protocol/records/batch-builder.ts";
-import { checkHistory } from "../../lab/checker/check.ts";
-import type { Operation, PolledRecord } from "../../lab/checker/operation.ts";
-import {
-  describeCase,
-  ERROR_TYPES,
-  type ErrorType,
-  type Report,
-} from "../../lab/checker/report.ts";
+import { checkHistory } from "../checker/check.ts";
+import type { Operation, PolledRecord } from "../checker/operation.ts";
+import { describeCase, ERROR_TYPES, type ErrorType, type Report } from "../checker/report.ts";
 import type { CheckResult } from "../runtime/check-result.ts";
 
 /** Max number of history errors that one run reports. */

@@ -1,10 +1,10 @@
-import { checkHistory } from "../../../src/lab/checker/check.ts";
+import { checkHistory } from "../../../src/sim/checker/check.ts";
 import type {
   Operation,
   PollOperation,
   SendOperation,
-} from "../../../src/lab/checker/operation.ts";
-import { describeCase } from "../../../src/lab/checker/report.ts";
+} from "../../../src/sim/checker/operation.ts";
+import { describeCase } from "../../../src/sim/checker/report.ts";
 import { type AckedRun, nowMs } from "./ack-log.ts";
 import type { ConsumedRecord } from "./audit.ts";
 

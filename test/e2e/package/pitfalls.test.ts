@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { AuditReport, FindingKind } from "../../../src/lab/audit/types.ts";
+import type { AuditReport, FindingKind } from "../../../src/audit/api/types.ts";
 import { PackedProject } from "../../support/packed-package.ts";
 import { runProgram } from "../../support/programs.ts";
 

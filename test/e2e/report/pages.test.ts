@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { writeReports } from "../../../src/lab/report/files.ts";
+import { writeReports } from "../../../src/report/files.ts";
 import { auditReport, HOSTILE_SHOWN, hostileAudit, LOST } from "../../support/audit-reports.ts";
 import { axeViolations, hasBrowser, openPage } from "../../support/browser.ts";
 

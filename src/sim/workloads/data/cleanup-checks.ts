@@ -1,4 +1,4 @@
-import type { PolledRecord } from "../../../lab/checker/operation.ts";
+import type { PolledRecord } from "../../checker/operation.ts";
 import type { ConfigImage } from "../../../server/metadata/image.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";

@@ -1,6 +1,6 @@
 import type { Uuid } from "../../../base/ids.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
-import type { Report } from "../../../lab/checker/report.ts";
+import type { Report } from "../../checker/report.ts";
 import { pick } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
 import { SimProducer } from "../../clients/producer.ts";

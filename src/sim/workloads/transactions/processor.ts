@@ -1,5 +1,5 @@
 import { randomBelow } from "../../../base/random.ts";
-import type { PolledRecord } from "../../../lab/checker/operation.ts";
+import type { PolledRecord } from "../../checker/operation.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { ClusterClient, partitionsOf, pick } from "../../clients/cluster-client.ts";
 import { pollOnce } from "../../clients/consumer.ts";

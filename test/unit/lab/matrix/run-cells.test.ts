@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { cellName, faultOf, selectCells } from "../../../../src/lab/matrix/grid.ts";
 import { type CellRun, measureAcks } from "../../../../src/lab/matrix/results.ts";
 import { runCells } from "../../../../src/lab/matrix/run-cells.ts";
-import { renderLabPage } from "../../../../src/lab/report/lab-page.ts";
+import { renderLabPage } from "../../../../src/lab/page/page.ts";
 
 const LOSSY = "acks=1,flush=never/kill-leader";
 const SAFE = "acks=all,min-isr=2,flush=never/kill-leader";

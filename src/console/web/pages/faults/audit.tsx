@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import type { AuditReport, Finding } from "../../../../lab/audit/types.ts";
-import { formatAdvice, formatList, formatOffsets, printable } from "../../../../lab/report/text.ts";
-import { type FindingGroup, groupFindings, verdictOf } from "../../../../lab/report/verdict.ts";
+import type { AuditReport, Finding } from "../../../../audit/api/types.ts";
+import { formatAdvice, formatList, formatOffsets, printable } from "../../../../report/text.ts";
+import { type FindingGroup, groupFindings, verdictOf } from "../../../../report/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";

@@ -1,0 +1,79 @@
+import type { Evidence } from "../evidence/evidence.ts";
+import type { ProducerActivity } from "../evidence/producers.ts";
+import { list, quote } from "./text.ts";
+import type { AuditOptions } from "../api/types.ts";
+
+/** Returns the reasons to trust the result of this audit less. */
+export function findCaveats(
+  evidence: Evidence,
+  topicsWithEqualPayloads: ReadonlySet<string>,
+  uncheckedGroups: ReadonlySet<string>,
+): string[] {
+  const { source, traffic, clientIds, logs, producers } = evidence;
+  if (clientIds.size === 0) {
+    return ["No client produced, fetched or committed anything, so there was nothing to audit."];
+  }
+  const caveats: string[] = [];
+  if (source.faults.length === 0) {
+    caveats.push(
+      "No fault was injected, so this run does not show how the application copes with one.",
+    );
+  } else if (!source.faults.some((fault) => traffic.hasMet(fault))) {
+    caveats.push("No fault met any traffic: the application was idle during each of them.");
+  }
+  if (topicsWithEqualPayloads.size > 0) {
+    caveats.push(
+      `The application sent records with equal key, value and headers to ${list([...topicsWithEqualPayloads].sort())}. ` +
+        "The audit cannot tell them from retries, so it does not report them as duplicated, " +
+        "reordered or abandoned. Add a unique id to each record to have them checked.",
+    );
+  }
+  for (const group of [...uncheckedGroups].sort()) {
+    caveats.push(
+      `A fault may have destroyed the last offset commit of group ${quote(group)} for a partition, ` +
+        "so the audit does not report skipped or unprocessed records there. Let the group commit " +
+        "again before the audit.",
+    );
+  }
+  const deletedIds = new Set<string | null>(
+    source.topics.filter(({ deletedMs }) => deletedMs !== null).map(({ topicId }) => topicId),
+  );
+  const deleted = topicsOf(producers.all().filter(({ topicId }) => deletedIds.has(topicId)));
+  if (deleted.length > 0) {
+    caveats.push(
+      `The audit cannot check the records that were sent to ${list(deleted)} before the topic was deleted. Audit before you delete a topic.`,
+    );
+  }
+  const trimmed = topicsOf(
+    producers
+      .all()
+      .filter(({ topicId, partitions }) =>
+        [...partitions].some((partition) => logs.of({ topicId, partition })?.isWhole() === false),
+      ),
+  );
+  if (trimmed.length > 0) {
+    caveats.push(
+      `The audit cannot check the records that retention, compaction or DeleteRecords has removed from ${list(trimmed)}.`,
+    );
+  }
+  return caveats;
+}
+
+/** Returns what no audit can see. */
+export function listBlindSpots({ source }: Evidence, { processed }: AuditOptions): string[] {
+  return [
+    "Records that never reached a broker, such as those in a producer's buffer when the application exits.",
+    processed === undefined
+      ? "What the application did with a record after fetching it. Pass the processed offsets to have that checked."
+      : "What the application did with a record, beyond the processed offsets that it reported.",
+    ...(source.profile === "durable"
+      ? [
+          "What only Apache Kafka would lose: the durable profile is safer and fails over faster. Use the kafka profile to see that.",
+        ]
+      : []),
+  ];
+}
+
+function topicsOf(producers: readonly ProducerActivity[]): string[] {
+  return [...new Set(producers.map(({ topic }) => topic))].sort();
+}

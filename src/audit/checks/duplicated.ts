@@ -1,0 +1,91 @@
+import type { Evidence } from "../evidence/evidence.ts";
+import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { Explanation, Findings } from "./findings.ts";
+import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
+import type { Send } from "../evidence/sends.ts";
+import { ACKS_ALL, agree, changeCode, IDEMPOTENCE, records, setConfigs } from "./text.ts";
+
+/** Finds the records that a retry stored again. It reports every copy but the first. */
+export function findDuplicated(
+  evidence: Evidence,
+  histories: readonly RecordHistory[],
+  findings: Findings,
+): void {
+  for (const history of histories) {
+    if (history.copies.length < 2) continue;
+    const [original, ...duplicates] = committedCopiesOf(history);
+    // Copies beyond the number of attempts are older than this cluster.
+    if (original === undefined || duplicates.length >= history.attempts.length) continue;
+    for (const { log, offset, send } of duplicates) {
+      const tally = findings.tally({
+        kind: "duplicated",
+        severity: "warning",
+        log,
+        clientId: send.clientId,
+        group: null,
+        explanation: explain(evidence, original.send, send),
+        describe: (count, partition) =>
+          `${records(count)} in ${partition} ${agree(count, "is a duplicate", "are duplicates")} that a retry stored.`,
+      });
+      tally.addStored([{ first: offset, last: offset }], send.arrivalMs);
+    }
+  }
+}
+
+/** Returns the copies that every consumer sees, each with the send that stored it, oldest first. */
+function committedCopiesOf(history: RecordHistory) {
+  const copies = history.copies.flatMap((copy) => {
+    const send = attemptBehind(history, copy)?.send;
+    const isCommitted = copy.log.slotAt(copy.offset) === "committed";
+    return send !== undefined && isCommitted ? [{ send, ...copy }] : [];
+  });
+  const isOnePartition = copies.every(({ log }) => log === copies[0]?.log);
+  return isOnePartition ? copies : copies.sort((a, b) => a.send.arrivalMs - b.send.arrivalMs);
+}
+
+function explain(evidence: Evidence, original: Send, retry: Send): Explanation {
+  const failure = evidence.producers.lastFailureBefore(retry.clientId, retry.arrivalMs);
+  const isOtherFailure =
+    original.outcome === "acknowledged" && (failure?.resultMs ?? 0) > original.arrivalMs - 1000;
+  const fault =
+    (isOtherFailure ? evidence.cluster.requestFault(failure?.faultId ?? null) : undefined) ??
+    faultBehindFailure(evidence, original);
+  const stored = `The broker stored these records, but ${describeDoubt(original)}, so the producer sent them again.`;
+  if (retry.producerId < 0) {
+    return {
+      fault,
+      cause: `${stored} Without idempotence, the broker cannot recognize a retry.`,
+      fix: setConfigs(
+        retry.acks === -1 ? [IDEMPOTENCE] : [IDEMPOTENCE, ACKS_ALL],
+        "In kafkajs, the option is idempotent: true.",
+      ),
+    };
+  }
+  if (retry.partition !== original.partition) {
+    return {
+      fault,
+      cause:
+        `${stored} The retry went to another partition, and idempotence works only within one. ` +
+        "kafkajs chooses the partition of a record without a key again on each retry.",
+      fix: changeCode("Give each record a key or an explicit partition."),
+    };
+  }
+  return {
+    fault,
+    cause:
+      `${stored} The retry had another producer id or sequence number, so idempotence did not ` +
+      "apply. This happens when the application, and not the client library, sends a record again, " +
+      "and when kafkajs or librdkafka retries one of several requests in flight.",
+    fix: changeCode(
+      "Leave retries to the client library. In kafkajs wait for each send before the next, and in " +
+        "librdkafka set max.in.flight=1. Or give each record a unique id by which consumers can skip duplicates.",
+    ),
+  };
+}
+
+/** Says why the producer did not know that a send had succeeded. */
+function describeDoubt(send: Send): string {
+  if (send.outcome !== "acknowledged") return `the request ${describeFailure(send)}`;
+  if (send.hasRequestFailed) return "another partition of the same request failed";
+  return "the response came too late or another request of the same call failed";
+}

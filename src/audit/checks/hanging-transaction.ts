@@ -1,0 +1,76 @@
+import { NODE_EXITS } from "../evidence/cluster-history.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Explanation, Findings } from "./findings.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { Send } from "../evidence/sends.ts";
+import { changeCode, FSYNC, quote, records } from "./text.ts";
+
+/** The default `transaction.max.timeout.ms`, for a producer whose InitProducerId is not in the ledger. */
+const MAX_TIMEOUT_MS = 900_000;
+
+/** The time that a coordinator gets to abort: by default, it looks for expired transactions every 10 s. */
+const ABORT_GRACE_MS = 15_000;
+
+/** Finds the transactions that are open although their coordinator should have aborted them. */
+export function findHangingTransactions(
+  evidence: Evidence,
+  log: LogIndex,
+  findings: Findings,
+): void {
+  const { source, transactions, transactionalSends } = evidence;
+  for (const { producerId, firstOffset } of log.openTransactions) {
+    const send = transactionalSends.get(log)?.get(producerId);
+    if (send === undefined) continue;
+    const timeoutMs = transactions.producer(producerId)?.transactionTimeoutMs ?? MAX_TIMEOUT_MS;
+    const abortableMs = Math.max(send.resultMs + timeoutMs, lastFailoverMs(evidence));
+    if (source.endMs < abortableMs + ABORT_GRACE_MS) continue;
+    const tally = findings.tally({
+      kind: "hanging-transaction",
+      severity: "warning",
+      log,
+      clientId: send.clientId,
+      group: null,
+      explanation: explain(evidence, log, send, firstOffset, timeoutMs),
+      describe: (count, partition) =>
+        `A transaction with ${records(count)} is open beyond its timeout, and blocks read_committed ` +
+        `consumers of ${partition} at offset ${firstOffset}.`,
+    });
+    tally.addStored(log.openRecordsOf(producerId), send.arrivalMs);
+  }
+}
+
+/** Returns when a node last exited or returned. A coordinator aborts nothing until it has loaded. */
+function lastFailoverMs({ cluster }: Evidence): number {
+  return cluster.faults
+    .filter(({ kind }) => NODE_EXITS.has(kind) || kind === "pause")
+    .reduce((lastMs, { startMs, endMs }) => Math.max(lastMs, endMs ?? startMs), -Infinity);
+}
+
+function explain(
+  { cluster }: Evidence,
+  log: LogIndex,
+  send: Send,
+  firstOffset: number,
+  timeoutMs: number,
+): Explanation {
+  const open = `The transaction of ${quote(send.transactionalId ?? "")} has a timeout of ${timeoutMs} ms, but the partition has no marker for it.`;
+  const abort = `Abort it with kafka-transactions.sh abort --topic ${log.topic} --partition ${log.partition} --start-offset ${firstOffset}.`;
+  const fault = cluster.lastFault(["power-off", "wipe-disk"], send.arrivalMs, Infinity);
+  if (fault === null) {
+    return {
+      fault: cluster.requestFault(send.faultId) ?? null,
+      cause: `${open} Its coordinator is unavailable, or a delayed batch arrived after the transaction had ended.`,
+      fix: changeCode(
+        `${abort} Keep transaction.partition.verification.enable=true on the brokers.`,
+      ),
+    };
+  }
+  return {
+    fault,
+    cause: `${open} The partition lost the marker, or the coordinator lost the transaction, before it was fsynced.`,
+    fix: {
+      text: `${abort} To prevent it, set flush.messages=1 on the topic and on __transaction_state.`,
+      configs: [FSYNC],
+    },
+  };
+}

@@ -1,0 +1,139 @@
+import { getOrCreate } from "../evidence/collections.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { faultBehindFailure, wasNeverStored } from "./failure-cause.ts";
+import type { Explanation, Findings, Tally } from "./findings.ts";
+import type { Attempt, RecordHistory } from "../evidence/histories.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import { explainLoss } from "./loss-cause.ts";
+import { type SortedHistories, wasHeldByPause } from "../evidence/retries.ts";
+import type { Send } from "../evidence/sends.ts";
+import { ACKS_ALL, agree, changeCode, FSYNC, records, setConfigs } from "./text.ts";
+
+/** Finds the records that were acknowledged, or received under acks=0, and are not in the log. */
+export function findLost(evidence: Evidence, histories: SortedHistories, findings: Findings): void {
+  const tallies = new Map<Send, Tally>();
+  const report = ({ send, index }: Attempt, key: string | null): void => {
+    const log = evidence.logs.of(send);
+    if (log === undefined || !isPromised(evidence, send)) return;
+    const offset = send.outcome === "acknowledged" ? send.baseOffset + index : null;
+    const tally = getOrCreate(tallies, send, () =>
+      findings.tally({
+        kind: "lost",
+        severity: "error",
+        log,
+        clientId: send.clientId,
+        group: null,
+        explanation:
+          offset === null ? explainDropped(evidence, send) : explain(evidence, log, send, offset),
+        describe: (count, partition) =>
+          send.acks === 0
+            ? `${records(count)} sent with acks=0 ${agree(count, "is", "are")} missing from ${partition}.`
+            : `${records(count, "acknowledged")} ${agree(count, "is", "are")} missing from ${partition}.`,
+      }),
+    );
+    tally.addMissing(offset, key, send.arrivalMs);
+  };
+  for (const history of histories.single) {
+    const attempt = lostAttemptOf(evidence, history);
+    if (attempt !== undefined) report(attempt, history.key);
+  }
+  for (const { attempts, key } of histories.repeated) {
+    for (const attempt of attempts) if (attempt.isMissing) report(attempt, key);
+  }
+}
+
+/** Returns the attempt on which the producer relied, if the record is lost. */
+function lostAttemptOf(
+  evidence: Evidence,
+  { attempts, copies }: RecordHistory,
+): Attempt | undefined {
+  // A producer that sent the record again did not rely on an earlier acknowledgement. A request that
+  // waited for a paused node arrives last although it was sent first.
+  const last = attempts.findLast(({ send }) => !wasHeldByPause(evidence, send)) ?? attempts.at(-1);
+  if (last === undefined) return undefined;
+  if (last.isMissing) return last;
+  if (copies.length > 0 || last.send.outcome === "acknowledged") return undefined;
+  if (last.send.acks !== 0)
+    return attempts.at(-1)?.isMissing === true ? attempts.at(-1) : undefined;
+  return wasNeverStored(
+    evidence,
+    attempts.map(({ send }) => send),
+  )
+    ? last
+    : undefined;
+}
+
+/** Whether the producer was promised its records. In a transaction, only the commit promises that. */
+function isPromised({ source, transactions }: Evidence, send: Send): boolean {
+  if (send.transactionalId === null) return true;
+  // If the abort is among the missing events, the next transaction's commit looks like this one's.
+  if (source.hasMissingEvents) return false;
+  return transactions.commitTimeOf(send, send.arrivalMs, send.resultMs) !== null;
+}
+
+function explain(evidence: Evidence, log: LogIndex, send: Send, offset: number): Explanation {
+  const { nodeId, acks, resultMs } = send;
+  if (isMistakenForDuplicate(evidence, log, send, offset))
+    return explainReusedSequence(evidence, send);
+  if (log.slotAt(offset) === "aborted" && !isOverwritten(evidence, log, send, offset)) {
+    return {
+      fault: evidence.cluster.lastFault(["power-off", "wipe-disk"], resultMs, Infinity),
+      cause:
+        "The coordinator acknowledged the commit of the transaction, but lost its decision before " +
+        "it was fsynced. The transaction was then aborted, so read_committed consumers skip its records.",
+      fix: {
+        text: "Set flush.messages=1 on __transaction_state and on the topic, or log.flush.interval.messages=1 on the brokers.",
+        configs: [FSYNC],
+      },
+    };
+  }
+  return explainLoss(evidence, { log, offset, nodeId, acks, timeMs: resultMs });
+}
+
+/** Whether the record at `offset` was written in a leader epoch that began after the acknowledgement. */
+function isOverwritten({ cluster }: Evidence, log: LogIndex, send: Send, offset: number): boolean {
+  const writer = cluster.startOfEpoch(log, log.epochAt(offset));
+  return writer === undefined || writer.timeMs > send.resultMs;
+}
+
+/** Whether the rightful leader acknowledged an offset at which it already had another record. */
+function isMistakenForDuplicate(
+  evidence: Evidence,
+  log: LogIndex,
+  send: Send,
+  offset: number,
+): boolean {
+  return (
+    send.producerId >= 0 &&
+    log.slotAt(offset) === "committed" &&
+    evidence.cluster.stateAt(log, send.resultMs)?.leader === send.nodeId &&
+    !isOverwritten(evidence, log, send, offset)
+  );
+}
+
+function explainReusedSequence({ cluster, producers }: Evidence, send: Send): Explanation {
+  const failure = producers.lastFailureBefore(send.clientId, send.arrivalMs);
+  return {
+    fault:
+      cluster.requestFault(failure?.faultId ?? null) ??
+      cluster.faultBehind(send.nodeId, send.arrivalMs),
+    cause:
+      "The idempotent producer gave these records the sequence numbers of an earlier batch, so the " +
+      "broker took them for a retry and acknowledged them without storing them. kafkajs does this " +
+      "after a request that failed although its batch was stored.",
+    fix: changeCode(
+      "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
+        "After a send has failed, replace the producer with a new one.",
+    ),
+  };
+}
+
+function explainDropped(evidence: Evidence, send: Send): Explanation {
+  return {
+    fault: faultBehindFailure(evidence, send),
+    cause:
+      `Node ${send.nodeId} received these records but did not store them. With acks=0 there is no ` +
+      "response, so the producer could neither notice the failure nor retry.",
+    fix: setConfigs([ACKS_ALL]),
+  };
+}

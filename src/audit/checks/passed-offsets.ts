@@ -1,0 +1,58 @@
+import type { Commit, GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { OffsetSet } from "../evidence/offset-set.ts";
+
+// An acknowledged commit does not prove that a group will never read the records below it. The commit
+// can be lost, and so can the records that it was about.
+
+/**
+ * Returns the offsets of the final log that a group's consumers have certainly committed past, or
+ * null if a fault may have destroyed the group's last commit.
+ */
+export function passedOffsetsOf(evidence: Evidence, progress: GroupProgress): OffsetSet | null {
+  const { commits } = progress;
+  if (evidence.cluster.mayHaveLostCommit(commits.at(-1)?.repeatedMs ?? 0)) return null;
+  const passed = new OffsetSet();
+  let first = 0;
+  for (const commit of commits.filter((each) => isAboutFinalLog(evidence, progress, each))) {
+    if (!isOffsetReset(progress, commit)) passed.add(first, commit.lowestOffsetSince - 1);
+    first = commit.lowestOffsetSince;
+  }
+  return passed;
+}
+
+/** Whether an admin client moved the group on purpose, as `kafka-consumer-groups --reset-offsets` does. */
+function isOffsetReset({ readers, isMembershipKnown }: GroupProgress, commit: Commit): boolean {
+  if (commit.isByMember || commit.transaction !== null) return false;
+  // The admin client may have the same client id as the members.
+  if (isMembershipKnown) return true;
+  const isConsumer = readers.some(
+    ({ clientId, fetchedCount }) => clientId === commit.clientId && fetchedCount > 0,
+  );
+  return !isConsumer;
+}
+
+/**
+ * Whether a commit is a position in the final log, and not in a tail that was truncated. A consumer
+ * that resumes from the latter may detect the truncation (KIP-320) or get OFFSET_OUT_OF_RANGE, and
+ * then read the new records.
+ */
+function isAboutFinalLog(
+  { cluster }: Evidence,
+  { log, readers, fetched }: GroupProgress,
+  { offset, timeMs }: Commit,
+): boolean {
+  if (offset > log.endOffset) return false;
+  const previous = { first: offset - 1, last: offset - 1 };
+  const epochStartMs = cluster.startOfEpoch(log, log.epochAt(previous.first))?.timeMs ?? -Infinity;
+  if (timeMs < epochStartMs) return false;
+  // After a truncation, a consumer goes on committing the old records that it has buffered.
+  const hasReadOldRecord = readers.some(({ vanished }) =>
+    [...vanished.values()].some(({ offsets }) => offsets.within(previous).length > 0),
+  );
+  return (
+    !hasReadOldRecord ||
+    fetched.within(previous).length > 0 ||
+    readers.some(({ latestLookups }) => (latestLookups.get(offset) ?? -Infinity) > epochStartMs)
+  );
+}

@@ -1,0 +1,118 @@
+import { getOrCreate } from "../evidence/collections.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { Explanation, Findings } from "./findings.ts";
+import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { Send } from "../evidence/sends.ts";
+import { ACKS_ALL, agree, changeCode, IDEMPOTENCE, records, setConfigs } from "./text.ts";
+
+/** The first position of a record in the partition to which it was first sent. */
+interface Landing {
+  readonly log: LogIndex;
+  readonly offset: number;
+  readonly first: Send;
+  /** The send that stored it. It differs from `first` for a retry. */
+  readonly stored: Send;
+}
+
+/**
+ * Finds the records that a retry stored behind records that the same producer sent later. Producers
+ * may share a client id, so only a shared connection shows that two records have the same producer.
+ */
+export function findReordered(
+  evidence: Evidence,
+  histories: readonly RecordHistory[],
+  neighbors: readonly Send[],
+  findings: Findings,
+): void {
+  // A record that seems to be sent later may be the retry of a missing event.
+  if (evidence.source.hasMissingEvents) return;
+  const landings = [
+    ...histories.flatMap(landingOf),
+    ...neighbors.flatMap((send) => {
+      const log = evidence.logs.of(send);
+      const isStored = log?.slotAt(send.baseOffset) === "committed";
+      return isStored ? [{ log, offset: send.baseOffset, first: send, stored: send }] : [];
+    }),
+  ];
+  const lanes = new Map<string, Landing[]>();
+  for (const landing of landings) {
+    const { log, first, stored } = landing;
+    for (const connectionId of new Set([first.connectionId, stored.connectionId])) {
+      getOrCreate(lanes, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(landing);
+    }
+  }
+  for (const { log, offset, first } of new Set([...lanes.values()].flatMap(overtakenIn))) {
+    const tally = findings.tally({
+      kind: "reordered",
+      severity: "warning",
+      log,
+      clientId: first.clientId,
+      group: null,
+      explanation: explain(evidence, first),
+      describe: (count, partition) =>
+        `${records(count)} in ${partition} ${agree(count, "is", "are")} stored behind records that ` +
+        "the same producer sent later.",
+    });
+    tally.addStored([{ first: offset, last: offset }], first.arrivalMs);
+  }
+}
+
+function landingOf(history: RecordHistory): Landing[] {
+  const first = history.attempts[0]?.send;
+  // After an abort, the application may send a transaction's records in any other order.
+  if (first === undefined || first.transactionalId !== null) return [];
+  const copy = history.copies.find(
+    ({ log }) => log.topicId === first.topicId && log.partition === first.partition,
+  );
+  // Retention or compaction may have removed an earlier copy that was in order.
+  if (copy === undefined || !copy.log.isWhole() || copy.log.slotAt(copy.offset) !== "committed")
+    return [];
+  const stored = attemptBehind(history, copy)?.send;
+  return stored === undefined ? [] : [{ log: copy.log, offset: copy.offset, first, stored }];
+}
+
+/** Returns the retried records of one connection and partition that a later batch has overtaken. */
+function overtakenIn(lane: Landing[]): Landing[] {
+  // Most recently sent first. Within one send the offsets descend, so its records overtake no other.
+  lane.sort(
+    (a, b) =>
+      b.first.arrivalMs - a.first.arrivalMs ||
+      b.first.requestId - a.first.requestId ||
+      b.offset - a.offset,
+  );
+  const overtaken: Landing[] = [];
+  let lowest: Landing | undefined;
+  for (const landing of lane) {
+    if (lowest === undefined || landing.offset < lowest.offset) lowest = landing;
+    else if (isRetry(landing) && lowest.stored !== landing.stored) overtaken.push(landing);
+  }
+  return overtaken;
+}
+
+function isRetry({ first, stored }: Landing): boolean {
+  return first !== stored && first.hasRequestFailed;
+}
+
+function explain(evidence: Evidence, first: Send): Explanation {
+  const fault = faultBehindFailure(evidence, first);
+  const overtaken = `The first request ${describeFailure(first)}, and a later batch was stored before the retry.`;
+  if (first.producerId >= 0) {
+    return {
+      fault,
+      cause:
+        `${overtaken} The idempotent producer gave the retry a new sequence number, as kafkajs ` +
+        "does with concurrent sends, so the broker could not keep the order.",
+      fix: changeCode("Wait for each send to a partition before you start the next."),
+    };
+  }
+  return {
+    fault,
+    cause: `${overtaken} Without idempotence, the broker stores batches in the order in which they arrive.`,
+    fix: setConfigs(
+      first.acks === -1 ? [IDEMPOTENCE] : [IDEMPOTENCE, ACKS_ALL],
+      "Or set max.in.flight.requests.per.connection=1. In kafkajs, wait for each send before the next.",
+    ),
+  };
+}

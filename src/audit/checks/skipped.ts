@@ -1,0 +1,98 @@
+import { type Commit, commitPast, type GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Explanation, Findings } from "./findings.ts";
+import { explainLoss } from "./loss-cause.ts";
+import type { OffsetSet } from "../evidence/offset-set.ts";
+import { changeCode, quote, records, setConfigs } from "./text.ts";
+import type { OffsetRange } from "../api/types.ts";
+
+/** The faults after which a consumer looks up its position again. */
+const REPOSITIONING_FAULTS = ["app-kill", "rebalance", "move-coordinator", "kill", "power-off"];
+
+/** Finds the records among `passed` that no member of the group fetched. */
+export function findSkipped(
+  evidence: Evidence,
+  progress: GroupProgress,
+  passed: OffsetSet,
+  findings: Findings,
+): void {
+  // The missing events may include the fetch.
+  if (evidence.source.hasMissingEvents) return;
+  const { log, group, commits, fetched, clientId } = progress;
+  // Records that are older than this cluster may have been consumed before it started.
+  const firstAcknowledged = evidence.firstAcknowledgedOffsets.get(log) ?? Infinity;
+  const first = Math.max(firstAcknowledged, log.retainedFrom());
+  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
+  const spans = [
+    { severity: "warning", first, last: lowestCommit - 1 },
+    { severity: "error", first: Math.max(first, lowestCommit), last: Infinity },
+  ] as const;
+  for (const span of spans) {
+    for (const gap of passed.within(span).flatMap((range) => fetched.missingFrom(range))) {
+      const skipped = log.select("committed", gap);
+      const commit = skipped[0] === undefined ? undefined : commitPast(progress, skipped[0].first);
+      if (commit === undefined) continue;
+      const tally = findings.tally({
+        kind: "skipped",
+        severity: span.severity,
+        log,
+        clientId,
+        group,
+        explanation: explain(evidence, progress, gap, commit),
+        describe: (count, partition) =>
+          `Group ${quote(group)} committed past ${records(count)} of ${partition} that it never fetched.`,
+      });
+      tally.addStored(skipped, commit.timeMs);
+    }
+  }
+}
+
+function explain(
+  evidence: Evidence,
+  progress: GroupProgress,
+  gap: OffsetRange,
+  commit: Commit,
+): Explanation {
+  const { log, readers, commits } = progress;
+  const replaced = readers
+    .flatMap(({ vanished }) => [...vanished.values()])
+    .find(({ offsets }) => offsets.within(gap).length > 0);
+  if (replaced !== undefined) {
+    const { nodeId, endMs } = replaced;
+    const loss = explainLoss(evidence, { log, offset: gap.first, nodeId, timeMs: endMs, acks: -1 });
+    const cause =
+      "The group had read other records at these offsets. The log was then truncated and the " +
+      "offsets were used again, but the group kept its position.";
+    return { fault: loss.fault, cause, fix: loss.fix };
+  }
+  const lookupMs = readers
+    .map(({ latestLookups }) => latestLookups.get(gap.last + 1))
+    .find((timeMs) => timeMs !== undefined && timeMs <= commit.timeMs);
+  if (lookupMs === undefined) {
+    return {
+      fault: null,
+      cause:
+        "The consumer sought past these records, or committed an offset that it had not reached.",
+      fix: changeCode(
+        "Check the application's calls of seek and commit. Commit the offset of the last processed record plus one.",
+      ),
+    };
+  }
+  const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
+  const hasStartedEarlier =
+    previous !== undefined || progress.fetched.within({ first: 0, last: gap.first }).length > 0;
+  const reason =
+    previous === undefined
+      ? "The group had no committed offset for the partition, so auto.offset.reset=latest started it at the end of the log."
+      : "The consumer jumped to the end of the log. auto.offset.reset=latest does that when the committed offset is lost or out of range, and so does a seek to the end.";
+  return {
+    fault: hasStartedEarlier
+      ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)
+      : null,
+    cause: reason,
+    fix: setConfigs(
+      [{ scope: "consumer", name: "auto.offset.reset", value: "earliest" }],
+      "In kafkajs, subscribe with fromBeginning: true.",
+    ),
+  };
+}

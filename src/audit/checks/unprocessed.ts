@@ -1,0 +1,121 @@
+import { getOrCreate } from "../evidence/collections.ts";
+import { commitPast, type GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Findings } from "./findings.ts";
+import { OffsetSet } from "../evidence/offset-set.ts";
+import { quote, records } from "./text.ts";
+import type { Advice, ProcessedOffset } from "../api/types.ts";
+
+/** The faults that make a consumer drop the records that it has fetched but not yet processed. */
+const INTERRUPTING_FAULTS = ["app-kill", "rebalance"];
+
+const COMMIT_AFTER_PROCESSING: Advice = {
+  text:
+    "Commit an offset only after its record has been processed. Set enable.auto.commit=false if " +
+    "records are processed outside the poll loop; in kafkajs, await the work inside eachMessage.",
+  configs: [{ scope: "consumer", name: "enable.auto.commit", value: "false" }],
+};
+
+/** The offsets that the application has processed. */
+export class ProcessedOffsets {
+  /** By topic, group (undefined for every group) and partition. */
+  readonly #topics = new Map<string, Map<string | undefined, Map<number, OffsetSet>>>();
+  /** The lists in `#topics` that have been compared with a group's commits. */
+  readonly #compared = new Set<Map<number, OffsetSet>>();
+
+  constructor(processed: readonly ProcessedOffset[]) {
+    for (const { topic, group, partition, offset } of processed) {
+      const groups = getOrCreate(
+        this.#topics,
+        topic,
+        () => new Map<string | undefined, Map<number, OffsetSet>>(),
+      );
+      const partitions = getOrCreate(groups, group, () => new Map<number, OffsetSet>());
+      getOrCreate(partitions, partition, () => new OffsetSet()).add(Number(offset));
+    }
+  }
+
+  /** Returns what a group has processed, or null if the list is only about other topics or groups. */
+  of({ log, group }: GroupProgress): OffsetSet | null {
+    const groups = this.#topics.get(log.topic);
+    const lists = [groups?.get(group), groups?.get(undefined)].filter((each) => each !== undefined);
+    if (lists.length === 0 && this.#topics.size > 0) return null;
+    const offsets = new OffsetSet();
+    for (const partitions of lists) {
+      this.#compared.add(partitions);
+      offsets.addAll(partitions.get(log.partition)?.ranges() ?? []);
+    }
+    return offsets;
+  }
+
+  /** Returns a caveat for each topic and group that `of` has not matched, as with a misspelled name. */
+  caveats(): string[] {
+    return [...this.#topics].flatMap(([topic, groups]) =>
+      [...groups]
+        .filter(([, partitions]) => !this.#compared.has(partitions))
+        .map(([group]) => {
+          const committer = group === undefined ? "any group" : `group ${quote(group)}`;
+          return `The processed offsets of topic ${quote(topic)} were not checked: the audit found no offset commit by ${committer} to compare them with. Check the names.`;
+        }),
+    );
+  }
+}
+
+/** Finds the records among `passed` that a group fetched and the application did not process. */
+export function findUnprocessed(
+  { cluster }: Evidence,
+  progress: GroupProgress,
+  passed: OffsetSet,
+  allProcessed: ProcessedOffsets,
+  findings: Findings,
+): void {
+  const processed = allProcessed.of(progress);
+  if (processed === null) return;
+  const { log, group, fetched, clientId } = progress;
+  const gaps = passed
+    .within({ first: startOffsetOf(progress), last: Infinity })
+    .flatMap((range) => fetched.within(range))
+    .flatMap((range) => processed.missingFrom(range));
+  for (const gap of gaps) {
+    const unprocessed = log.select("committed", gap);
+    const commit =
+      unprocessed[0] === undefined ? undefined : commitPast(progress, unprocessed[0].first);
+    if (commit === undefined) continue;
+    // The consumer was interrupted after this commit, and before it had committed beyond the gap.
+    const resumedMs = commitPast(progress, gap.last + 1)?.timeMs ?? Infinity;
+    const fault =
+      cluster.faults.find(
+        ({ kind, startMs }) =>
+          INTERRUPTING_FAULTS.includes(kind) && commit.timeMs <= startMs && startMs <= resumedMs,
+      ) ?? null;
+    const cause =
+      fault === null
+        ? "The consumer committed these offsets although the application had not processed the records. The group will not receive them again."
+        : "The consumer committed these offsets before the application had processed the records, and was then interrupted. The group resumed after them.";
+    const tally = findings.tally({
+      kind: "unprocessed",
+      severity: "error",
+      log,
+      clientId,
+      group,
+      explanation: { fault, cause, fix: COMMIT_AFTER_PROCESSING },
+      describe: (count, partition) =>
+        `Group ${quote(group)} committed ${records(count)} of ${partition} that the application never processed.`,
+    });
+    tally.addStored(unprocessed, commit.timeMs);
+  }
+}
+
+/**
+ * Returns the offset from which the fetched records were certainly fetched for this group. With a
+ * shared client id, another group may have fetched those below the point where this one started.
+ */
+function startOffsetOf({ commits, readers, hasSharedReaders }: GroupProgress): number {
+  const [firstCommit] = commits;
+  if (!hasSharedReaders || firstCommit === undefined) return 0;
+  if (!firstCommit.isByMember && firstCommit.transaction === null) return firstCommit.offset;
+  return readers
+    .flatMap(({ latestLookups }) => [...latestLookups])
+    .filter(([offset, timeMs]) => offset <= firstCommit.offset && timeMs <= firstCommit.timeMs)
+    .reduce((highest, [offset]) => Math.max(highest, offset), 0);
+}

@@ -1,0 +1,131 @@
+import type { LedgerEvent } from "../source/events.ts";
+import type { AuditSource } from "../source/source.ts";
+import { ClusterHistory } from "./cluster-history.ts";
+import { getOrCreate } from "./collections.ts";
+import { Consumers } from "./consumers.ts";
+import type { IdentifiedBatch } from "./identity.ts";
+import { type LogIndex, LogIndexes } from "./log-index.ts";
+import { Overwrites } from "./overwrites.ts";
+import { Producers } from "./producers.ts";
+import { type Send, SendReader } from "./sends.ts";
+import { SuspectCollector } from "./suspects.ts";
+import { TrafficMeter } from "./timeline.ts";
+import { Transactions } from "./transactions.ts";
+
+/** Everything that one pass over the final logs and one over the ledger yields. */
+export class Evidence {
+  readonly source: AuditSource;
+  readonly cluster: ClusterHistory;
+  readonly logs: LogIndexes;
+  readonly producers = new Producers();
+  readonly overwrites: Overwrites;
+  readonly consumers: Consumers;
+  readonly transactions = new Transactions();
+  readonly traffic: TrafficMeter;
+  readonly suspects = new SuspectCollector();
+  /** The client ids that produced, fetched or committed. */
+  readonly clientIds = new Set<string>();
+  /** The lowest offset of each log that was acknowledged. Lower ones may be older than the cluster. */
+  readonly firstAcknowledgedOffsets = new Map<LogIndex, number>();
+  /** For each log and producer id, the send that began its most recent transaction there, or a later one. */
+  readonly transactionalSends = new Map<LogIndex, Map<number, Send>>();
+  readonly #sends: SendReader;
+
+  constructor(source: AuditSource) {
+    this.source = source;
+    this.cluster = new ClusterHistory(source);
+    this.logs = new LogIndexes(source);
+    this.overwrites = new Overwrites(this.cluster);
+    this.consumers = new Consumers(this.logs);
+    this.traffic = new TrafficMeter(source);
+    this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
+    for (const event of source.events()) this.#read(event);
+  }
+
+  /**
+   * Whether the offset that was acknowledged for a record holds another record, or none. Retention,
+   * compaction or an aborted transaction may still explain that.
+   */
+  isDisplaced(log: LogIndex, send: Send, offset: number, identity: number): boolean {
+    if (log.identityAt(offset) !== identity) return true;
+    // An equal record that a later leader wrote to the same offset is not the acknowledged one.
+    const writer = this.cluster.startOfEpoch(log, log.epochAt(offset));
+    return writer !== undefined && writer.timeMs > send.resultMs && writer.leader !== send.nodeId;
+  }
+
+  /** Whether the final log lacks a record that was acknowledged, for no reason that excuses it. */
+  isMissing(send: Send, index: number, identity: number): boolean {
+    const log = this.logs.of(send);
+    const offset = send.baseOffset + index;
+    if (log === undefined || send.baseOffset < 0 || offset < log.retainedFrom()) return false;
+    const slot = log.slotAt(offset);
+    if (slot === "absent" && log.isCompacted && offset < log.endOffset) return false;
+    return slot === "aborted" || this.isDisplaced(log, send, offset, identity);
+  }
+
+  #read(event: LedgerEvent): void {
+    switch (event.kind) {
+      case "produce":
+      case "produce-result":
+        this.#sends.read(event);
+        break;
+      case "fetch":
+        this.#noteActivity(event.clientId, event.timeMs);
+        this.consumers.readFetch(event);
+        break;
+      case "offset-commit":
+        this.#noteActivity(event.clientId, event.timeMs);
+        this.consumers.readCommit(event);
+        break;
+      case "list-offsets":
+        this.consumers.readListOffsets(event);
+        break;
+      case "assignment":
+        this.consumers.readAssignment(event);
+        break;
+      case "init-producer-id":
+      case "end-transaction":
+        this.transactions.read(event);
+        break;
+      case "delete-records":
+        for (const each of event.partitions) this.logs.of(each)?.noteDeletion(each.offset);
+    }
+  }
+
+  #readSend(send: Send, { identities }: IdentifiedBatch): void {
+    this.producers.read(send, identities.length);
+    const log = this.logs.of(send);
+    if (log !== undefined) {
+      // A pending send may have begun the transaction that is open in the final log.
+      this.#readTransactionalSend(log, send);
+      this.overwrites.read(log, send, identities.length);
+    }
+    if (send.outcome === "pending") return;
+    const isAcknowledged = send.outcome === "acknowledged";
+    this.#noteActivity(send.clientId, send.resultMs, isAcknowledged ? identities.length : 0);
+    for (let index = 0; index < identities.length; index += 1) {
+      const identity = identities[index] ?? 0;
+      if (!isAcknowledged || this.isMissing(send, index, identity)) this.suspects.add(identity);
+    }
+    if (
+      log !== undefined &&
+      send.baseOffset >= 0 &&
+      send.baseOffset < (this.firstAcknowledgedOffsets.get(log) ?? Infinity)
+    ) {
+      this.firstAcknowledgedOffsets.set(log, send.baseOffset);
+    }
+  }
+
+  #readTransactionalSend(log: LogIndex, send: Send): void {
+    if (send.transactionalId === null) return;
+    const sends = getOrCreate(this.transactionalSends, log, () => new Map<number, Send>());
+    const known = sends.get(send.producerId);
+    const isKnownOpen = known !== undefined && log.slotAt(known.baseOffset) === "open";
+    if (!isKnownOpen) sends.set(send.producerId, send);
+  }
+
+  #noteActivity(clientId: string, timeMs: number, acknowledgedCount = 0): void {
+    this.clientIds.add(clientId);
+    this.traffic.note(timeMs, acknowledgedCount);
+  }
+}

@@ -1,0 +1,131 @@
+import type { AuditReport, Finding, Risk } from "../audit/api/types.ts";
+import type { RunDetails } from "./run-details.ts";
+import {
+  countOf,
+  describeFault,
+  formatAdvice,
+  formatCount,
+  formatList,
+  formatOffsets,
+  formatSeconds,
+  printable,
+} from "./text.ts";
+import { type FindingGroup, groupFindings, verdictOf } from "./verdict.ts";
+
+export interface SummaryOptions {
+  /** Whether to use ANSI colors. Default: false. */
+  readonly color?: boolean | undefined;
+  readonly run?: RunDetails | undefined;
+}
+
+const MAX_FINDINGS_PER_GROUP = 3;
+
+/** The parameters of the ANSI escape sequence for each style of line. */
+const STYLES = {
+  passed: "1;32",
+  failed: "1;31",
+  incomplete: "1;33",
+  error: "1;31",
+  warning: "1;33",
+  heading: "1",
+  fix: "36",
+  note: "2",
+} as const;
+
+interface Line {
+  readonly text: string;
+  readonly style?: keyof typeof STYLES;
+}
+
+/** Formats a report for a terminal or a test's failure message. The first line is the verdict. */
+export function formatSummary(report: AuditReport, { color, run }: SummaryOptions = {}): string {
+  const paragraphs = [
+    verdictLines(report, run),
+    ...groupFindings(report.findings).map((group) => groupLines(group, report)),
+    section("Risks", report.risks.flatMap(riskLines)),
+    section("Caveats", report.caveats.map(bullet)),
+    section(
+      "The audit cannot see",
+      report.blindSpots.map((text) => ({ style: "note", ...bullet(text) })),
+    ),
+  ];
+  return paragraphs
+    .filter((lines) => lines.length > 0)
+    .map((lines) => formatLines(lines, color === true))
+    .join("\n\n");
+}
+
+/** Formats one group of findings as it appears in the summary, without colors. */
+export function formatGroup(group: FindingGroup, report: AuditReport): string {
+  return formatLines(groupLines(group, report), false);
+}
+
+/** All text passes through here, so a client's key or id can neither add a line nor send an escape. */
+function formatLines(lines: readonly Line[], hasColor: boolean): string {
+  const texts = lines.map(({ text, style }) =>
+    hasColor && style !== undefined
+      ? `\u001B[${STYLES[style]}m${printable(text)}\u001B[0m`
+      : printable(text),
+  );
+  return texts.join("\n");
+}
+
+function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
+  const { status, headline, reasons } = verdictOf(report, run);
+  const { totals, timeline, profile } = report;
+  const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
+    (name) => `${formatCount(totals[name])} ${name}`,
+  );
+  const duration = formatSeconds(timeline.endMs - timeline.startMs);
+  const seed = run === undefined ? "" : `, seed ${run.seed}`;
+  return [
+    { text: `${status.toUpperCase()}: ${headline}`, style: status },
+    ...reasons.map(bullet),
+    { text: `  Records: ${traffic.join(", ")}` },
+    {
+      text: `  ${countOf(timeline.faults.length, "fault")} in ${duration}, profile ${profile}${seed}`,
+    },
+  ];
+}
+
+function groupLines(group: FindingGroup, report: AuditReport): Line[] {
+  const { kind, severity, title, findings, fix } = group;
+  const shown = findings.slice(0, MAX_FINDINGS_PER_GROUP);
+  const omitted = findings.length - shown.length;
+  return [
+    { text: `${severity} [${kind}]: ${title}`, style: severity },
+    ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
+    ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
+    { text: `  Fix: ${formatAdvice(fix)}`, style: "fix" },
+  ];
+}
+
+function findingLines(finding: Finding, above: Finding | undefined, report: AuditReport): Line[] {
+  const { offsets, clientId, group, sampleKeys, fault, cause } = finding;
+  const fields = {
+    Offsets: formatOffsets(offsets),
+    Keys: formatList(sampleKeys.map((key) => `"${key}"`)),
+    Client: clientId ?? "",
+    Group: group ?? "",
+    Fault: fault === null ? "" : describeFault(fault, report),
+    Cause: cause === above?.cause ? "As above." : cause,
+  };
+  return [
+    bullet(finding.message),
+    ...Object.entries(fields)
+      .filter(([, value]) => value !== "")
+      .map(([name, value]) => ({ text: `    ${`${name}:`.padEnd(9)}${value}` })),
+  ];
+}
+
+function riskLines({ message, fix }: Risk): Line[] {
+  return [bullet(message), { text: `    Fix: ${formatAdvice(fix)}`, style: "fix" }];
+}
+
+function section(heading: string, lines: readonly Line[]): Line[] {
+  return lines.length === 0 ? [] : [{ text: `${heading}:`, style: "heading" }, ...lines];
+}
+
+function bullet(text: string): Line {
+  return { text: `  - ${text}` };
+}

@@ -1,0 +1,84 @@
+import type { AuditReport, Finding, FindingKind } from "../audit/api/types.ts";
+import type { RunDetails } from "./run-details.ts";
+import { countOf } from "./text.ts";
+
+/** The overall result of an audit and of its run. */
+export interface Verdict {
+  readonly status: "passed" | "failed" | "incomplete";
+  /** The most important fact, such as "12 acknowledged records lost". */
+  readonly headline: string;
+  /** Why the run failed and why the audit is incomplete, without repeating the headline. */
+  readonly reasons: readonly string[];
+}
+
+/** Findings of one kind and severity that the same change prevents. */
+export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
+  /** For example "12 acknowledged records lost". */
+  readonly title: string;
+  readonly findings: readonly Finding[];
+}
+
+/** For each kind of finding, what it counts and what happened to those records. */
+const TITLES: Readonly<Record<FindingKind, readonly [noun: string, fate: string]>> = {
+  lost: ["acknowledged record", "lost"],
+  "read-then-lost": ["record", "lost after delivery to a consumer"],
+  unprocessed: ["record", "committed but never processed"],
+  skipped: ["record", "skipped by a consumer group"],
+  abandoned: ["record", "abandoned by a producer"],
+  duplicated: ["record", "duplicated"],
+  reordered: ["record", "stored out of order"],
+  "aborted-read": ["aborted record", "delivered to a consumer"],
+  "hanging-transaction": ["record", "in a hanging transaction"],
+};
+
+export function verdictOf(report: AuditReport, run?: RunDetails): Verdict {
+  const failures = run?.failures ?? [];
+  const reasons = [...failures, ...report.incomplete];
+  const errors = report.findings.filter(({ severity }) => severity === "error");
+  if (errors.length > 0) return { status: "failed", headline: titlesOf(errors), reasons };
+  const [failure] = failures;
+  if (failure !== undefined) {
+    return { status: "failed", headline: failure.replace(/\.$/, ""), reasons: reasons.slice(1) };
+  }
+  if (!report.ok) {
+    return { status: "incomplete", headline: "The audit cannot rule out data loss", reasons };
+  }
+  return { status: "passed", headline: passingHeadline(report), reasons };
+}
+
+/** Groups the findings, and keeps their order. */
+export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
+  return groupBy(findings, ({ kind, severity, fix }) => `${kind} ${severity} ${fix.text}`).map(
+    (group) => {
+      const [{ kind, severity, fix }] = group;
+      return { kind, severity, fix, title: titlesOf(group), findings: group };
+    },
+  );
+}
+
+/** Collects the items that have the same key, in the order in which the keys first appear. */
+export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
+  const groups = new Map<string, [T, ...T[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
+  }
+  return [...groups.values()];
+}
+
+/** For example "12 acknowledged records lost, 3 records duplicated". */
+export function titlesOf(findings: readonly Finding[]): string {
+  const titles = groupBy(findings, ({ kind }) => kind).map((group) => {
+    const [noun, fate] = TITLES[group[0].kind];
+    const total = group.reduce((sum, { count }) => sum + count, 0);
+    return `${countOf(total, noun)} ${fate}`;
+  });
+  return titles.join(", ");
+}
+
+function passingHeadline({ findings, totals }: AuditReport): string {
+  if (findings.length > 0) return `No acknowledged record lost, but ${titlesOf(findings)}`;
+  if (totals.sent + totals.delivered === 0) return "No record was produced or consumed";
+  return "No acknowledged record lost";
+}
