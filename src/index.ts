@@ -36,6 +36,9 @@ export type {
   Risk,
   Timeline,
 } from "./audit/api/types.ts";
+export type { RequestAction } from "./intercept/faults/action-types.ts";
+export type * from "./scenarios/disk-faults.ts";
+export type { FaultKind, NodeSelector } from "./scenarios/faults.ts";
 export type { BrokerOptions, EmbeddedBroker };
 
 /**

@@ -1,7 +1,7 @@
 import { type Clock, schedulePeerTimeout } from "../base/clock.ts";
 import { ClusterError } from "./errors.ts";
-import type { SendRequest } from "../cluster/live-topic.ts";
 import { AuthenticationError } from "./sasl-client.ts";
+import type { SendRequest } from "./send-request.ts";
 import { type ConnectionSecurity, TcpClient } from "./tcp-client.ts";
 import { type Api, APIS } from "../protocol/apis.ts";
 

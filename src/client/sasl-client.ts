@@ -4,7 +4,7 @@ import { promisify } from "node:util";
 import { APIS } from "../protocol/apis.ts";
 import { errorName } from "../protocol/errors/kafka-error.ts";
 import { fetchToken, type OAuthClient } from "./oauth-client.ts";
-import type { SendRequest } from "../cluster/live-topic.ts";
+import type { SendRequest } from "./send-request.ts";
 
 /** The hash function of each SCRAM mechanism, and its code in AlterUserScramCredentials. */
 export const SCRAM = {

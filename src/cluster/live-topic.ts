@@ -1,17 +1,10 @@
 // Reads what `holdfast explain` and the console need to know about a topic, from any Kafka cluster.
 import { ZERO_UUID } from "../base/ids.ts";
+import type { SendRequest } from "../client/send-request.ts";
 import type { LiveTopic } from "../lab/matrix/topic-explanation.ts";
-import { type Api, APIS } from "../protocol/apis.ts";
-import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
+import { APIS } from "../protocol/apis.ts";
 import { errorName } from "../protocol/errors/kafka-error.ts";
 import { ClusterError } from "../client/errors.ts";
-
-/** Sends a request to one broker. Rejects with a ClusterError if there is no response. */
-export type SendRequest = <Req extends Message, Res extends Message>(
-  api: Api<Req, Res>,
-  version: number,
-  body: Encodable<Req>,
-) => Promise<Infer<Res>>;
 
 const RESOURCE_TYPES = { topic: 2, broker: 4 };
 /** The first version that can forbid the automatic creation of the topic. */

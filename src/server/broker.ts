@@ -25,7 +25,8 @@ import { LiveConfig } from "./config/layers.ts";
 import { SECURITY_PROTOCOLS } from "./config/listeners.ts";
 import { overriddenConfigNotice } from "./config/notices.ts";
 import { GroupCoordinator } from "./group/coordinator.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "./metadata/topic-names.ts";
+import { metadataFeedOf } from "./ledger-feed.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../protocol/topic-names.ts";
 import { Dispatcher } from "./api/dispatch.ts";
 import { FaultInjector } from "../intercept/faults/injector.ts";
 import type { RequestFaultHost } from "../intercept/faults/rules.ts";
@@ -457,10 +458,9 @@ class NodeBroker implements Broker {
     const recorder = new LedgerRecorder({
       ...parts,
       host,
-      metadata,
+      metadataFeed: metadataFeedOf(() => metadata.pendingImage, this.#topicConfigs),
       nodeId: this.#config["node.id"],
       topics: replicas,
-      topicConfigs: this.#topicConfigs,
     });
     recorder.recordMetadata();
     metadata.subscribe(() => recorder.recordMetadata());

@@ -10,20 +10,22 @@ import { describe, expect, test } from "vitest";
  * in the folder.
  */
 const LAYERS: Readonly<Record<string, string>> = {
-  src: "base < protocol < rpc, storage < raft, replica < server < lab < cluster, sim < console < cli < . < runners",
-  "src/protocol": "errors < codec < messages < records < .",
+  src: "base < protocol < rpc, storage, client, intercept < raft, replica, scenarios < audit < server, report < lab < cluster, sim < run, console < cli < . < runners",
+  "src/protocol": "errors < codec < messages < records < . < requests",
   "src/protocol/messages": ". < internal, metadata",
   "src/storage": "format < disk, segment < journal < log < cleaner < manager",
   "src/raft": "core < transport, log < bootstrap, .",
   "src/replica": "stream < partition < fetch < .",
   "src/server":
-    "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < faults, metrics < http < ledger < . < process",
+    "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < metrics < http < . < process",
   "src/server/security": ". < acl, sasl, tls",
   "src/server/api": ". < handlers",
   "src/server/group": "shard < assignors, classic < consumer < .",
-  "src/cluster": "api < client, control < . < audit, security < lab, supervisor",
-  "src/lab": "checker, matrix, ledger < audit < report",
-  "src/sim": "runtime < clients < cluster < workloads",
+  "src/cluster": "api < client, control < . < security < lab, supervisor",
+  "src/intercept": ". < faults < ledger",
+  "src/audit": "api < source < evidence < checks < .",
+  "src/lab": "matrix < page",
+  "src/sim": "checker, runtime < clients < cluster < workloads",
   "src/sim/workloads": "data, matrix, node, quorum < groups, transactions",
   "src/console": "api < server, web",
   "src/console/web": "styles, text < data < components < pages < .",
@@ -76,12 +78,12 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|lab\/ledger\/|(cli\/)?cluster\/|cli\/run\/run\.ts|lab\/report\/(files|page)\.ts|cli\/common\/(audit|security)\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|(cli\/)?cluster\/|cli\/run\/run\.ts|report\/(files|page)\.ts|cli\/common\/(audit|security)\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
     files:
-      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|cluster\/|cli\/doctor\/)/,
+      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|cluster\/|client\/|cli\/doctor\/)/,
   },
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {

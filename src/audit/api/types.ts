@@ -1,3 +1,5 @@
+import type { FaultKind } from "../../scenarios/faults.ts";
+
 // The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it.
 
 /** The kinds of finding, in the order in which a report lists them. */
@@ -146,7 +148,7 @@ export interface Timeline {
 /** An injected fault, and the time for which it was in force. */
 export interface FaultEvent {
   /** The operation or request fault action, such as "power-off", "isolate" or "drop-response". */
-  readonly kind: string;
+  readonly kind: FaultKind;
   /** For example "Node 2 lost power". */
   readonly description: string;
   /** The named scenario that injected it, if any. */

@@ -1,10 +1,11 @@
 import { ERRORS } from "../../protocol/errors/table.ts";
+import type { FaultKind } from "../../scenarios/faults.ts";
 import type { LedgerFault } from "../source/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
 
 /** The request faults that close the connection, which also fails the other requests in flight on it. */
-const DISCONNECTING_FAULTS: ReadonlySet<string> = new Set(["drop-request", "drop-response"]);
+const DISCONNECTING_FAULTS: ReadonlySet<FaultKind> = new Set(["drop-request", "drop-response"]);
 
 /** Returns the fault that made a send fail, or that may have kept its response from the client. */
 export function faultBehindFailure(

@@ -1,3 +1,4 @@
+import type { FaultKind } from "../../scenarios/faults.ts";
 import { type Commit, commitPast, type GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Explanation, Findings } from "./findings.ts";
@@ -7,7 +8,13 @@ import { changeCode, quote, records, setConfigs } from "./text.ts";
 import type { OffsetRange } from "../api/types.ts";
 
 /** The faults after which a consumer looks up its position again. */
-const REPOSITIONING_FAULTS = ["app-kill", "rebalance", "move-coordinator", "kill", "power-off"];
+const REPOSITIONING_FAULTS: readonly FaultKind[] = [
+  "application-crash",
+  "rebalance",
+  "move-coordinator",
+  "kill",
+  "power-off",
+];
 
 /** Finds the records among `passed` that no member of the group fetched. */
 export function findSkipped(

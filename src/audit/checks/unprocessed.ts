@@ -1,3 +1,4 @@
+import type { FaultKind } from "../../scenarios/faults.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import { commitPast, type GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -7,7 +8,7 @@ import { quote, records } from "./text.ts";
 import type { Advice, ProcessedOffset } from "../api/types.ts";
 
 /** The faults that make a consumer drop the records that it has fetched but not yet processed. */
-const INTERRUPTING_FAULTS = ["app-kill", "rebalance"];
+const INTERRUPTING_FAULTS: readonly FaultKind[] = ["application-crash", "rebalance"];
 
 const COMMIT_AFTER_PROCESSING: Advice = {
   text:

@@ -1,3 +1,4 @@
+import type { FaultKind } from "../../scenarios/faults.ts";
 import type {
   AuditSource,
   LedgerFault,
@@ -13,10 +14,10 @@ export interface PartitionId {
 }
 
 /** The kinds of fault that end a node's process and with it the clients' connections. */
-export const NODE_EXITS: ReadonlySet<string> = new Set(["kill", "power-off", "crash", "stop"]);
+export const NODE_EXITS: ReadonlySet<FaultKind> = new Set(["kill", "power-off", "crash", "stop"]);
 
 /** The kinds of fault that can make a node lose the leadership of a partition or fail a request. */
-const NODE_FAULTS: ReadonlySet<string> = new Set([
+const NODE_FAULTS: ReadonlySet<FaultKind> = new Set([
   ...NODE_EXITS,
   "pause",
   "wipe-disk",
@@ -124,7 +125,7 @@ export class ClusterHistory {
   }
 
   /** Returns the most recent fault of one of these kinds that began between the two times. */
-  lastFault(kinds: readonly string[], fromMs: number, toMs: number): LedgerFault | null {
+  lastFault(kinds: readonly FaultKind[], fromMs: number, toMs: number): LedgerFault | null {
     const matches = ({ kind, startMs }: LedgerFault): boolean =>
       kinds.includes(kind) && fromMs <= startMs && startMs <= toMs;
     return this.faults.findLast(matches) ?? null;

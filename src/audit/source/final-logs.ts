@@ -2,15 +2,15 @@ import { join } from "node:path";
 import { must } from "../../base/assert.ts";
 import { delay, SystemClock } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
+import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
+import { DEBUGGING_REPLICA_ID } from "../../protocol/messages/01-fetch.ts";
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../protocol/messages/02-list-offsets.ts";
 import { LogCopy } from "./log-copy.ts";
 import { LedgerReader } from "./reader.ts";
 import type { FinalLog, PartitionState } from "./source.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../replica/fetch/list-offsets.ts";
-import { DEBUGGING_REPLICA_ID } from "../../server/api/read-replicas.ts";
-import { SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
 import { TcpClient } from "../../client/tcp-client.ts";
 import type { AuditJob, BrokerAddress } from "./job.ts";
 

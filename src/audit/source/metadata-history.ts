@@ -4,8 +4,8 @@ import type {
   ChangedTopic,
   MetadataChange,
   TopicDurability,
-} from "../../server/metadata/ledger-feed.ts";
-import { GROUP_METADATA_TOPIC } from "../../server/metadata/topic-names.ts";
+} from "../../intercept/ledger/metadata-changes.ts";
+import { GROUP_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 import type { LedgerTopic, OffsetsTopic, PartitionState } from "./source.ts";
 
 /** The history of the topics, as far as any node has seen it. Only `offsetsTopic` is internal. */

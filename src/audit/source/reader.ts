@@ -1,9 +1,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Frame } from "../../intercept/ledger/frames.ts";
-import type { StoredEvent } from "../../intercept/ledger/host.ts";
-import type { MetadataChange } from "../../server/metadata/ledger-feed.ts";
-import type { LedgerSizes } from "../../server/process/parent.ts";
+import type { LedgerSizes, StoredEvent } from "../../intercept/ledger/host.ts";
+import type { MetadataChange } from "../../intercept/ledger/metadata-changes.ts";
 import type { EventOrigin, LedgerEvent, ProduceResultEvent } from "./events.ts";
 import { readFrames } from "./frame-reader.ts";
 import { ledgerFileName, parseLedgerFileName } from "./file-names.ts";

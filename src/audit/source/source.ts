@@ -1,4 +1,5 @@
-import type { TopicDurability } from "../../server/metadata/ledger-feed.ts";
+import type { TopicDurability } from "../../intercept/ledger/metadata-changes.ts";
+import type { FaultKind } from "../../scenarios/faults.ts";
 import type { LedgerEvent } from "./events.ts";
 
 export type { TopicDurability };
@@ -80,15 +81,10 @@ export interface LedgerFault {
   /** The id of a request fault or disk fault. Null for any other. */
   readonly id: number | null;
   /**
-   * - Of a node: `kill`, `power-off`, `stop`, `pause`, `wipe-disk`, `skew-clock`, and `crash` for an
-   *   exit that no operation caused. A request fault that ends a node also adds one of these.
-   * - Of the network: `partition-network`, `isolate`, `degrade`.
-   * - Without duration: `move-leader`, `move-coordinator`, `rebalance`, `expire-sessions`,
-   *   `rotate-certificate`, `grant-acl`, `deny-acl`, `revoke-acl`.
-   * - `disk-fault`, or the action of a request fault, such as `drop-response`. These are listed only
-   *   if they had a hit, and start with the first.
+   * A request fault or disk fault is listed only if it had a hit, and starts with the first. A request
+   * fault that ends a node also adds a `kill` or `power-off`.
    */
-  readonly kind: string;
+  readonly kind: FaultKind;
   /** For example "Node 2 lost power". */
   readonly description: string;
   /** The named scenario that injected it, if any. */

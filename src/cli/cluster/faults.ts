@@ -1,13 +1,12 @@
 import type { Command } from "commander";
 import type {
-  DiskFailure,
-  DiskFaultRule,
   FaultInfo,
   LoggedRequest,
   RequestFaultRule,
   RequestFilter,
   WaitOptions,
 } from "../../cluster/api/types.ts";
+import type { DiskFailure, DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import { parseInteger, parseNumber } from "../common/arguments.ts";
 import { type Result, table } from "../common/output.ts";
 import { type Define, timeoutOption } from "./define.ts";

@@ -1,5 +1,6 @@
 import { Option } from "commander";
-import type { NodeSelector, TopicOptions, WaitOptions } from "../../cluster/api/types.ts";
+import type { TopicOptions, WaitOptions } from "../../cluster/api/types.ts";
+import type { NodeSelector } from "../../scenarios/faults.ts";
 import { collectPair, parseInteger } from "../common/arguments.ts";
 import { type Define, timeoutOption } from "./define.ts";
 import { selectorOf } from "./selectors.ts";

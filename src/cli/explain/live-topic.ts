@@ -1,6 +1,7 @@
 // The network side of `holdfast explain`: reads a topic's configuration from any Kafka cluster.
 import { ClusterError } from "../../client/errors.ts";
-import { describeTopic, type SendRequest } from "../../cluster/live-topic.ts";
+import type { SendRequest } from "../../client/send-request.ts";
+import { describeTopic } from "../../cluster/live-topic.ts";
 import type { LiveTopic } from "../../lab/matrix/topic-explanation.ts";
 import { checkBootstrap } from "../doctor/diagnosis.ts";
 import {

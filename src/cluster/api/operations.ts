@@ -1,17 +1,17 @@
 import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
 import type { ClusterErrorBody } from "../../client/errors.ts";
+import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
+import type { NodeSelector } from "../../scenarios/faults.ts";
 import type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios.ts";
 import type { Acl, CertificateKind, Credentials } from "./security.ts";
 import type {
   ClusterInfo,
   ClusterSpec,
   ClusterStatus,
-  DiskFaultRule,
   FaultInfo,
   LinkFault,
   LoggedRequest,
   NodeInfo,
-  NodeSelector,
   RequestFaultRule,
   RequestFilter,
   StartOptions,

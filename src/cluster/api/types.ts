@@ -1,4 +1,6 @@
 // The data types of the test kit. All are plain JSON, because the control API carries the same values.
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import type { SecurityInfo, SecurityOptions } from "./security.ts";
 
 /** Broker or topic configs by their Kafka names, such as `{ "min.insync.replicas": 2 }`. */
@@ -101,18 +103,6 @@ export interface ControlOptions {
    */
   readonly token?: string | undefined;
 }
-
-/**
- * One or more nodes: a node id, `"all"`, `"controller"` (the active controller),
- * `"leader:TOPIC/PARTITION"`, `"coordinator:GROUP"` or `"transaction-coordinator:TRANSACTIONAL_ID"`.
- */
-export type NodeSelector =
-  | number
-  | "all"
-  | "controller"
-  | `leader:${string}/${number}`
-  | `coordinator:${string}`
-  | `transaction-coordinator:${string}`;
 
 /** The key that selects a coordinator: a consumer group, or a producer's `transactional.id`. */
 export type CoordinatorKey = { readonly group: string } | { readonly transactionalId: string };
@@ -246,36 +236,6 @@ export interface RequestTrigger {
   readonly seed?: number | undefined;
 }
 
-/** The effect of a request fault on a matching request. */
-export type RequestAction =
-  | {
-      /**
-       * Responds with an error. With `"error"` the request has no effect; with
-       * `"error-after-effect"` it takes effect first.
-       */
-      readonly action: "error" | "error-after-effect";
-      /** The error's name in the Kafka protocol guide, such as `"NOT_LEADER_OR_FOLLOWER"`. */
-      readonly error: string;
-    }
-  | {
-      /**
-       * - `"drop-request"`: closes the connection; the request has no effect.
-       * - `"drop-response"`: the request takes effect, then the connection closes (a lost acknowledgement).
-       * - `"blackhole"`: the request has no effect and gets no response; the connection stays open.
-       * - `"kill"`, `"power-off"`: the node crashes or loses power right after it has sent the response.
-       */
-      readonly action: "drop-request" | "drop-response" | "blackhole" | "kill" | "power-off";
-    }
-  | {
-      /**
-       * - `"delay-request"`: the request takes effect after the delay, even if its client has disconnected.
-       * - `"delay-response"`: the request takes effect at once, and its response is held back.
-       * - `"throttle"`: the response has this `throttle_time_ms`, and the connection is muted for as long (KIP-219).
-       */
-      readonly action: "delay-request" | "delay-response" | "throttle";
-      readonly delayMs: number;
-    };
-
 /** A fault on client requests: which requests, how often, and what happens to them. */
 export type RequestFaultRule = RequestMatch & RequestTrigger & RequestAction;
 
@@ -304,60 +264,6 @@ export interface RequestFilter extends RequestMatch {
   readonly fault?: number | undefined;
   /** The max number of requests to return; the most recent ones are chosen. Default: 10,000. */
   readonly limit?: number | undefined;
-}
-
-/** A file system call that a disk fault can match. `"create"` is an `open` that creates the file. */
-export type DiskOperation =
-  | "open"
-  | "create"
-  | "read"
-  | "writev"
-  | "datasync"
-  | "truncate"
-  | "size"
-  | "close"
-  | "rename"
-  | "remove"
-  | "mkdir"
-  | "list"
-  | "syncDir"
-  | "statfs"
-  | "lock";
-
-/** The effect of a disk fault on a matching call. */
-export type DiskFailure =
-  /** The call fails with this errno name and has no effect. Default: EIO. */
-  | { readonly kind: "error"; readonly code?: string | undefined }
-  /** The call takes `ms` milliseconds longer. */
-  | { readonly kind: "delay"; readonly ms: number }
-  /** Only the first `bytes` are written, then the call fails. Default: 0 bytes and ENOSPC. */
-  | {
-      readonly kind: "shortWrite";
-      readonly bytes?: number | undefined;
-      readonly code?: string | undefined;
-    }
-  /** Flips one bit at this file position, by default in the middle of the call's data. */
-  | {
-      readonly kind: "flipBit";
-      readonly position?: number | undefined;
-      readonly bit?: number | undefined;
-    };
-
-/** A fault on a node's file system calls. It has the format of a rule in `holdfast.disk.faults`. */
-export interface DiskFaultRule {
-  readonly fault: DiskFailure;
-  /** Default: any. */
-  readonly operation?: DiskOperation | readonly DiskOperation[] | undefined;
-  /** A glob for the end of the file's path, such as `"orders-0/*.log"`. Default: any. */
-  readonly path?: string | undefined;
-  /** The number of matching calls that succeed first. Default: 0. */
-  readonly after?: number | undefined;
-  /** The number of calls that fail. Default: 1. */
-  readonly times?: number | undefined;
-  /** Whether all further calls fail, until the fault is removed. Excludes `times`. */
-  readonly sticky?: boolean | undefined;
-  /** Whether the broker's own calls fail (the default), or the device below its page cache. */
-  readonly at?: "call" | "device" | undefined;
 }
 
 /** An injected request fault or disk fault, and the number of times that it has struck. */

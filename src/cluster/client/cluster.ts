@@ -1,4 +1,5 @@
 import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
+import type { NodeSelector } from "../../scenarios/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -15,7 +16,6 @@ import type {
   ClusterStatus,
   CoordinatorKey,
   LoggedRequest,
-  NodeSelector,
   RequestFaultRule,
   RequestFilter,
   StartOptions,

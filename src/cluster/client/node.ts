@@ -1,6 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { DiskFaultRule, NodeInfo, NodeRole, NodeState, StartOptions } from "../api/types.ts";
+import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
+import type { NodeInfo, NodeRole, NodeState, StartOptions } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 import { Fault } from "./fault.ts";

@@ -1,11 +1,9 @@
+import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import {
-  GROUP_METADATA_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-} from "../../server/metadata/topic-names.ts";
-import { type PartitionView, SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
+import type { PartitionView } from "../../server/process/parent.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../api/types.ts";
 import { TcpClient } from "../../client/tcp-client.ts";

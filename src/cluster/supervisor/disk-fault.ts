@@ -1,6 +1,6 @@
+import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import { FaultRuleError, parseFaultRule } from "../../storage/disk/fault-file.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { DiskFaultRule } from "../api/types.ts";
 import type { InjectedFault } from "./faults.ts";
 import type { SupervisedNode } from "./node.ts";
 

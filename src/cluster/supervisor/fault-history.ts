@@ -1,4 +1,5 @@
 import type { LedgerFault } from "../../audit/source/source.ts";
+import type { FaultKind } from "../../scenarios/faults.ts";
 import type { FaultInfo, NodeState, RequestFaultRule } from "../api/types.ts";
 
 type Nodes = readonly { readonly id: number }[];
@@ -7,7 +8,7 @@ type FaultSummary = Pick<LedgerFault, "kind" | "description" | "nodeIds">;
 type Entry = { -readonly [Key in keyof LedgerFault]: LedgerFault[Key] };
 
 /** The fault that each state of a node stands for, and the rest of the sentence "Node 2 …". */
-const NODE_FAULTS: Partial<Record<NodeState, readonly [kind: string, predicate: string]>> = {
+const NODE_FAULTS: Partial<Record<NodeState, readonly [kind: FaultKind, predicate: string]>> = {
   paused: ["pause", "was paused"],
   stopped: ["stop", "was shut down"],
   killed: ["kill", "was killed"],
@@ -59,13 +60,13 @@ export class FaultHistory {
   }
 
   /** Records a fault without duration. */
-  add(kind: string, description: string, nodes: Nodes = []): void {
+  add(kind: FaultKind, description: string, nodes: Nodes = []): void {
     const entry = this.#add({ kind, description, nodeIds: nodes.map(({ id }) => id) });
     entry.endMs = entry.startMs;
   }
 
   /** Records a network fault, which lasts until `onHeal`. */
-  onLinkFault(kind: string, description: string, nodes: Nodes): void {
+  onLinkFault(kind: FaultKind, description: string, nodes: Nodes): void {
     this.#begin("network", { kind, description, nodeIds: nodes.map(({ id }) => id) });
   }
 

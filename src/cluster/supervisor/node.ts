@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { assert, must } from "../../base/assert.ts";
+import type { LedgerOptions } from "../../intercept/ledger/host.ts";
 import { allDirectoriesOf } from "../../server/config/directories.ts";
 import type { BrokerConfig } from "../../server/config/keys.ts";
 import type {
   BrokerMessage,
-  LedgerOptions,
   NodeCallInput,
   NodeCallName,
   NodeCallOutput,

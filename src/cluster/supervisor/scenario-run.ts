@@ -1,10 +1,11 @@
 import { delay, SystemClock } from "../../base/clock.ts";
 import { randomBelow, SeededRandom } from "../../base/random.ts";
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import type { PartitionView } from "../../server/process/parent.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { Operations } from "../api/operations.ts";
 import type { ScenarioAim } from "../api/scenarios.ts";
-import type { DiskFaultRule, RequestAction } from "../api/types.ts";
 import type { FaultHistory } from "./fault-history.ts";
 import type { HeldRequest, RequestGate } from "./request-gate.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";
@@ -161,7 +162,7 @@ export class ScenarioRun {
 
   /** Adds the crash that the scenario's caller is about to cause to the audit's timeline. */
   recordApplicationCrash(): void {
-    this.#dependencies.history.add("app-kill", "The application was killed");
+    this.#dependencies.history.add("application-crash", "The application was killed");
   }
 
   async removeFaults(): Promise<void> {

@@ -1,5 +1,5 @@
 import { ClusterError } from "../../client/errors.ts";
-import type { NodeSelector } from "../api/types.ts";
+import type { NodeSelector } from "../../scenarios/faults.ts";
 import type { SupervisedNode } from "./node.ts";
 import type { PartitionId, Snapshot } from "./snapshot.ts";
 import { Pending } from "../../client/wait.ts";

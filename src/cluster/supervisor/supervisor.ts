@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
+import type { NodeSelector } from "../../scenarios/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -13,7 +14,6 @@ import type {
   ClusterStatus,
   FaultInfo,
   NodeInfo,
-  NodeSelector,
   RequestFaultRule,
   RequestFilter,
   RequestMatch,

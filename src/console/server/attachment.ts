@@ -1,10 +1,10 @@
 import { must } from "../../base/assert.ts";
 import { type Clock, delay } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { SendRequest } from "../../cluster/live-topic.ts";
+import type { SendRequest } from "../../client/send-request.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
 import type { ConnectionSecurity } from "../../client/tcp-client.ts";
-import { SUPERVISOR_CLIENT_ID } from "../../server/process/parent.ts";
+import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { PartitionSummary } from "../api/types.ts";
 import { type Address, KafkaClient } from "../../client/cluster-client.ts";
 import { CHANGE_TIMEOUT_MS } from "./kafka/topics.ts";

@@ -1,7 +1,7 @@
 // The operations that read and write records.
 import { Limiter } from "../../base/limiter.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { SendRequest } from "../../cluster/live-topic.ts";
+import type { SendRequest } from "../../client/send-request.ts";
 import type { ConsoleOperations } from "../api/operations.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "../api/records.ts";
 import type { Attachment } from "./attachment.ts";

@@ -10,15 +10,19 @@ import {
   batchLastSequence,
   batchProducerEpoch,
 } from "../../protocol/records/batch.ts";
-import type { FetchSessions } from "../../replica/fetch/sessions.ts";
-import { type Call, type CallResult, CLOSE_CONNECTION } from "../../server/api/api-handler.ts";
-import { errorResponse, type Failure, withErrors } from "../../protocol/requests/error-response.ts";
+import {
+  errorResponse,
+  type Failure,
+  positionalErrorResponse,
+  withErrors,
+} from "../../protocol/requests/error-response.ts";
 import {
   type Layout,
   requestLayout,
   responseLayout,
   type Struct,
 } from "../../protocol/requests/layout.ts";
+import { type Call, type CallResult, CLOSE_CONNECTION, type FetchSessionLookup } from "../call.ts";
 import type { SequencedBatch } from "./rejected-batches.ts";
 import {
   type ErrorRule,
@@ -35,12 +39,9 @@ import {
   withKeys,
   withoutTargets,
 } from "../../protocol/requests/targets.ts";
-import { CREATE_ACLS, DELETE_ACLS } from "../../server/controller/acl-commands.ts";
-import type { ControllerCommand } from "../../server/controller/commands.ts";
-import { apiError } from "../../server/controller/controller.ts";
 
 export interface ClientRequestDependencies {
-  readonly fetchSessions: Pick<FetchSessions, "targetsOf" | "resetReportedOffsets">;
+  readonly fetchSessions: FetchSessionLookup;
   readonly topicNameOf: (topicId: Uuid) => string | undefined;
 }
 
@@ -56,9 +57,6 @@ const TOP_LEVEL_ERRORS: Readonly<Record<string, readonly ErrorName[]>> = {
   ],
   Metadata: ["REBOOTSTRAP_REQUIRED"],
 };
-
-/** The APIs whose results have no keys, and belong to the entries of the request by position. */
-const POSITIONAL_COMMANDS: readonly ControllerCommand[] = [CREATE_ACLS, DELETE_ACLS];
 
 /** A decoded request of any API: what it acts on, and how to fail it in whole or in part. */
 export class ClientRequest {
@@ -179,11 +177,7 @@ export class ClientRequest {
 
   #errorResponse(layout: Layout, failure: Failure): Struct {
     const { api, request } = this.#call;
-    const command = POSITIONAL_COMMANDS.find((each) => each.api === api);
-    return (
-      command?.errorResponse(request, null, apiError(failure.error)) ??
-      errorResponse(layout, failure)
-    );
+    return positionalErrorResponse(api, request, failure.error) ?? errorResponse(layout, failure);
   }
 
   #failureOf({ error, topic, partition }: ErrorRule, targets: readonly Target[]): Failure {

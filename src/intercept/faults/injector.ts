@@ -2,16 +2,15 @@ import type { Clock } from "../../base/clock.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 import type { Api } from "../../protocol/apis.ts";
 import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
+import { errorCodesOf } from "../../protocol/requests/error-codes.ts";
 import {
   type Call,
+  type CallContext,
   type CallResult,
   CLOSE_CONNECTION,
   type Interceptor,
   NO_RESPONSE,
-  type RequestContext,
-} from "../../server/api/api-handler.ts";
-import { errorCodesOf } from "../../server/api/request-stats.ts";
-import type { ConnectionInfo } from "../../server/network/connection.ts";
+} from "../call.ts";
 import { ClientRequest, type ClientRequestDependencies } from "./client-request.ts";
 import { RejectedBatches, type SequencedBatch } from "./rejected-batches.ts";
 import {
@@ -68,9 +67,9 @@ interface Plan {
  */
 export class FaultInjector {
   readonly #dependencies: FaultInjectorDependencies;
-  readonly #connections = new WeakMap<ConnectionInfo, ConnectionState>();
+  readonly #connections = new WeakMap<object, ConnectionState>();
   readonly #errorCodes = new Map<Api, ReturnType<typeof errorCodesOf>>();
-  readonly #faultIds = new WeakMap<RequestContext, number>();
+  readonly #faultIds = new WeakMap<CallContext, number>();
   /** The functions that end the delays in progress. */
   readonly #delays = new Set<() => void>();
   /** The request after whose response the node crashes. No other response may follow it. */
@@ -98,7 +97,7 @@ export class FaultInjector {
   };
 
   /** Returns the id of the fault that a request has got, if any. */
-  faultIdOf(context: RequestContext): number | null {
+  faultIdOf(context: CallContext): number | null {
     return this.#faultIds.get(context) ?? null;
   }
 
@@ -237,7 +236,7 @@ export class FaultInjector {
   }
 
   /** Resolves after `delayMs`, at shutdown, or when the connection of `context` closes. */
-  #delay(delayMs: number, context: RequestContext | null): Promise<void> {
+  #delay(delayMs: number, context: CallContext | null): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       const end = (): void => {
@@ -261,7 +260,7 @@ export class FaultInjector {
     return [...errors];
   }
 
-  #stateOf(info: ConnectionInfo): ConnectionState {
+  #stateOf(info: object): ConnectionState {
     let state = this.#connections.get(info);
     if (state === undefined) {
       state = {

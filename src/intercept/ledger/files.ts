@@ -1,14 +1,10 @@
 import { openSync, writeSync } from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
+import { SUPERVISOR_CLIENT_ID } from "../call.ts";
 import { FrameEncoder } from "./frames.ts";
-import type { LedgerHost, StoredEvent } from "./host.ts";
-import type { MetadataChange } from "../../server/metadata/ledger-feed.ts";
-import {
-  type LedgerOptions,
-  type LedgerSizes,
-  SUPERVISOR_CLIENT_ID,
-} from "../../server/process/parent.ts";
+import type { LedgerHost, LedgerOptions, LedgerSizes, StoredEvent } from "./host.ts";
+import type { MetadataChange } from "./metadata-changes.ts";
 
 /**
  * Returns the time of the machine's monotonic clock, in ms. All processes share its origin, so unlike

@@ -1,5 +1,5 @@
 import type { LedgerEvent, PartitionRef, ProduceEvent } from "./events.ts";
-import type { MetadataChange } from "../../server/metadata/ledger-feed.ts";
+import type { MetadataChange } from "./metadata-changes.ts";
 
 /** An event as it is written. The batches of a Produce request are the payload of its frame. */
 export type StoredEvent =
@@ -23,4 +23,21 @@ export interface LedgerHost {
   writeMetadata(change: MetadataChange): void;
   /** Reports that an event could not be recorded. */
   fail(error: unknown): void;
+}
+
+/** The location and options of a process's ledger. */
+export interface LedgerOptions {
+  /** A number that no other process of the cluster has had. */
+  readonly processId: number;
+  /** Added to `machineTimeMs()`, it gives the time since the epoch. It is the same for all processes. */
+  readonly clockOffsetMs: number;
+  readonly eventsPath: string;
+  readonly metadataPath: string;
+  readonly maxEventBytes: number;
+}
+
+/** The sizes of the two files of a process's ledger. */
+export interface LedgerSizes {
+  readonly eventBytes: number;
+  readonly metadataBytes: number;
 }

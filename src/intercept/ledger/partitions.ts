@@ -1,9 +1,11 @@
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
-import type { ReplicaManager } from "../../replica/manager.ts";
 import type { PartitionRef } from "./events.ts";
 
 /** The topics as the request handlers see them. */
-export type Topics = Pick<ReplicaManager, "topicByName" | "topicById">;
+export interface Topics {
+  topicByName(name: string): { readonly topicId: Uuid } | undefined;
+  topicById(topicId: Uuid): { readonly name: string } | undefined;
+}
 
 /** A topic in a request or response. Depending on the API version, it has a name or an id. */
 export interface TopicKey {

@@ -4,18 +4,15 @@ import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00-produce.ts";
 import {
   type Call,
+  type CallContext,
   type CallResult,
   type Interceptor,
   NO_RESPONSE,
-  type RequestContext,
-} from "../../server/api/api-handler.ts";
+} from "../call.ts";
 import type { FaultInjector } from "../faults/injector.ts";
-import type { MetadataManager } from "../../server/lifecycle/metadata-manager.ts";
-import { EMPTY_IMAGE } from "../../server/metadata/image.ts";
-import type { TopicConfigs } from "../../server/metadata/topic-configs.ts";
 import type { EventOrigin, PartitionRef, PartitionResult } from "./events.ts";
 import type { LedgerHost } from "./host.ts";
-import { metadataChangeOf } from "../../server/metadata/ledger-feed.ts";
+import type { MetadataFeed } from "./metadata-changes.ts";
 import { partitionRefOf, PartitionTable, type TopicKey } from "./partitions.ts";
 import { DESCRIBERS, type RequestLookups } from "./requests.ts";
 
@@ -27,8 +24,7 @@ export interface LedgerRecorderDependencies extends RequestLookups {
   readonly host: LedgerHost;
   readonly nodeId: number;
   readonly injector: Pick<FaultInjector, "intercept" | "faultIdOf">;
-  readonly metadata: Pick<MetadataManager, "pendingImage">;
-  readonly topicConfigs: TopicConfigs;
+  readonly metadataFeed: MetadataFeed;
 }
 
 /** Records the end of a request. `sent` is the response that is about to be sent, or why there is none. */
@@ -51,9 +47,8 @@ interface Produced {
 export class LedgerRecorder {
   readonly #dependencies: LedgerRecorderDependencies;
   /** The responses that acks=0 requests would have had. */
-  readonly #withheld = new WeakMap<RequestContext, object>();
+  readonly #withheld = new WeakMap<CallContext, object>();
   #nextRequestId: number;
-  #recordedImage = EMPTY_IMAGE;
 
   constructor(dependencies: LedgerRecorderDependencies) {
     this.#dependencies = dependencies;
@@ -68,18 +63,15 @@ export class LedgerRecorder {
   };
 
   /** Receives the offsets of an acks=0 request from the Produce handler. */
-  readonly onResponseWithheld = (context: RequestContext, response: object): void => {
+  readonly onResponseWithheld = (context: CallContext, response: object): void => {
     this.#withheld.set(context, response);
   };
 
   /** Records the changes of the metadata since the last call. */
   recordMetadata(): void {
-    const { host, metadata, topicConfigs } = this.#dependencies;
-    const [previous, image] = [this.#recordedImage, metadata.pendingImage];
-    if (image === previous) return;
-    this.#recordedImage = image;
+    const { host, metadataFeed } = this.#dependencies;
     this.#guarded(() => {
-      const change = metadataChangeOf(previous, image, { topicConfigs, timeMs: host.nowMs() });
+      const change = metadataFeed(host.nowMs());
       if (change !== null) host.writeMetadata(change);
     });
   }
@@ -99,7 +91,7 @@ export class LedgerRecorder {
 
   /** Calls `finish` once, when it is certain whether the response is sent. */
   async #follow(
-    context: RequestContext,
+    context: CallContext,
     pending: Promise<CallResult>,
     finish: Finish,
   ): Promise<CallResult> {
@@ -119,7 +111,7 @@ export class LedgerRecorder {
     return result;
   }
 
-  #beginProduce(request: ProduceRequest, context: RequestContext): Finish {
+  #beginProduce(request: ProduceRequest, context: CallContext): Finish {
     const { host, injector, topics } = this.#dependencies;
     const requestId = this.#nextRequestId++;
     const produced: Produced[] = [];
@@ -175,7 +167,7 @@ export class LedgerRecorder {
     });
   }
 
-  #originOf({ connectionId, clientId }: RequestContext): EventOrigin {
+  #originOf({ connectionId, clientId }: CallContext): EventOrigin {
     const { host, nodeId } = this.#dependencies;
     return {
       timeMs: host.nowMs(),

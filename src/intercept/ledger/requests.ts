@@ -4,9 +4,12 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
 import { errorName, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
-import type {
-  ListOffsetsRequest,
-  ListOffsetsResponse,
+import {
+  EARLIEST_LOCAL_TIMESTAMP,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+  type ListOffsetsRequest,
+  type ListOffsetsResponse,
 } from "../../protocol/messages/02-list-offsets.ts";
 import type {
   OffsetCommitRequest,
@@ -43,12 +46,7 @@ import {
   isControl,
   isTransactional,
 } from "../../protocol/records/batch.ts";
-import {
-  EARLIEST_LOCAL_TIMESTAMP,
-  EARLIEST_TIMESTAMP,
-  LATEST_TIMESTAMP,
-} from "../../replica/fetch/list-offsets.ts";
-import type { FetchSessions } from "../../replica/fetch/sessions.ts";
+import type { CallContext, FetchSessionLookup } from "../call.ts";
 import type {
   DeliveredBatch,
   EventOrigin,
@@ -61,7 +59,6 @@ import type {
 } from "./events.ts";
 import { partitionRefOf, PartitionTable, type TopicKey, type Topics } from "./partitions.ts";
 import type { Struct } from "../../protocol/requests/layout.ts";
-import type { Principal } from "../../server/security/principal.ts";
 
 // How each API other than Produce becomes an event. A response is not decoded but comes from a handler
 // or a fault, so it may lack the fields that have their default value.
@@ -69,7 +66,7 @@ import type { Principal } from "../../server/security/principal.ts";
 /** The node's state that gives a request its meaning. */
 export interface RequestLookups {
   readonly topics: Topics;
-  readonly fetchSessions: Pick<FetchSessions, "targetsOf">;
+  readonly fetchSessions: Pick<FetchSessionLookup, "targetsOf">;
 }
 
 type WithoutOrigin<Event> = Event extends unknown ? Omit<Event, keyof EventOrigin> : never;
@@ -82,7 +79,7 @@ type Finish<Response> = (response: Response | null) => EventBody | null;
 type Describe<Request, Response> = (
   request: Request,
   lookups: RequestLookups,
-  principal: Principal,
+  principal: CallContext["principal"],
 ) => Finish<Response>;
 
 /** The APIs that are recorded, other than Produce. */
@@ -111,7 +108,7 @@ function describer<Req extends Message, Res extends Message>(
 function describeFetch(
   request: FetchRequest,
   lookups: RequestLookups,
-  principal: Principal,
+  principal: CallContext["principal"],
 ): Finish<FetchResponse> {
   // An incremental Fetch lists only the partitions whose position has changed.
   const targets = lookups.fetchSessions.targetsOf(request, principal.name).map((target) => {

@@ -117,3 +117,9 @@ export const fetchResponse = response(
 );
 
 export type FetchResponse = Infer<typeof fetchResponse>;
+
+/**
+ * The replica id with which debugging tools read a specific replica, whether or not it is the
+ * leader.
+ */
+export const DEBUGGING_REPLICA_ID = -2;

@@ -54,3 +54,14 @@ export const listOffsetsResponse = response(
 );
 
 export type ListOffsetsResponse = Infer<typeof listOffsetsResponse>;
+
+/**
+ * ListOffsets timestamp that requests the latest offset. Like the constants below, it names a
+ * position in the log rather than a time.
+ */
+export const LATEST_TIMESTAMP = -1n;
+export const EARLIEST_TIMESTAMP = -2n;
+export const MAX_TIMESTAMP = -3n;
+export const EARLIEST_LOCAL_TIMESTAMP = -4n;
+export const LATEST_TIERED_TIMESTAMP = -5n;
+export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6n;

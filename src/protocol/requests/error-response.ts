@@ -1,4 +1,5 @@
 import { ZERO_UUID } from "../../base/ids.ts";
+import { type Api, APIS } from "../apis.ts";
 import { type Field, type FieldKind, includesVersion } from "../codec/schema.ts";
 import { errorCode, errorMessage, type ErrorName } from "../errors/kafka-error.ts";
 import type { Layout, Struct } from "./layout.ts";
@@ -50,6 +51,27 @@ const UNKNOWN_VALUES: Readonly<Record<string, unknown>> = {
  */
 export function errorResponse(layout: Layout, failure: Failure): Struct {
   return withErrors(emptyStruct(layout.fields, failure.apiVersion), layout, failure);
+}
+
+/**
+ * Builds the error response of an API whose results have no keys, and belong to the entries of the
+ * request by position. Returns null for any other API.
+ */
+export function positionalErrorResponse(
+  api: Api,
+  request: Struct,
+  error: ErrorName,
+): Struct | null {
+  const result = { errorCode: errorCode(error), errorMessage: errorMessage(error) };
+  const oneFor = (entries: unknown, entry: Struct): Struct[] =>
+    Array.isArray(entries) ? entries.map(() => entry) : [];
+  if (api === APIS.createAcls)
+    return { throttleTimeMs: 0, results: oneFor(request["creations"], result) };
+  if (api !== APIS.deleteAcls) return null;
+  return {
+    throttleTimeMs: 0,
+    filterResults: oneFor(request["filters"], { matchingAcls: [], ...result }),
+  };
 }
 
 /** Copies a response, or one of its entries, and adds the failed targets to it. */

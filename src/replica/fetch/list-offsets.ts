@@ -1,18 +1,15 @@
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import {
+  EARLIEST_LOCAL_TIMESTAMP,
+  EARLIEST_PENDING_UPLOAD_TIMESTAMP,
+  EARLIEST_TIMESTAMP,
+  LATEST_TIERED_TIMESTAMP,
+  LATEST_TIMESTAMP,
+  MAX_TIMESTAMP,
+} from "../../protocol/messages/02-list-offsets.ts";
 import type { ReadablePartition } from "../partition/readable-partition.ts";
 import type { TimestampedOffset } from "../../storage/segment/timestamp-search.ts";
-
-/**
- * ListOffsets timestamp that requests the latest offset. Like the constants below, it names a
- * position in the log rather than a time.
- */
-export const LATEST_TIMESTAMP = -1n;
-export const EARLIEST_TIMESTAMP = -2n;
-export const MAX_TIMESTAMP = -3n;
-export const EARLIEST_LOCAL_TIMESTAMP = -4n;
-export const LATEST_TIERED_TIMESTAMP = -5n;
-export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6n;
 
 /** The partition offset that bounds what a reader may see. */
 export type ReadEnd = "highWatermark" | "lastStableOffset" | "logEndOffset";

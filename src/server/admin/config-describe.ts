@@ -22,7 +22,7 @@ import {
 } from "../metadata/image.ts";
 import { TOPIC_CONFIG_KEYS, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
-import { validateTopicName } from "../metadata/topic-names.ts";
+import { validateTopicName } from "../../protocol/topic-names.ts";
 
 /** The snapshot of state from which one DescribeConfigs request is served. */
 export interface DescribedState {

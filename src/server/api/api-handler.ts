@@ -1,54 +1,35 @@
+import type {
+  Call,
+  CallContext,
+  CallResult,
+  CLOSE_CONNECTION,
+  NO_RESPONSE,
+} from "../../intercept/call.ts";
 import type { Api } from "../../protocol/apis.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { encodeResponseFrame } from "../../protocol/header.ts";
+import { errorCodesOf } from "../../protocol/requests/error-codes.ts";
 import type { ConnectionInfo } from "../network/connection.ts";
 import type { RequestMeter } from "../quota/request-meter.ts";
 import type { Principal } from "../security/principal.ts";
-import { errorCodesOf } from "./request-stats.ts";
 import type { Struct } from "../../protocol/requests/layout.ts";
 import type { Access } from "../security/acl/access.ts";
 import { type Authorization, denialOf, deniedResponse } from "./authorization.ts";
 
-/** A request's header fields, its connection, and hooks into its life cycle. */
-export interface RequestContext {
-  readonly apiVersion: number;
-  readonly correlationId: number;
-  readonly clientId: string | null;
+/** The context of a request, with what the handlers need to know about its client. */
+export interface RequestContext extends CallContext {
   /** The client's rights. */
   readonly access: Access;
   /** The client's IP address, without the port. */
   readonly clientHost: string;
-  /** Identifies the connection uniquely within this process. */
-  readonly connectionId: string;
   readonly listenerName: string;
   /** The identity that the client has authenticated as. */
   readonly principal: Principal;
   readonly sasl: ConnectionInfo["sasl"];
   /** Counts the request against its client's quotas, if it has any. */
   readonly meter?: RequestMeter | undefined;
-  /**
-   * Runs `callback` once when the connection closes or the broker stops, or immediately if that has
-   * already happened. A handler that delays a request (a long-polling Fetch) uses this to cancel
-   * it.
-   */
-  onClose(callback: () => void): void;
-  /** Runs `callback` just before the response is passed to the socket, and never if it is dropped. */
-  onSending(callback: () => void): void;
-  /**
-   * Runs `callback` once when the response has been sent or dropped. A handler whose response
-   * references borrowed buffers releases them here.
-   */
-  onSent(callback: () => void): void;
 }
-
-/** Handler result: send no response (Produce with acks=0). */
-export const NO_RESPONSE: unique symbol = Symbol("no response");
-/**
- * Handler result: close the connection instead of responding. This is the only way to report a
- * failed Produce with acks=0.
- */
-export const CLOSE_CONNECTION: unique symbol = Symbol("close connection");
 
 /** The result of a handler function: a response body, or one of the two special results. */
 export type HandlerResult<Res extends Message> =
@@ -61,21 +42,6 @@ export type HandlerResult<Res extends Message> =
  * results.
  */
 export type Reply = readonly Buffer[] | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;
-
-/** The result of a handler function of any API. */
-export type CallResult = Struct | typeof NO_RESPONSE | typeof CLOSE_CONNECTION;
-
-/** A decoded request of any API, and the handler function that serves it. */
-export interface Call {
-  readonly api: Api;
-  readonly request: Struct;
-  readonly context: RequestContext;
-  /** Runs the handler function on `request`, or on a modified copy of it. */
-  handle(request: Struct): CallResult | Promise<CallResult>;
-}
-
-/** Takes the place of every handler function, to observe requests or to change their results. */
-export type Interceptor = (call: Call, connection: ConnectionInfo) => Promise<CallResult>;
 
 /** The broker's implementation of one Kafka API. */
 export interface ApiHandler {

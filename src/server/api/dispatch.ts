@@ -1,5 +1,11 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
+import {
+  type Call,
+  CLOSE_CONNECTION,
+  type Interceptor,
+  NO_RESPONSE,
+} from "../../intercept/call.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorCode, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -7,15 +13,7 @@ import {
   type DecodedRequestHeader,
   encodeResponseFrame,
 } from "../../protocol/header.ts";
-import {
-  type ApiHandler,
-  type Call,
-  CLOSE_CONNECTION,
-  type Interceptor,
-  NO_RESPONSE,
-  type Reply,
-  type RequestContext,
-} from "./api-handler.ts";
+import type { ApiHandler, Reply, RequestContext } from "./api-handler.ts";
 import type { ConnectionInfo, RequestOutcome, RequestHooks } from "../network/connection.ts";
 import type { ClientQuotas } from "../quota/client-quotas.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";

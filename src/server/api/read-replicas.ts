@@ -3,12 +3,6 @@ import type { MetadataImage } from "../metadata/image.ts";
 import { isReachableBy } from "../metadata/image-queries.ts";
 
 /**
- * The replica id with which debugging tools read a specific replica, whether or not it is the
- * leader.
- */
-export const DEBUGGING_REPLICA_ID = -2;
-
-/**
  * Picks a consumer's preferred read replica from a partition's followers (KIP-392). Returns its
  * broker id, or null to stay on the leader.
  */

@@ -1,5 +1,3 @@
-import type { Field, Fields, Message } from "../../protocol/codec/schema.ts";
-
 /** Histogram resolution: the number of buckets per doubling of the duration. */
 const BUCKETS_PER_DOUBLING = 4;
 /** Enough buckets for about 70 minutes. Longer durations fall into the last one. */
@@ -74,50 +72,4 @@ export class RequestStats {
   countRequest(version: number): void {
     this.counts.set(version, (this.counts.get(version) ?? 0) + 1);
   }
-}
-
-type Visit = (value: unknown, report: (code: number) => void) => void;
-
-/**
- * Builds a function that reports every error code in a response, top-level and nested, as Kafka's
- * error metrics count them. It visits only the parts of the schema that contain an error code.
- */
-export function errorCodesOf(
-  message: Message,
-): (value: object, report: (code: number) => void) => void {
-  return visitorOf(message.fields) ?? (() => undefined);
-}
-
-/**
- * Builds the visitor for a struct, or returns null if the struct contains no error code at any
- * depth.
- */
-function visitorOf(fields: Fields): Visit | null {
-  const visits = Object.entries(fields).flatMap(([name, field]): Visit[] => {
-    if (name === "errorCode") {
-      // An omitted error code means NONE.
-      return [(value, report) => report((value as { errorCode?: number }).errorCode ?? 0)];
-    }
-    // Only AddPartitionsToTxn uses this name.
-    if (name === "partitionErrorCode") {
-      return [(value, report) => report((value as { partitionErrorCode: number })[name])];
-    }
-    const visit = partVisitorOf(field);
-    if (visit === null) return [];
-    return [(value, report) => visit((value as Readonly<Record<string, unknown>>)[name], report)];
-  });
-  if (visits.length === 0) return null;
-  return (value, report) => {
-    for (const visit of visits) visit(value, report);
-  };
-}
-
-function partVisitorOf(field: Field): Visit | null {
-  const { fields } = field.element ?? field;
-  const visit = fields === null ? null : visitorOf(fields);
-  if (visit === null) return null;
-  return (value, report) => {
-    if (Array.isArray(value)) for (const each of value) visit(each, report);
-    else if (typeof value === "object" && value !== null) visit(value, report);
-  };
 }

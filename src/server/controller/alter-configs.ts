@@ -15,7 +15,7 @@ import {
 import { fitsOneBatch } from "./record-batches.ts";
 import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
-import { validateTopicName } from "../metadata/topic-names.ts";
+import { validateTopicName } from "../../protocol/topic-names.ts";
 import { configDenial, type Access } from "../security/acl/access.ts";
 
 /**

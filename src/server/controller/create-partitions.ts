@@ -12,7 +12,7 @@ import {
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
 import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
 import { placeReplicas } from "./placement.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import type { Access } from "../security/acl/access.ts";
 
 /**

@@ -23,7 +23,7 @@ import {
   hasCollisionCharacters,
   validateTopicName,
   unifyCollisionCharacters,
-} from "../metadata/topic-names.ts";
+} from "../../protocol/topic-names.ts";
 import { authorizeTopicCreation, type Access } from "../security/acl/access.ts";
 
 export type CreatableTopic = CreateTopicsRequest["topics"][number];

@@ -5,7 +5,7 @@ import type { QuorumDescription } from "../../raft/raft-client.ts";
 import { command, type ControllerCommand, type ControllerContext } from "./commands.ts";
 import { type ControllerResult, errorFields } from "./controller.ts";
 import { validateNode } from "./node-validation.ts";
-import { CLUSTER_METADATA_TOPIC } from "../metadata/topic-names.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 
 type ReplicaState =
   DescribeQuorumResponse["topics"][number]["partitions"][number]["currentVoters"][number];

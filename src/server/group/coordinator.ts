@@ -17,7 +17,7 @@ import type { ConsumerGroupHeartbeatRequest } from "../../protocol/messages/68-c
 import { clientErrorName } from "../coordinator/errors.ts";
 import type { CoordinatorLog } from "../coordinator/log.ts";
 import { GROUP_VERSION_FEATURE, type MetadataImage } from "../metadata/image.ts";
-import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 import type { TransactionMarker, VerifyWrite } from "../transaction/contract.ts";
 import { type ConsumerGroupDescription, describeConsumerGroup } from "./consumer/describe.ts";
 import { validateHeartbeat } from "./consumer/heartbeat-validation.ts";

@@ -35,7 +35,7 @@ import { MetadataLoader } from "./metadata-loader.ts";
 import type { MetadataPublisher } from "./publisher.ts";
 import { logStateChanges } from "./state-change-log.ts";
 import { removeStrays, type StoredPartitions } from "./strays.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import { type Access, UNRESTRICTED } from "../security/acl/access.ts";
 
 export interface MetadataManagerDependencies {

@@ -1,7 +1,7 @@
 import { hasAuthorizer } from "../config/keys-authorizer.ts";
 import type { BrokerValues } from "../config/keys.ts";
 import type { MetadataImage } from "./image.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "./topic-names.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
 
 const INTERNAL_TOPICS = [
   [GROUP_METADATA_TOPIC, "offsets.topic.replication.factor"],

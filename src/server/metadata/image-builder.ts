@@ -32,7 +32,7 @@ import {
   type SecurityRecord,
   type TopicRecord,
 } from "./record-replay.ts";
-import { hasCollisionCharacters, unifyCollisionCharacters } from "./topic-names.ts";
+import { hasCollisionCharacters, unifyCollisionCharacters } from "../../protocol/topic-names.ts";
 
 /** The changes between two metadata images, together with both images. */
 export interface MetadataDelta {

@@ -1,3 +1,4 @@
+import type { LedgerOptions, LedgerSizes } from "../../intercept/ledger/host.ts";
 import type { LinkFault, NodeAddress } from "../../rpc/faulty-rpc.ts";
 import type { Broker } from "../broker.ts";
 import type { HeldRequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
@@ -9,9 +10,6 @@ import type { HeldRequestRecord, RequestRule } from "../../intercept/faults/rule
  * effect on a process without an IPC channel.
  */
 export const SUPERVISED_VARIABLE = "HOLDFAST_SUPERVISED";
-
-/** The client id of the supervisor's own Kafka requests, which get no faults and are not logged. */
-export const SUPERVISOR_CLIENT_ID = "holdfast-supervisor";
 
 /** A partition's state in a node's metadata. */
 export interface PartitionView {
@@ -44,23 +42,6 @@ export interface ReplicaView {
   readonly fsyncedOffset: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
-}
-
-/** The location and options of a process's ledger. */
-export interface LedgerOptions {
-  /** A number that no other process of the cluster has had. */
-  readonly processId: number;
-  /** Added to `machineTimeMs()`, it gives the time since the epoch. It is the same for all processes. */
-  readonly clockOffsetMs: number;
-  readonly eventsPath: string;
-  readonly metadataPath: string;
-  readonly maxEventBytes: number;
-}
-
-/** The sizes of the two files of a process's ledger. */
-export interface LedgerSizes {
-  readonly eventBytes: number;
-  readonly metadataBytes: number;
 }
 
 /**

@@ -1,13 +1,14 @@
 import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { Logger } from "../../base/logger.ts";
+import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type {
   HeldRequestRecord,
   RequestFaultHost,
   RequestRecord,
   RequestRule,
 } from "../../intercept/faults/rules.ts";
-import { notifyParent, SUPERVISOR_CLIENT_ID } from "./parent.ts";
+import { notifyParent } from "./parent.ts";
 import { RequestLogWriter } from "./request-log.ts";
 
 /**

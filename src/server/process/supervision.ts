@@ -1,5 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { LedgerOptions } from "../../intercept/ledger/host.ts";
 import { type HostedPartition, replicaOf } from "../../replica/hosted-topic.ts";
 import type { NodeAddress } from "../../rpc/faulty-rpc.ts";
 import { parseFaultRule } from "../../storage/disk/fault-file.ts";
@@ -9,7 +10,6 @@ import { NO_LEADER } from "../metadata/image.ts";
 import { DiskFaults } from "./disk-faults.ts";
 import { LedgerWriter } from "../../intercept/ledger/files.ts";
 import {
-  type LedgerOptions,
   type NodeCall,
   type NodeCallInput,
   type NodeCallName,

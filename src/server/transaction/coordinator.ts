@@ -18,7 +18,7 @@ import { coordinatorPartition } from "../coordinator/partition-for-key.ts";
 import { CoordinatorRuntime } from "../coordinator/runtime.ts";
 import type { ShardOptions } from "../coordinator/shard.ts";
 import { type MetadataImage, TRANSACTION_VERSION_FEATURE } from "../metadata/image.ts";
-import { TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import {
   type AddPartitionsCommand,
   type EndCommand,

@@ -5,7 +5,7 @@ import type { ReplicaManager } from "../../replica/manager.ts";
 import { AckGroup } from "../../replica/partition/delayed.ts";
 import type { Partition } from "../../replica/partition/partition.ts";
 import { toKafkaError } from "../../replica/partition/rejection.ts";
-import { GROUP_METADATA_TOPIC } from "../metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 import type { CompleteOffsetTransaction, TransactionMarker, TransactionPeer } from "./contract.ts";
 
 export interface MarkerWriterDependencies {

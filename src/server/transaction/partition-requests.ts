@@ -3,7 +3,7 @@ import type {
   AddPartitionsToTxnRequest,
   AddPartitionsToTxnResponse,
 } from "../../protocol/messages/24-add-partitions-to-txn.ts";
-import { isInternalTopic } from "../metadata/topic-names.ts";
+import { isInternalTopic } from "../../protocol/topic-names.ts";
 import { type AddPartitionsCommand, type ClaimedProducer, withFencingError } from "./commands.ts";
 import { EPOCH_BUMP_VERSION, partitionSetOf } from "./metadata.ts";
 import { checkRequestSize } from "./request-size.ts";

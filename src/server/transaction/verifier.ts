@@ -6,7 +6,7 @@ import type { ReplicaManager } from "../../replica/manager.ts";
 import type { Partition } from "../../replica/partition/partition.ts";
 import { coordinatorPartition } from "../coordinator/partition-for-key.ts";
 import { type MetadataImage, NO_LEADER, type PartitionImage } from "../metadata/image.ts";
-import { TRANSACTION_STATE_TOPIC } from "../metadata/topic-names.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import type {
   TransactionalWrite,
   TransactionPeer,

@@ -1,7 +1,7 @@
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Cluster } from "../../../src/index.ts";
-import { GROUP_METADATA_TOPIC } from "../../../src/server/metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC } from "../../../src/protocol/topic-names.ts";
 import { type Crash, killNow, START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { spawnPython } from "../../support/python.ts";

@@ -157,7 +157,7 @@ describe("cluster.scenario", () => {
     expect(commits).toContainEqual(expect.objectContaining({ api: "OffsetCommit", fault }));
     const { timeline } = await cluster.audit();
     expect(timeline.faults.at(-1)).toMatchObject({
-      kind: "app-kill",
+      kind: "application-crash",
       scenario: "application-crash",
     });
     await expect(cluster.scenario("application-crash")).rejects.toThrow("needs the option crash");

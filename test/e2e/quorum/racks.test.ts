@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import type { Cluster, ClusterNode } from "../../../src/index.ts";
-import { GROUP_METADATA_TOPIC } from "../../../src/server/metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC } from "../../../src/protocol/topic-names.ts";
 import { RACK_AWARE_SELECTOR } from "../../../src/server/config/keys-node.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { registerProcess } from "../../support/child-processes.ts";

@@ -6,7 +6,7 @@ import type { Cluster } from "../../../src/index.ts";
 import {
   GROUP_METADATA_TOPIC,
   TRANSACTION_STATE_TOPIC,
-} from "../../../src/server/metadata/topic-names.ts";
+} from "../../../src/protocol/topic-names.ts";
 import { portOf, startNodes, stopCleanly } from "../../support/clusters.ts";
 import { dumpLog } from "../../support/dump-log.ts";
 import { whyNoKafkaTools } from "../../support/java.ts";

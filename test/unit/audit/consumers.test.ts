@@ -144,7 +144,7 @@ describe("unprocessed", () => {
     const script = withTenRecords();
     script.fetch(0, 5);
     script.commit(6);
-    script.fault("app-kill");
+    script.fault("application-crash");
     script.fetch(6, 9);
     script.commit(8);
     expect((await script.audit({ processed: processed(7, 6, 0, 1, 2) })).findings).toMatchObject([
@@ -152,7 +152,7 @@ describe("unprocessed", () => {
         kind: "unprocessed",
         severity: "error",
         offsets: [{ first: 3, last: 5 }],
-        fault: { kind: "app-kill" },
+        fault: { kind: "application-crash" },
       },
     ]);
     expect(await script.findings()).toEqual([]);

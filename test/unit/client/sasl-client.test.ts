@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { SendRequest } from "../../../src/cluster/live-topic.ts";
 import { authenticate } from "../../../src/client/sasl-client.ts";
+import type { SendRequest } from "../../../src/client/send-request.ts";
 
 test.each([
   ["ignores the client's nonce", "r=other,s=c2FsdA==,i=4096", "invalid SCRAM challenge"],

@@ -1,7 +1,10 @@
-import type { SendRequest } from "../../../cluster/live-topic.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../../replica/fetch/list-offsets.ts";
-import { DEBUGGING_REPLICA_ID } from "../../../server/api/read-replicas.ts";
+import { DEBUGGING_REPLICA_ID } from "../../../protocol/messages/01-fetch.ts";
+import {
+  EARLIEST_TIMESTAMP,
+  LATEST_TIMESTAMP,
+} from "../../../protocol/messages/02-list-offsets.ts";
 import type { ReplicaOffsets, TopicPartitions } from "../../api/types.ts";
 import { checked } from "./errors.ts";
 

@@ -1,6 +1,6 @@
-import type { SendRequest } from "../../../cluster/live-topic.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { CLUSTER_METADATA_TOPIC } from "../../../server/metadata/topic-names.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../../protocol/topic-names.ts";
 import type { Quorum, QuorumMember } from "../../api/types.ts";
 import { checked } from "./errors.ts";
 

@@ -1,5 +1,5 @@
 // The requests that read and change topics. Each throws ClusterError.
-import type { SendRequest } from "../../../cluster/live-topic.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
 import type { TopicConfig } from "../../api/types.ts";

@@ -1,6 +1,6 @@
 import type { Clock } from "../../../base/clock.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import type { SendRequest } from "../../../cluster/live-topic.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import type { OpenTransaction, Quorum, TopicPartitions } from "../../api/types.ts";

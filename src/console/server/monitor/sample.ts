@@ -2,10 +2,7 @@
 import type { Uuid } from "../../../base/ids.ts";
 import type { NodeRole } from "../../../cluster/api/types.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
-import {
-  GROUP_METADATA_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-} from "../../../server/metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import type {
   NodeSummary,
   OpenTransaction,

@@ -1,5 +1,5 @@
 import { ClusterError } from "../../../client/errors.ts";
-import type { SendRequest } from "../../../cluster/live-topic.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { buildBatch } from "../../../protocol/records/batch-builder.ts";
 import type { NewRecord } from "../../api/records.ts";

@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { SendRequest } from "../../../cluster/live-topic.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import type { FetchResponse } from "../../../protocol/messages/01-fetch.ts";

@@ -1,3 +1,4 @@
+import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../intercept/call.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ProduceRequest } from "../../../protocol/messages/00-produce.ts";
@@ -23,14 +24,8 @@ import type { Partition } from "../../../replica/partition/partition.ts";
 import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import type { Traffic } from "../../../replica/partition/traffic.ts";
 import type { LogAppendResult } from "../../../storage/log/log.ts";
-import {
-  CLOSE_CONNECTION,
-  handlerFor,
-  NO_RESPONSE,
-  type RequestContext,
-  type TypedApiHandler,
-} from "../api-handler.ts";
-import { isInternalTopic } from "../../metadata/topic-names.ts";
+import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import type { TransactionalWrite } from "../../transaction/contract.ts";
 import type { TransactionVerifier } from "../../transaction/verifier.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";

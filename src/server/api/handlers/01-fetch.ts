@@ -1,21 +1,13 @@
+import { NO_RESPONSE } from "../../../intercept/call.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
-import type { FetchRequest } from "../../../protocol/messages/01-fetch.ts";
+import { DEBUGGING_REPLICA_ID, type FetchRequest } from "../../../protocol/messages/01-fetch.ts";
 import type { PartitionResponses, FetchTarget } from "../../../replica/fetch/delayed-fetch.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReadScope } from "../../../replica/partition/readable-partition.ts";
-import {
-  handlerFor,
-  NO_RESPONSE,
-  type RequestContext,
-  type TypedApiHandler,
-} from "../api-handler.ts";
+import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
 import type { FetchSessions } from "../../../replica/fetch/sessions.ts";
-import {
-  type ConsumerLocation,
-  DEBUGGING_REPLICA_ID,
-  type ReplicaSelector,
-} from "../read-replicas.ts";
+import type { ConsumerLocation, ReplicaSelector } from "../read-replicas.ts";
 import { LeaderHints, type LeaderLookup } from "./leader-hints.ts";
 import type { Access } from "../../security/acl/access.ts";
 

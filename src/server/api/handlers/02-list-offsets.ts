@@ -1,23 +1,22 @@
 import type { Offload } from "../../../base/offload.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, KafkaError } from "../../../protocol/errors/kafka-error.ts";
-import type { ListOffsetsRequest } from "../../../protocol/messages/02-list-offsets.ts";
-import type { HostedTopic } from "../../../replica/hosted-topic.ts";
+import { DEBUGGING_REPLICA_ID } from "../../../protocol/messages/01-fetch.ts";
 import {
   EARLIEST_LOCAL_TIMESTAMP,
   EARLIEST_PENDING_UPLOAD_TIMESTAMP,
   EARLIEST_TIMESTAMP,
-  findOffset,
-  type ReadEnd,
   LATEST_TIERED_TIMESTAMP,
   LATEST_TIMESTAMP,
+  type ListOffsetsRequest,
   MAX_TIMESTAMP,
-} from "../../../replica/fetch/list-offsets.ts";
+} from "../../../protocol/messages/02-list-offsets.ts";
+import type { HostedTopic } from "../../../replica/hosted-topic.ts";
+import { findOffset, type ReadEnd } from "../../../replica/fetch/list-offsets.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReadScope } from "../../../replica/partition/readable-partition.ts";
 import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { DEBUGGING_REPLICA_ID } from "../read-replicas.ts";
 import type { TimestampedOffset } from "../../../storage/segment/timestamp-search.ts";
 
 // ListOffsets, versions 1-11: looks up an offset by timestamp, or a special position such as

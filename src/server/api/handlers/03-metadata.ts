@@ -21,7 +21,7 @@ import {
   TRANSACTION_STATE_TOPIC,
   isInternalTopic,
   validateTopicName,
-} from "../../metadata/topic-names.ts";
+} from "../../../protocol/topic-names.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import {
   type Access,

@@ -5,7 +5,7 @@ import type { DeleteRecordsRequest } from "../../../protocol/messages/21-delete-
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { isInternalTopic } from "../../metadata/topic-names.ts";
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
 
 // DeleteRecords, versions 0-2 (KIP-107); v2 is flexible.
 //

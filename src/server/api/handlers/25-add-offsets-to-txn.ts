@@ -2,7 +2,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { AddOffsetsToTxnRequest } from "../../../protocol/messages/25-add-offsets-to-txn.ts";
 import type { GroupCoordinator } from "../../group/coordinator.ts";
-import { GROUP_METADATA_TOPIC } from "../../metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC } from "../../../protocol/topic-names.ts";
 import { withFencingError } from "../../transaction/commands.ts";
 import type { TransactionCoordinator } from "../../transaction/coordinator.ts";
 import { partitionSetOf } from "../../transaction/metadata.ts";

@@ -8,7 +8,7 @@ import type {
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { DESCRIBE_QUORUM } from "../../controller/quorum-commands.ts";
-import { CLUSTER_METADATA_TOPIC } from "../../metadata/topic-names.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../../protocol/topic-names.ts";
 import { QUORUM_TIMEOUT_MS } from "./raft-voters.ts";
 import { ON_CONTROLLER } from "../authorization.ts";
 

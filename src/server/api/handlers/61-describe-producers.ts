@@ -5,7 +5,7 @@ import type { DescribeProducersResponse } from "../../../protocol/messages/61-de
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { validateTopicName } from "../../metadata/topic-names.ts";
+import { validateTopicName } from "../../../protocol/topic-names.ts";
 import type { Access } from "../../security/acl/access.ts";
 
 // DescribeProducers, version 0 (KIP-664): returns the producer state that a partition's leader

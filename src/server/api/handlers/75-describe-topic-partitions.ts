@@ -9,7 +9,7 @@ import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-ha
 import { type MetadataImage, NO_LEADER, type PartitionImage } from "../../metadata/image.ts";
 import { isReachableBy, offlineReplicas } from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
-import { isInternalTopic, validateTopicName } from "../../metadata/topic-names.ts";
+import { isInternalTopic, validateTopicName } from "../../../protocol/topic-names.ts";
 import { type Access, AUTHORIZED_OPERATIONS_OMITTED } from "../../security/acl/access.ts";
 
 // DescribeTopicPartitions, version 0 (KIP-966): describes topics in name order, paginated by

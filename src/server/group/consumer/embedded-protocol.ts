@@ -9,7 +9,7 @@ import {
 } from "../../../protocol/messages/internal/consumer-protocol.ts";
 import { encodeValue } from "../../coordinator/versioned-record.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
-import { subscribableNames } from "../../metadata/topic-names.ts";
+import { subscribableNames } from "../../../protocol/topic-names.ts";
 import type { GroupMember } from "../shard/classic-group.ts";
 import type { ConsumerMember } from "../shard/consumer-group.ts";
 import { type PartitionKey, partitionKey, toTopicPartitions } from "../shard/partition-keys.ts";

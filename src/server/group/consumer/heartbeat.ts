@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68-consumer-group-heartbeat.ts";
-import { subscribableNames } from "../../metadata/topic-names.ts";
+import { subscribableNames } from "../../../protocol/topic-names.ts";
 import type { GroupCommandContext } from "../shard/command-context.ts";
 import type { ConsumerHeartbeatCommand, ConsumerHeartbeatResult } from "../shard/commands.ts";
 import {

@@ -1,7 +1,7 @@
 import { assert, must } from "../../../base/assert.ts";
 import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { GroupMetadataValue } from "../../../protocol/messages/internal/group-metadata.ts";
-import { subscribableNames } from "../../metadata/topic-names.ts";
+import { subscribableNames } from "../../../protocol/topic-names.ts";
 
 /**
  * The states of a classic group, as in Kafka. There is no Dead state, because a deleted group is

@@ -8,7 +8,7 @@ import {
 import type { RunHistory } from "../../../lab/matrix/results.ts";
 import type { Profile } from "../../../server/config/profiles.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../../server/metadata/topic-names.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import { partitionsOf, type TopicPartition } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
 import { FINAL_READER } from "../../clients/recorder.ts";

@@ -3,10 +3,7 @@ import { batchProducerEpoch, batchProducerId } from "../../../protocol/records/b
 import type { Replica } from "../../../replica/hosted-topic.ts";
 import { Partition } from "../../../replica/partition/partition.ts";
 import { decodeGroupRecord } from "../../../server/group/shard/records.ts";
-import {
-  GROUP_METADATA_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-} from "../../../server/metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import type { TopicPartition } from "../../clients/cluster-client.ts";
 import type {
   ClientTransaction,

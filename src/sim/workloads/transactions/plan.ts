@@ -1,8 +1,5 @@
 import { type Random, randomBelow } from "../../../base/random.ts";
-import {
-  GROUP_METADATA_TOPIC,
-  TRANSACTION_STATE_TOPIC,
-} from "../../../server/metadata/topic-names.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import { pick, type TopicPartition } from "../../clients/cluster-client.ts";
 import type { TransactionalOptions } from "../../clients/transactional-producer.ts";
 import type { PlannedTopic } from "../../cluster/plan.ts";

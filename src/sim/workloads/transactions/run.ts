@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { isInternalTopic } from "../../../server/metadata/topic-names.ts";
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import { partitionsOf, pick, type TopicPartition } from "../../clients/cluster-client.ts";
 import { SimConsumer } from "../../clients/consumer.ts";
 import { FINAL_READER } from "../../clients/recorder.ts";

@@ -2,7 +2,7 @@ import { type Cluster, startCluster } from "../../../../src/index.ts";
 import {
   GROUP_METADATA_TOPIC,
   TRANSACTION_STATE_TOPIC,
-} from "../../../../src/server/metadata/topic-names.ts";
+} from "../../../../src/protocol/topic-names.ts";
 import type { ClientProgram } from "../../../support/client-program.ts";
 import { START_TIMEOUT_MS } from "../../../support/clusters.ts";
 import { until } from "../../../support/until.ts";

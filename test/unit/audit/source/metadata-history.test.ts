@@ -4,7 +4,7 @@ import type {
   ChangedPartition,
   ChangedTopic,
   MetadataChange,
-} from "../../../../src/server/metadata/ledger-feed.ts";
+} from "../../../../src/intercept/ledger/metadata-changes.ts";
 
 function topic(topicId: string, state: Partial<ChangedPartition>, isCompacted = false) {
   const flush = { flushMessages: null, flushMs: null };

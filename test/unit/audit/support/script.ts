@@ -18,6 +18,7 @@ import type {
 import type { ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch, type NewRecord } from "../../../../src/protocol/records/batch-builder.ts";
 import { buildMarkerBatch } from "../../../../src/protocol/records/marker-batch.ts";
+import type { FaultKind } from "../../../../src/scenarios/faults.ts";
 
 /** How a scripted Produce request differs from one that is stored and acknowledged with acks=all. */
 export interface SendOptions {
@@ -166,7 +167,7 @@ export class Script {
   }
 
   fault(
-    kind: string,
+    kind: FaultKind,
     nodeIds: number[] = [],
     { id = null as number | null, durationMs = 500 } = {},
   ): void {

@@ -1,5 +1,5 @@
 import type { CompressionType } from "../../../../src/base/offload.ts";
-import type { SendRequest } from "../../../../src/cluster/live-topic.ts";
+import type { SendRequest } from "../../../../src/client/send-request.ts";
 import type { TopicRecord } from "../../../../src/console/api/records.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import type { FetchRequest } from "../../../../src/protocol/messages/01-fetch.ts";

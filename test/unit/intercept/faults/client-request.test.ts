@@ -1,13 +1,14 @@
 import { readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { type Uuid, uuidFromBytes, ZERO_UUID } from "../../../../src/base/ids.ts";
+import type { Call } from "../../../../src/intercept/call.ts";
 import { type Api, APIS } from "../../../../src/protocol/apis.ts";
 import { codecFor } from "../../../../src/protocol/codec/codec.ts";
 import { type Field, type Fields, includesVersion } from "../../../../src/protocol/codec/schema.ts";
 import { errorCode, type ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { FetchRequest } from "../../../../src/protocol/messages/01-fetch.ts";
 import type { PartitionResponse } from "../../../../src/replica/fetch/delayed-fetch.ts";
-import type { Call, RequestContext } from "../../../../src/server/api/api-handler.ts";
+import type { RequestContext } from "../../../../src/server/api/api-handler.ts";
 import { canName, SERVED_APIS } from "../../../../src/intercept/faults/apis.ts";
 import { ClientRequest } from "../../../../src/intercept/faults/client-request.ts";
 import type { RequestConditions } from "../../../../src/intercept/faults/rules.ts";

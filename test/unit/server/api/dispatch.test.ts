@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../src/intercept/call.ts";
 import { ANONYMOUS } from "../../../../src/server/security/principal.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import { codecFor, joined } from "../../../../src/protocol/codec/codec.ts";
@@ -7,9 +8,7 @@ import { decodeResponseHeader, encodeRequestFrame } from "../../../../src/protoc
 import type { Encodable } from "../../../../src/protocol/codec/schema.ts";
 import {
   type ApiHandler,
-  CLOSE_CONNECTION,
   handlerFor,
-  NO_RESPONSE,
   type RequestContext,
 } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { APIS } from "../../../../src/protocol/apis.ts";
-import { errorCodesOf, TimeHistogram } from "../../../../src/server/api/request-stats.ts";
+import { errorCodesOf } from "../../../../src/protocol/requests/error-codes.ts";
+import { TimeHistogram } from "../../../../src/server/api/request-stats.ts";
 
 describe("TimeHistogram", () => {
   test("estimates quantiles to within 20%", () => {

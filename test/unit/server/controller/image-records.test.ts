@@ -14,7 +14,7 @@ import { imageRecords } from "../../../../src/server/controller/image-records.ts
 import {
   hasCollisionCharacters,
   unifyCollisionCharacters,
-} from "../../../../src/server/metadata/topic-names.ts";
+} from "../../../../src/protocol/topic-names.ts";
 import { clusterOf, topic, withTopics } from "./cluster-image.ts";
 
 function loaded(records: Iterable<Buffer>, { offset, epoch }: MetadataImage): MetadataImage {

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { DiskFailure, DiskOperation } from "../../../../cluster/api/types.ts";
+import type { DiskFailure, DiskOperation } from "../../../../scenarios/disk-faults.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { choiceOf, numberOf, optionalNumberOf, optionalTextOf } from "../../text/form.ts";

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { RequestAction } from "../../../../cluster/api/types.ts";
+import type { RequestAction } from "../../../../intercept/faults/action-types.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { choiceOf, numberOf, optionalNumberOf, optionalTextOf, textOf } from "../../text/form.ts";

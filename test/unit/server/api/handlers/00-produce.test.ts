@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/intercept/call.ts";
 import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import {
@@ -12,7 +13,6 @@ import type { Offload } from "../../../../../src/base/offload.ts";
 import { batchCompression } from "../../../../../src/protocol/records/batch.ts";
 import { compressSync } from "../../../../../src/protocol/records/compression.ts";
 import { ClientBatches } from "../../../../../src/replica/client-batches.ts";
-import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { produceHandler } from "../../../../../src/server/api/handlers/00-produce.ts";
 import { InlineOffload } from "../../../../../src/server/process/offload.ts";
 import { settle } from "../../../../support/manual-clock.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { DiskError } from "../../../../../src/base/disk.ts";
+import { NO_RESPONSE } from "../../../../../src/intercept/call.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import type { FetchResponse } from "../../../../../src/protocol/messages/01-fetch.ts";
-import { NO_RESPONSE } from "../../../../../src/server/api/api-handler.ts";
 import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
 import type { ReplicaSelector } from "../../../../../src/server/api/read-replicas.ts";
 import { settle } from "../../../../support/manual-clock.ts";

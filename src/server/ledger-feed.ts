@@ -1,63 +1,41 @@
-import { RECOVERING } from "../controller/leader-election.ts";
+import type {
+  ChangedPartition,
+  ChangedTopic,
+  MetadataChange,
+  MetadataFeed,
+  TopicDurability,
+} from "../intercept/ledger/metadata-changes.ts";
+import { RECOVERING } from "./controller/leader-election.ts";
 import {
   EMPTY_IMAGE,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
   topicOverrides,
-} from "./image.ts";
-import { toLogConfig, type TopicConfig, type TopicConfigs } from "./topic-configs.ts";
-import { GROUP_METADATA_TOPIC, isInternalTopic } from "./topic-names.ts";
+} from "./metadata/image.ts";
+import { toLogConfig, type TopicConfig, type TopicConfigs } from "./metadata/topic-configs.ts";
+import { GROUP_METADATA_TOPIC, isInternalTopic } from "../protocol/topic-names.ts";
 
-/** The changes to a node's metadata since the last change that its process recorded. */
-export interface MetadataChange {
-  readonly timeMs: number;
-  /** The offset of the metadata log. Nodes lag by different amounts, so it orders their changes. */
-  readonly offset: number;
-  /** Whether this is the first change of a process, and so lists every topic that exists. */
-  readonly isFull: boolean;
-  readonly topics: readonly ChangedTopic[];
-  readonly deletedTopicIds: readonly string[];
-}
-
-/** A topic whose partitions or config may have changed. */
-export interface ChangedTopic {
-  readonly topicId: string;
-  readonly name: string;
-  readonly config: TopicDurability;
-  /** Only the partitions that have changed. */
-  readonly partitions: readonly ChangedPartition[];
-}
-
-/** The effective configs of a topic that decide whether its records last. */
-export interface TopicDurability {
-  readonly minInsyncReplicas: number;
-  readonly isUncleanElectionEnabled: boolean;
-  /** `flush.messages`, or null for no limit. */
-  readonly flushMessages: number | null;
-  /** `flush.ms`, or null for no limit. */
-  readonly flushMs: number | null;
-  /** Whether `cleanup.policy` includes `compact`. */
-  readonly isCompacted: boolean;
-}
-
-/** The new state of a partition. */
-export interface ChangedPartition {
-  readonly partition: number;
-  readonly partitionEpoch: number;
-  readonly replicas: readonly number[];
-  readonly leader: number | null;
-  readonly leaderEpoch: number;
-  readonly isr: readonly number[];
-  /** Whether the leader has been elected uncleanly and has not reported its recovery yet (KIP-704). */
-  readonly isRecovering: boolean;
+/** Returns the ledger's feed of the changes between the images that `currentImage` returns. */
+export function metadataFeedOf(
+  currentImage: () => MetadataImage,
+  topicConfigs: TopicConfigs,
+): MetadataFeed {
+  let recorded = EMPTY_IMAGE;
+  return (timeMs) => {
+    const previous = recorded;
+    recorded = currentImage();
+    return recorded === previous
+      ? null
+      : metadataChangeOf(previous, recorded, { topicConfigs, timeMs });
+  };
 }
 
 /**
  * Compares two images, and returns null if there is nothing to record. Of the internal topics it
  * records only `__consumer_offsets`, whose history shows whether an offset commit may have been lost.
  */
-export function metadataChangeOf(
+function metadataChangeOf(
   previous: MetadataImage,
   image: MetadataImage,
   { topicConfigs, timeMs }: { readonly topicConfigs: TopicConfigs; readonly timeMs: number },

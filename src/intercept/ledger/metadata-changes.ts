@@ -1,0 +1,46 @@
+/** The changes to a node's metadata since the last change that its process recorded. */
+export interface MetadataChange {
+  readonly timeMs: number;
+  /** The offset of the metadata log. Nodes lag by different amounts, so it orders their changes. */
+  readonly offset: number;
+  /** Whether this is the first change of a process, and so lists every topic that exists. */
+  readonly isFull: boolean;
+  readonly topics: readonly ChangedTopic[];
+  readonly deletedTopicIds: readonly string[];
+}
+
+/** A topic whose partitions or config may have changed. */
+export interface ChangedTopic {
+  readonly topicId: string;
+  readonly name: string;
+  readonly config: TopicDurability;
+  /** Only the partitions that have changed. */
+  readonly partitions: readonly ChangedPartition[];
+}
+
+/** The effective configs of a topic that decide whether its records last. */
+export interface TopicDurability {
+  readonly minInsyncReplicas: number;
+  readonly isUncleanElectionEnabled: boolean;
+  /** `flush.messages`, or null for no limit. */
+  readonly flushMessages: number | null;
+  /** `flush.ms`, or null for no limit. */
+  readonly flushMs: number | null;
+  /** Whether `cleanup.policy` includes `compact`. */
+  readonly isCompacted: boolean;
+}
+
+/** The new state of a partition. */
+export interface ChangedPartition {
+  readonly partition: number;
+  readonly partitionEpoch: number;
+  readonly replicas: readonly number[];
+  readonly leader: number | null;
+  readonly leaderEpoch: number;
+  readonly isr: readonly number[];
+  /** Whether the leader has been elected uncleanly and has not reported its recovery yet (KIP-704). */
+  readonly isRecovering: boolean;
+}
+
+/** Returns the changes since its last call, stamped with `timeMs`, or null if there are none. */
+export type MetadataFeed = (timeMs: number) => MetadataChange | null;
