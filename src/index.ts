@@ -2,7 +2,7 @@ import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-ty
 
 export type { Logger } from "./base/logger.ts";
 export { ClusterError, type ClusterErrorCode } from "./client/errors.ts";
-export type { ScenarioAim, ScenarioName, ScenarioResult } from "./cluster/api/scenarios.ts";
+export type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios/types.ts";
 export type * from "./cluster/api/security.ts";
 export type * from "./cluster/api/types.ts";
 export type {

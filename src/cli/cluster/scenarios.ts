@@ -1,8 +1,4 @@
-import {
-  SCENARIO_NAMES,
-  type ScenarioAim,
-  type ScenarioName,
-} from "../../cluster/api/scenarios.ts";
+import { SCENARIO_NAMES, type ScenarioAim, type ScenarioName } from "../../scenarios/types.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { type Define, timeoutOption } from "./define.ts";
 

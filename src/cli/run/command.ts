@@ -1,9 +1,9 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import { SCENARIO_NAMES, type ScenarioName } from "../../cluster/api/scenarios.ts";
+import { SCENARIO_NAMES, type ScenarioName } from "../../scenarios/types.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
 import { failOnOption, processedOption } from "../common/audit.ts";
 import { addSecurityOptions } from "../common/security.ts";
-import { SHORT_NAMES } from "./plan.ts";
+import { SHORT_NAMES } from "../../scenarios/rounds.ts";
 import type { RunOptions } from "./run.ts";
 
 const FAULT_NAMES = [...SHORT_NAMES.keys(), ...SCENARIO_NAMES].join(", ");

@@ -5,7 +5,7 @@ import { ignore } from "../../base/ignore.ts";
 import { randomBelow, SystemRandom } from "../../base/random.ts";
 import { propertiesText } from "../../cluster/api/client-config.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
-import type { ScenarioName } from "../../cluster/api/scenarios.ts";
+import type { ScenarioName } from "../../scenarios/types.ts";
 import type { ClusterSpec, RequestMatch } from "../../cluster/api/types.ts";
 import type { Cluster } from "../../cluster/client/cluster.ts";
 import { startCluster } from "../../cluster/client/start-cluster.ts";
@@ -23,9 +23,9 @@ import {
   withFilePaths,
 } from "../common/security.ts";
 import { Application, type ApplicationExit, exitCodeOfSignal } from "./application.ts";
-import { Injection, sleep } from "./injection.ts";
+import { Injection, sleep } from "../../scenarios/player.ts";
 import { Interruption } from "./interruption.ts";
-import { planOf } from "./plan.ts";
+import { planOf } from "../../scenarios/rounds.ts";
 
 /** How long a service runs on the healthy cluster before it is stopped, so that its retries can finish. */
 const SETTLE_MS = 2_000;

@@ -2,7 +2,7 @@ import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
 import type { ClusterErrorBody } from "../../client/errors.ts";
 import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
-import type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios.ts";
+import type { ScenarioAim, ScenarioName, ScenarioResult } from "../../scenarios/types.ts";
 import type { Acl, CertificateKind, Credentials } from "./security.ts";
 import type {
   ClusterInfo,

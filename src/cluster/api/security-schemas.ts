@@ -1,6 +1,6 @@
 // The runtime form of security.ts.
 import * as z from "zod";
-import { input, oneOf } from "./schema-builders.ts";
+import { input, oneOf } from "../../base/schema-builders.ts";
 import { ACL_OPERATIONS, SASL_MECHANISMS, SUPERVISOR_USER } from "./security-names.ts";
 
 const name = z.string().min(1);

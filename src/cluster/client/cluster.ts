@@ -3,7 +3,7 @@ import type { NodeSelector } from "../../scenarios/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { ScenarioAim, ScenarioName, ScenarioResult } from "../api/scenarios.ts";
+import type { ScenarioAim, ScenarioName, ScenarioResult } from "../../scenarios/types.ts";
 import type {
   Acl,
   CertificateKind,

@@ -34,7 +34,7 @@ import { checkApi } from "./request-fault.ts";
 import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "./request-gate.ts";
-import { ScenarioQueue } from "./scenario-queue.ts";
+import { ScenarioQueue } from "./target.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, nodeWithId, Selection } from "./selectors.ts";
 import { Snapshot } from "./snapshot.ts";

@@ -1,6 +1,6 @@
 // The runtime form of the inputs in ../api.
 import * as z from "zod";
-import { input } from "../../cluster/api/schema-builders.ts";
+import { input } from "../../base/schema-builders.ts";
 import type { ConsoleInput, ConsoleOperationName } from "../api/operations.ts";
 
 /** Kafka's strings have an int16 length in bytes, and a character takes up to three. */

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { SCENARIO_NAMES, type ScenarioResult } from "../../../../cluster/api/scenarios.ts";
+import { SCENARIO_NAMES, type ScenarioResult } from "../../../../scenarios/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input, Select } from "../../components/field.tsx";

@@ -1,5 +1,5 @@
-import { type Random, randomBelow, SeededRandom } from "../../base/random.ts";
-import { SCENARIO_NAMES, type ScenarioName } from "../../cluster/api/scenarios.ts";
+import { type Random, randomBelow, SeededRandom } from "../base/random.ts";
+import { SCENARIO_NAMES, type ScenarioName } from "./types.ts";
 
 /** The names that `--faults` accepts besides those of the scenarios. */
 export const SHORT_NAMES: ReadonlyMap<string, readonly ScenarioName[]> = new Map<

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { parseDuration, parseFaults } from "../../../src/cli/run/command.ts";
-import { planOf } from "../../../src/cli/run/plan.ts";
+import { planOf } from "../../../src/scenarios/rounds.ts";
 
 function burstsOf(faults: string, seed: number, count: number) {
   const plan = planOf(parseFaults(faults), seed);

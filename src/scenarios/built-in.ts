@@ -1,6 +1,6 @@
-import { ClusterError } from "../../client/errors.ts";
-import type { ScenarioName } from "../api/scenarios.ts";
-import { RECOVERY, type ScenarioRun, type Target } from "./scenario-run.ts";
+import { ClusterError } from "../client/errors.ts";
+import type { ScenarioName } from "./types.ts";
+import { RECOVERY, type ScenarioRun, type Target } from "../cluster/supervisor/target-session.ts";
 
 /** A sequence of faults. docs/guide/run.md says what each exposes. */
 export interface Scenario {

@@ -1,7 +1,7 @@
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
-import type { ScenarioAim, ScenarioName, ScenarioResult } from "../api/scenarios.ts";
-import { type ScenarioDependencies, ScenarioRun } from "./scenario-run.ts";
-import { SCENARIOS } from "./scenarios.ts";
+import type { ScenarioAim, ScenarioName, ScenarioResult } from "../../scenarios/types.ts";
+import { type ScenarioDependencies, ScenarioRun } from "./target-session.ts";
+import { SCENARIOS } from "../../scenarios/built-in.ts";
 
 /**
  * Runs scenarios one at a time, in the order of the calls. A scenario takes over the requests that

@@ -5,7 +5,7 @@ import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import type { PartitionView } from "../../server/process/parent.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { Operations } from "../api/operations.ts";
-import type { ScenarioAim } from "../api/scenarios.ts";
+import type { ScenarioAim } from "../../scenarios/types.ts";
 import type { FaultHistory } from "./fault-history.ts";
 import type { HeldRequest, RequestGate } from "./request-gate.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";

@@ -1,8 +1,8 @@
-import { SystemClock } from "../../base/clock.ts";
-import { errorBodyOf } from "../../client/errors.ts";
-import type { ScenarioName, ScenarioResult } from "../../cluster/api/scenarios.ts";
-import type { Cluster } from "../../cluster/client/cluster.ts";
-import type { Burst, PlannedScenario } from "./plan.ts";
+import { SystemClock } from "../base/clock.ts";
+import { errorBodyOf } from "../client/errors.ts";
+import type { ScenarioName, ScenarioResult } from "./types.ts";
+import type { Cluster } from "../cluster/client/cluster.ts";
+import type { Burst, PlannedScenario } from "./rounds.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
 const PATIENCE_MS = 6_000;
