@@ -2,7 +2,6 @@ import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-ty
 
 export type { Logger } from "./base/logger.ts";
 export { ClusterError, type ClusterErrorCode } from "./client/errors.ts";
-export type { ScenarioAim, ScenarioName, ScenarioResult } from "./scenarios/types.ts";
 export type * from "./cluster/api/security.ts";
 export type * from "./cluster/api/types.ts";
 export type {
@@ -38,7 +37,21 @@ export type {
 } from "./audit/api/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type * from "./scenarios/disk-faults.ts";
-export type { FaultKind, NodeSelector } from "./scenarios/faults.ts";
+export type { ScenarioName } from "./scenarios/built-in.ts";
+export type { Capability, ClusterFault, FaultKind, NodeSelector } from "./scenarios/faults.ts";
+export type {
+  FaultStep,
+  Plan,
+  PlannedFault,
+  PlannedNode,
+  PlanStep,
+  RequestFault,
+  ScenarioStep,
+  Trigger,
+  Until,
+} from "./scenarios/plan.ts";
+export type { HeldRequest, TriggerApi } from "./scenarios/target.ts";
+export type * from "./scenarios/types.ts";
 export type { BrokerOptions, EmbeddedBroker };
 
 /**

@@ -104,3 +104,9 @@ export class SeededRandom implements Random {
     return new SeededRandom(`${this.#seed}/${name}`);
   }
 }
+
+/** Returns the items in a random order. */
+export function shuffled<T>(random: Random, items: readonly T[]): T[] {
+  const remaining = [...items];
+  return items.flatMap(() => remaining.splice(randomBelow(random, remaining.length), 1));
+}

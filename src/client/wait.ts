@@ -66,3 +66,17 @@ export function within<T>(
     promise.finally(() => timer.cancel()).then(resolve, reject);
   });
 }
+
+/** Resolves after `delayMs`, which may be infinite, or as soon as `signal` aborts. */
+export function sleep(delayMs: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timer.cancel();
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = clock.after(delayMs, end);
+    signal.addEventListener("abort", end);
+  });
+}

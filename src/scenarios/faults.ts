@@ -18,32 +18,32 @@ export type NodeSelector =
  * A fault on nodes, the network between them, or their disks, or the end of such a fault. Its `kind` is
  * the name of the control operation that injects it, and its other properties are that operation's input.
  */
-export type ClusterFault =
+export type ClusterFault<Node = NodeSelector> =
   | {
       readonly kind: "kill" | "power-off" | "pause" | "resume" | "stop" | "restart" | "wipe-disk";
-      readonly nodes: readonly NodeSelector[];
+      readonly nodes: readonly Node[];
     }
   | {
       readonly kind: "start";
-      readonly nodes: readonly NodeSelector[];
+      readonly nodes: readonly Node[];
       /** Whether to wait until the nodes serve clients. Default: true. */
       readonly wait?: boolean | undefined;
     }
-  | { readonly kind: "skew-clock"; readonly nodes: readonly NodeSelector[]; readonly ms: number }
-  | { readonly kind: "isolate"; readonly node: NodeSelector }
+  | { readonly kind: "skew-clock"; readonly nodes: readonly Node[]; readonly ms: number }
+  | { readonly kind: "isolate"; readonly node: Node }
   | {
       readonly kind: "partition-network";
-      readonly groups: readonly (readonly NodeSelector[])[];
+      readonly groups: readonly (readonly Node[])[];
       readonly oneWay?: boolean | undefined;
     }
   | {
       readonly kind: "degrade";
-      readonly from: NodeSelector;
-      readonly to: NodeSelector;
+      readonly from: Node;
+      readonly to: Node;
       readonly latencyMs: number;
     }
   | { readonly kind: "heal" }
-  | ({ readonly kind: "disk-fault"; readonly node: NodeSelector } & DiskFaultRule)
+  | ({ readonly kind: "disk-fault"; readonly node: Node } & DiskFaultRule)
   | { readonly kind: "move-leader"; readonly topic: string; readonly partition: number }
   | {
       readonly kind: "move-coordinator";
@@ -53,18 +53,66 @@ export type ClusterFault =
   | { readonly kind: "rebalance"; readonly group: string };
 
 /**
- * The name of a fault.
+ * What a target can do to an application.
  *
- * - `crash` is the exit of a node that no fault has caused, for example after a failed fsync.
- * - A request action, such as `drop-response`, is also the name of its fault.
+ * - `requests`: hold, fail, drop and delay its requests.
+ * - `processes`: kill, pause, stop and start nodes.
+ * - `power`: discard what a node has not fsynced.
+ * - `network`: block and delay the traffic between nodes.
+ * - `disks`: fail, delay and wipe a node's disk.
+ * - `clocks`: skew a node's clock.
+ * - `admin`: move leaders and coordinators, and make groups rebalance.
+ * - `application`: kill and restart the application itself.
+ */
+export type Capability = (typeof CAPABILITIES)[number];
+export const CAPABILITIES = [
+  "requests",
+  "processes",
+  "power",
+  "network",
+  "disks",
+  "clocks",
+  "admin",
+  "application",
+] as const;
+
+/** The capability that each fault on the cluster needs. */
+export const CLUSTER_FAULTS: Readonly<Record<ClusterFault["kind"], Capability>> = {
+  kill: "processes",
+  "power-off": "power",
+  pause: "processes",
+  resume: "processes",
+  stop: "processes",
+  start: "processes",
+  restart: "processes",
+  "wipe-disk": "disks",
+  "disk-fault": "disks",
+  "skew-clock": "clocks",
+  isolate: "network",
+  "partition-network": "network",
+  degrade: "network",
+  heal: "network",
+  "move-leader": "admin",
+  "move-coordinator": "admin",
+  rebalance: "admin",
+};
+
+/** The faults that are neither a `ClusterFault` nor a request action. */
+export const OTHER_FAULT_KINDS = [
+  "application-crash",
+  "crash",
+  "expire-sessions",
+  "rotate-certificate",
+  "grant-acl",
+  "deny-acl",
+  "revoke-acl",
+] as const;
+
+/**
+ * The name of a fault. A request action, such as `drop-response`, is also the name of its fault.
+ * `crash` is the exit of a node that no fault has caused, for example after a failed fsync.
  */
 export type FaultKind =
   | ClusterFault["kind"]
   | RequestAction["action"]
-  | "application-crash"
-  | "crash"
-  | "expire-sessions"
-  | "rotate-certificate"
-  | "grant-acl"
-  | "deny-acl"
-  | "revoke-acl";
+  | (typeof OTHER_FAULT_KINDS)[number];

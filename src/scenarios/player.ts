@@ -1,82 +1,178 @@
-import { SystemClock } from "../base/clock.ts";
-import { errorBodyOf } from "../client/errors.ts";
-import type { ScenarioName, ScenarioResult } from "./types.ts";
-import type { Cluster } from "../cluster/client/cluster.ts";
-import type { Burst, PlannedScenario } from "./rounds.ts";
+import { must } from "../base/assert.ts";
+import { ignore } from "../base/ignore.ts";
+import { ClusterError } from "../client/errors.ts";
+import { sleep } from "../client/wait.ts";
+import { capabilityFor, playFaultSteps } from "./fault-steps.ts";
+import type { Capability } from "./faults.ts";
+import type { FaultStep, PlanStep, ScenarioStep } from "./plan.ts";
+import { playScenario, type Stage } from "./play.ts";
+import type { Scenarios } from "./rounds.ts";
+import type { Target, TriggerApi } from "./target.ts";
+import type { ScenarioResult } from "./types.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
 const PATIENCE_MS = 6_000;
 const UNLIMITED_MS = 2 ** 31 - 1;
-/** The scenarios whose requests a working application may never send. */
-const COORDINATOR_SCENARIOS: readonly ScenarioName[] = ["coordinator-failover", "rebalance-storm"];
 
-const clock = new SystemClock();
-
-export interface InjectionDependencies {
-  readonly cluster: Cluster;
-  readonly crash: () => void;
-  readonly log: (text: string) => void;
+export interface PlayerDependencies {
+  readonly target: Target;
+  readonly scenarios: Scenarios;
+  /** Kills and restarts the application. Null if the caller cannot. */
+  readonly crashApplication: (() => void | Promise<void>) | null;
+  /** Called with the names of the scenarios and faults that follow next, without a gap. */
+  readonly onNext: (names: readonly string[]) => void;
+  /** Called when one of them has ended, in the order of the plan. */
+  readonly onResult: (result: ScenarioResult) => void;
 }
 
-/** Runs a fault plan against a cluster, until it is stopped. */
-export class Injection {
-  /** The scenarios that have ended, in the order of the plan. */
-  readonly results: (PlannedScenario & ScenarioResult)[] = [];
-  readonly #dependencies: InjectionDependencies;
+/** The steps that share a session: one scenario, or faults that stay in force together. */
+interface Act {
+  readonly name: string;
+  readonly scenario: string | null;
+  readonly steps: readonly PlanStep[];
+  /** The APIs whose requests are held from the start. */
+  readonly apis: readonly TriggerApi[];
+  /** Resolves with whether every request that it aims at has arrived. */
+  play(stage: Stage): Promise<boolean>;
+}
+
+/** Plays the steps of a plan against a target. */
+export class PlanPlayer {
+  /** The steps that have begun. As a plan, they repeat this run. */
+  readonly played: PlanStep[] = [];
+  readonly #dependencies: PlayerDependencies;
   readonly #stopped = new AbortController();
   #hasBegun = false;
 
-  constructor(dependencies: InjectionDependencies) {
+  constructor(dependencies: PlayerDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Resolves after `stop`, when the cluster is healthy. Rejects if a scenario cannot restore it. */
-  async run(plan: Iterable<Burst>): Promise<void> {
-    const { signal } = this.#stopped;
-    for (const { scenarios, pauseMs } of plan) {
-      if (signal.aborted) return;
-      this.#dependencies.log(`Next: ${scenarios.map(({ name }) => name).join(", ")}`);
-      await Promise.all(scenarios.map((scenario) => this.#runScenario(scenario)));
-      await sleep(pauseMs, signal);
+  /** Rejects with INVALID_ARGUMENT if a step names an unknown scenario, or needs what the target cannot do. */
+  async check(steps: readonly PlanStep[]): Promise<void> {
+    const { target, scenarios, crashApplication } = this.#dependencies;
+    const capabilities = new Set<Capability>(await target.capabilities());
+    if (crashApplication !== null) capabilities.add("application");
+    for (const step of steps) {
+      const name = "scenario" in step ? step.scenario : step.fault.kind;
+      const needs = "scenario" in step ? scenarios.get(name)?.needs : [capabilityFor(step.fault)];
+      if (needs === undefined) {
+        const choices = [...scenarios.keys()].join(", ");
+        throw new ClusterError(
+          "INVALID_ARGUMENT",
+          `Unknown scenario "${name}" in the plan. The choices are ${choices}.`,
+        );
+      }
+      const missing = needs.find((each) => !capabilities.has(each));
+      if (missing === undefined) continue;
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `${name} needs the capability "${missing}", but the target has only ${[...capabilities].join(", ")}. Leave it out of the faults.`,
+      );
     }
-    await sleep(Infinity, signal);
   }
 
-  /** Starts no further scenario, and resolves when the one in progress has restored the cluster. */
+  /**
+   * Plays steps that have passed `check`; there may be infinitely many. Calls `onArmed` once the first
+   * step is certain to see the next request, which is when to start the application. Resolves at the end
+   * of the steps or after `stop`, when the cluster is healthy. Rejects if a step fails.
+   */
+  async play(steps: Iterable<PlanStep>, onArmed: () => void): Promise<void> {
+    const { signal } = this.#stopped;
+    let isArmed = false;
+    const arm = (): void => {
+      if (!isArmed) onArmed();
+      isArmed = true;
+    };
+    try {
+      for (const burst of burstsOf(steps)) {
+        if (signal.aborted) return;
+        const acts = this.#actsOf(burst);
+        this.#dependencies.onNext(acts.map(({ name }) => name));
+        // All sessions queue up now, so that each takes over the requests that its predecessor holds.
+        const outcomes = await Promise.allSettled(acts.map((act) => this.#play(act, arm)));
+        for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+        await sleep(burst.at(-1)?.pauseMs ?? 0, signal);
+      }
+    } finally {
+      arm();
+    }
+  }
+
+  /** Starts no further step, and resolves when the one in progress has restored the cluster. */
   stop(): Promise<void> {
     this.#stopped.abort();
-    return this.#dependencies.cluster.cancelScenarios();
+    return this.#dependencies.target.cancel();
   }
 
-  async #runScenario({ name, seed }: PlannedScenario): Promise<void> {
-    const { cluster, crash, log } = this.#dependencies;
+  async #play(act: Act, onOpen: () => void): Promise<void> {
+    const { target, crashApplication, onResult } = this.#dependencies;
+    const session = await target.open({ scenario: act.scenario, apis: act.apis });
+    onOpen();
+    const steps: string[] = [];
+    // If the act fails, some of its faults may have been injected, so it does not count as unused.
+    let metTraffic = true;
+    try {
+      if (!this.#stopped.signal.aborted) this.played.push(...act.steps);
+      const log = (sentence: string): void => void steps.push(sentence);
+      metTraffic = await act.play({ session, crashApplication, log });
+    } catch (error) {
+      this.#stopped.abort();
+      // The sessions behind this one are cancelled at once, but close only after it.
+      void target.cancel().catch(ignore);
+      throw error;
+    } finally {
+      onResult({ name: act.name, metTraffic, steps });
+      await session.close();
+    }
+  }
+
+  #actsOf(burst: readonly PlanStep[]): Act[] {
+    const kept: FaultStep[] = [];
+    return burst.flatMap((step) => {
+      const isFirst = !this.#hasBegun;
+      this.#hasBegun = true;
+      if ("scenario" in step) return this.#scenarioAct(step, isFirst);
+      kept.push(step);
+      return step.keep === true ? [] : faultAct(kept.splice(0));
+    });
+  }
+
+  #scenarioAct(step: ScenarioStep, isFirst: boolean): Act {
+    const scenario = must(
+      this.#dependencies.scenarios.get(step.scenario),
+      "the scenario must exist",
+    );
     // The first scenario waits for the application to start, so that the plan begins with its first write.
-    const waitsForStart = !this.#hasBegun && !COORDINATOR_SCENARIOS.includes(name);
-    this.#hasBegun = true;
-    const timeoutMs = waitsForStart ? UNLIMITED_MS : PATIENCE_MS;
-    const result = await cluster
-      .scenario(name, { seed, timeoutMs, crash })
-      .catch((error: unknown) => {
-        // Some of its faults may have been injected, so the report must not list it as unused.
-        this.results.push({ seed, name, metTraffic: true, steps: [errorBodyOf(error).message] });
-        throw error;
-      });
-    this.results.push({ seed, ...result });
-    if (result.metTraffic) log(`${name}: ${result.steps.join(" ")}`);
-    else if (!this.#stopped.signal.aborted) log(`${name}: No request to aim at arrived.`);
+    const waitsForStart = isFirst && scenario.apis.includes("Produce");
+    const timeoutMs = step.timeoutMs ?? (waitsForStart ? UNLIMITED_MS : PATIENCE_MS);
+    return {
+      name: step.scenario,
+      scenario: step.scenario,
+      steps: [step],
+      apis: scenario.apis,
+      play: (stage) => playScenario(scenario, { ...step, timeoutMs }, stage),
+    };
   }
 }
 
-/** Resolves after `delayMs`, which may be infinite, or as soon as `signal` aborts. */
-export function sleep(delayMs: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = (): void => {
-      timer.cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const timer = clock.after(delayMs, end);
-    signal.addEventListener("abort", end);
-  });
+function faultAct(steps: readonly FaultStep[]): Act {
+  const api = steps[0]?.trigger?.api;
+  return {
+    name: steps.map(({ fault }) => fault.kind).join("+"),
+    scenario: null,
+    steps,
+    apis: api === undefined ? [] : [api],
+    play: (stage) => playFaultSteps(steps, stage),
+  };
+}
+
+/** Splits the steps after each one that has a pause. */
+function* burstsOf(steps: Iterable<PlanStep>): Generator<readonly PlanStep[]> {
+  const burst: PlanStep[] = [];
+  for (const step of steps) {
+    burst.push(step);
+    if (step.pauseMs !== undefined) yield burst.splice(0);
+  }
+  if (burst.length > 0) yield burst;
 }

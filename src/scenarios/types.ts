@@ -1,25 +1,55 @@
-/** The names of the scenarios. docs/guide/run.md describes each. */
-export const SCENARIO_NAMES = [
-  "lost-ack",
-  "retriable-errors",
-  "unreplicated-tail",
-  "leader-crash",
-  "power-loss-all",
-  "isr-shrink-power-loss",
-  "unclean-election",
-  "zombie-leader",
-  "full-disk",
-  "slow-disk",
-  "coordinator-failover",
-  "rebalance-storm",
-  "rolling-restart",
-  "application-crash",
-] as const;
+import type { RequestAction } from "../intercept/faults/action-types.ts";
+import type { Capability, ClusterFault } from "./faults.ts";
+import type { HeldRequest, TriggerApi } from "./target.ts";
 
-/** A sequence of faults that is known to lose or duplicate records. */
-export type ScenarioName = (typeof SCENARIO_NAMES)[number];
+/** A sequence of faults that is aimed at one request of the application. */
+export interface Scenario {
+  /** The APIs whose requests trigger the scenario. */
+  readonly apis: readonly TriggerApi[];
+  /** What the scenario does to the target besides holding requests. A target that cannot do it rejects the plan. */
+  readonly needs: readonly Capability[];
+  /** Whether it takes only a few requests, after which a client needs no time to recover. */
+  readonly isBrief?: boolean | undefined;
+  /** Whether `--faults default` includes it. */
+  readonly isDefault?: boolean | undefined;
+  /**
+   * Injects the faults. The triggering request, and all later ones of `apis`, are held until the scenario
+   * releases them. Afterwards the faults end and the cluster is restored, even if this rejects.
+   */
+  play(run: ScenarioRun, request: HeldRequest): Promise<void>;
+}
 
-/** The target of a scenario, and how long it waits for that target. */
+/** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */
+export interface ScenarioRun {
+  /** Adds a sentence to the steps that the report shows. A scenario that logs none counts as not injected. */
+  log(sentence: string): void;
+  /** Returns an integer in [0, bound) that the seed determines. */
+  choose(bound: number): number;
+  /** Whether the run is ending, so that a long scenario should stop. */
+  isCancelled(): Promise<boolean>;
+  nodeIds(): Promise<readonly number[]>;
+  /** Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time. */
+  next(apis: readonly TriggerApi[], timeoutMs: number): Promise<HeldRequest | null>;
+  /** Lets one request proceed, while later ones stay held. */
+  release(request: HeldRequest): Promise<void>;
+  /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
+  failRequest(request: HeldRequest, action: RequestAction): Promise<void>;
+  /** Lets all requests proceed, and resolves after `durationMs`. */
+  allowTraffic(durationMs?: number): Promise<void>;
+  /** Lets all requests proceed, and resolves when this one has succeeded or failed. */
+  allowTrafficUntilServed(request: HeldRequest): Promise<void>;
+  /** Lets all requests proceed, and resolves when the last disk fault has struck. */
+  allowTrafficUntilDiskFails(): Promise<void>;
+  /** Resolves when the fault is in force. */
+  inject(fault: ClusterFault): Promise<void>;
+  /** Kills and restarts the application. */
+  crashApplication(): Promise<void>;
+  /** Waits until the request's partition has another leader, or until it is clear that it will get none. */
+  waitForFailover(request: HeldRequest): Promise<void>;
+  waitUntilHealthy(): Promise<void>;
+}
+
+/** The requests at which a scenario aims, and how long it waits for one. */
 export interface ScenarioAim {
   /** Aim only at writes to this topic and fetches from it. Default: any topic. */
   readonly topic?: string | undefined;
@@ -33,7 +63,8 @@ export interface ScenarioAim {
 
 /** The outcome of a scenario. The audit tells what it did to the application's records. */
 export interface ScenarioResult {
-  readonly name: ScenarioName;
+  /** The scenario's name or, for the faults of a plan, their kinds. */
+  readonly name: string;
   /** False if no request to aim at arrived in time. Nothing was injected then. */
   readonly metTraffic: boolean;
   /** The steps that ran, as sentences. */

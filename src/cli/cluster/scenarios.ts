@@ -1,4 +1,5 @@
-import { SCENARIO_NAMES, type ScenarioAim, type ScenarioName } from "../../scenarios/types.ts";
+import { SCENARIO_NAMES, type ScenarioName } from "../../scenarios/built-in.ts";
+import type { ScenarioAim } from "../../scenarios/types.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { type Define, timeoutOption } from "./define.ts";
 

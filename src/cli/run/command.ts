@@ -1,12 +1,13 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import { SCENARIO_NAMES, type ScenarioName } from "../../scenarios/types.ts";
+import { errorBodyOf } from "../../client/errors.ts";
+import { SCENARIO_NAMES, SCENARIOS } from "../../scenarios/built-in.ts";
+import { SCENARIO_SETS, selectScenarios } from "../../scenarios/rounds.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
 import { failOnOption, processedOption } from "../common/audit.ts";
 import { addSecurityOptions } from "../common/security.ts";
-import { SHORT_NAMES } from "../../scenarios/rounds.ts";
 import type { RunOptions } from "./run.ts";
 
-const FAULT_NAMES = [...SHORT_NAMES.keys(), ...SCENARIO_NAMES].join(", ");
+const FAULT_NAMES = [...SCENARIO_SETS.keys(), ...SCENARIO_NAMES].join(", ");
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
 /** Builds `holdfast run`. */
@@ -20,7 +21,7 @@ export function runCommand(): Command {
     .usage("[options] -- <command...>")
     .argument("<command...>", "The application's program and its arguments")
     .addOption(
-      new Option("--faults <names>", `Comma-separated faults to inject: ${FAULT_NAMES}`)
+      new Option("--faults <names>", `Comma-separated scenarios to inject: ${FAULT_NAMES}`)
         .argParser(parseFaults)
         .default(parseFaults("default"), "default"),
     )
@@ -50,15 +51,16 @@ export function runCommand(): Command {
   });
 }
 
-/** Expands a list of scenarios and short names. */
-export function parseFaults(text: string): ScenarioName[] {
-  const names = text.split(",").flatMap((part) => {
-    const name = part.trim();
-    const found = SHORT_NAMES.get(name) ?? SCENARIO_NAMES.find((each) => each === name);
-    if (found !== undefined) return found;
-    throw new InvalidArgumentError(`Unknown fault "${name}". The choices are ${FAULT_NAMES}.`);
-  });
-  return [...new Set(names)];
+/** Expands a list of scenarios and their sets. */
+export function parseFaults(text: string): string[] {
+  try {
+    return selectScenarios(
+      text.split(",").map((name) => name.trim()),
+      new Map(Object.entries(SCENARIOS)),
+    );
+  } catch (error) {
+    throw new InvalidArgumentError(errorBodyOf(error).message);
+  }
 }
 
 /** Returns a duration in milliseconds. A number without a unit is in seconds. */

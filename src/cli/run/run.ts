@@ -3,16 +3,21 @@ import { dirname, join, resolve } from "node:path";
 import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import { randomBelow, SystemRandom } from "../../base/random.ts";
+import { sleep } from "../../client/wait.ts";
 import { propertiesText } from "../../cluster/api/client-config.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
-import type { ScenarioName } from "../../scenarios/types.ts";
 import type { ClusterSpec, RequestMatch } from "../../cluster/api/types.ts";
 import type { Cluster } from "../../cluster/client/cluster.ts";
-import { startCluster } from "../../cluster/client/start-cluster.ts";
 import type { AuditReport, FindingKind, ProcessedOffset } from "../../audit/api/types.ts";
+import { startTarget } from "../../cluster/client/start-cluster.ts";
 import { createDirectories, writeReports } from "../../report/files.ts";
 import { formatSummary } from "../../report/summary.ts";
 import { printable } from "../../report/text.ts";
+import { SCENARIOS } from "../../scenarios/built-in.ts";
+import { PlanPlayer } from "../../scenarios/player.ts";
+import { roundsOf, type Scenarios } from "../../scenarios/rounds.ts";
+import type { Target } from "../../scenarios/target.ts";
+import type { ScenarioResult } from "../../scenarios/types.ts";
 import { hasColor, readProcessedFile } from "../common/audit.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { printDiagnostic, printResult, shellQuoted, withProgress } from "../common/output.ts";
@@ -23,9 +28,7 @@ import {
   withFilePaths,
 } from "../common/security.ts";
 import { Application, type ApplicationExit, exitCodeOfSignal } from "./application.ts";
-import { Injection, sleep } from "../../scenarios/player.ts";
 import { Interruption } from "./interruption.ts";
-import { planOf } from "../../scenarios/rounds.ts";
 
 /** How long a service runs on the healthy cluster before it is stopped, so that its retries can finish. */
 const SETTLE_MS = 2_000;
@@ -35,10 +38,11 @@ const MAX_RANDOM_SEED = 100_000;
 const START_TIMEOUT_MS = 120_000;
 
 const clock = new SystemClock();
+const scenarios: Scenarios = new Map(Object.entries(SCENARIOS));
 
 /** The options of `holdfast run`. */
 export interface RunOptions extends Pick<ClusterSpec, "profile" | "config">, SecurityFlags {
-  readonly faults: readonly ScenarioName[];
+  readonly faults: readonly string[];
   readonly seed?: number;
   /** In milliseconds. */
   readonly duration: number;
@@ -59,12 +63,12 @@ interface Failure {
 export async function run(command: readonly string[], options: RunOptions): Promise<number> {
   await prepareFiles(options);
   const interruption = new Interruption();
-  const cluster = await startUnlessInterrupted(options, interruption.signal);
+  const started = await startUnlessInterrupted(options, interruption.signal);
   try {
-    if (cluster === null) return exitCodeOfSignal(interruption.received ?? "SIGINT");
-    return await new Run({ cluster, interruption }, command, options).execute();
+    if (started === null) return exitCodeOfSignal(interruption.received ?? "SIGINT");
+    return await new Run({ ...started, interruption }, command, options).execute();
   } finally {
-    await cluster?.close();
+    await started?.cluster.close();
   }
 }
 
@@ -75,13 +79,18 @@ class Run {
   readonly #command: readonly string[];
   readonly #options: RunOptions;
   readonly #seed: number;
-  readonly #injection: Injection;
+  readonly #player: PlanPlayer;
+  readonly #results: ScenarioResult[] = [];
   readonly #failures: Failure[] = [];
   readonly #startMs = clock.nowMs();
   #application: Application | null = null;
 
   constructor(
-    { cluster, interruption }: { readonly cluster: Cluster; readonly interruption: Interruption },
+    {
+      cluster,
+      target,
+      interruption,
+    }: { readonly cluster: Cluster; readonly target: Target; readonly interruption: Interruption },
     command: readonly string[],
     options: RunOptions,
   ) {
@@ -90,14 +99,20 @@ class Run {
     this.#command = command;
     this.#options = options;
     this.#seed = options.seed ?? randomBelow(new SystemRandom(), MAX_RANDOM_SEED);
-    this.#injection = new Injection({
-      cluster,
-      crash: () => this.#application?.crash(),
-      log: (text) => this.#log(text),
+    this.#player = new PlanPlayer({
+      target,
+      scenarios,
+      crashApplication: () => this.#application?.crash(),
+      onNext: (names) => this.#log(`Next: ${names.join(", ")}`),
+      onResult: (result) => {
+        this.#results.push(result);
+        this.#log(`${result.name}: ${result.steps.join(" ") || "No request to aim at arrived."}`);
+      },
     });
   }
 
   async execute(): Promise<number> {
+    await this.#player.check(this.#options.faults.map((scenario) => ({ scenario })));
     this.#log(`Seed ${this.#seed}, KAFKA_BOOTSTRAP_SERVERS=${this.#cluster.bootstrapServers}`);
     const exit = await this.#exercise();
     this.#log(`The command ${exit.status}.`);
@@ -115,12 +130,15 @@ class Run {
     const clientEnvironment = await clientEnvironmentOf(this.#cluster);
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, this.#interruption.signal]);
-    const injecting = this.#injection.run(planOf(faults, this.#seed)).catch((error: unknown) => {
-      this.#fail(`The faults could not be completed. ${errorBodyOf(error).message}`);
-      ended.abort();
-    });
-    // After this round trip to the nodes, the first scenario is certain to see the first request.
-    await this.#cluster.status();
+    let onArmed = ignore;
+    const armed = new Promise<void>((done) => (onArmed = done));
+    const injecting = this.#player
+      .play(roundsOf(faults, scenarios, this.#seed), onArmed)
+      .catch((error: unknown) => {
+        this.#fail(`The faults could not be completed. ${errorBodyOf(error).message}`);
+        ended.abort();
+      });
+    await armed;
     const application = this.#spawn(clientEnvironment);
     void application.exited.then(() => ended.abort());
     try {
@@ -130,10 +148,10 @@ class Run {
       if (received !== null && duration !== Infinity) {
         this.#fail(`The run was interrupted by ${received}.`, exitCodeOfSignal(received));
       }
-      await withProgress("Restoring the cluster", Promise.all([this.#injection.stop(), injecting]));
+      await withProgress("Restoring the cluster", Promise.all([this.#player.stop(), injecting]));
       await sleep(SETTLE_MS, signal);
     } finally {
-      this.#injection.stop().catch(ignore);
+      this.#player.stop().catch(ignore);
       await withProgress("Stopping the command", application.stop());
     }
     return application.exited;
@@ -174,7 +192,7 @@ class Run {
     const { failOn, faults } = this.#options;
     const report = await this.#cluster.audit({ failOn, processed: await this.#readProcessed() });
     const unused = faults.filter(
-      (name) => !this.#injection.results.some((each) => each.name === name && each.metTraffic),
+      (name) => !this.#results.some((each) => each.name === name && each.metTraffic),
     );
     if (unused.length === 0) return report;
     const caveat =
@@ -216,7 +234,7 @@ class Run {
       command: this.#command,
       seed: this.#seed,
       faults,
-      scenarios: this.#injection.results,
+      scenarios: this.#results,
       exitStatus: exit.status,
       failures: this.#failures.map(({ message }) => message),
       replay: words.map(shellQuoted).join(" "),
@@ -266,7 +284,7 @@ async function clientEnvironmentOf(cluster: Cluster): Promise<Record<string, str
 async function startUnlessInterrupted(
   { profile, config, topic: topics, ...flags }: RunOptions,
   interrupted: AbortSignal,
-): Promise<Cluster | null> {
+): Promise<Awaited<ReturnType<typeof startTarget>> | null> {
   const starting = new AbortController();
   const abort = (): void => starting.abort();
   interrupted.addEventListener("abort", abort);
@@ -279,7 +297,7 @@ async function startUnlessInterrupted(
       timeoutMs: START_TIMEOUT_MS,
       signal: starting.signal,
     };
-    return await withProgress("Starting the cluster", startCluster(spec));
+    return await withProgress("Starting the cluster", startTarget(spec));
   } catch (error) {
     if (interrupted.aborted) return null;
     throw error;

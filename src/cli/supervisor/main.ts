@@ -6,13 +6,16 @@ import type {
   OperationName,
   OwnerMessage,
   SupervisorMessage,
+  TargetCall,
 } from "../../cluster/api/operations.ts";
 import { invoke, parseInput, parseSpec } from "../../cluster/api/schemas.ts";
 import { ClusterLifecycle } from "../../cluster/supervisor/lifecycle.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
+import type { Target, TargetSession } from "../../scenarios/target.ts";
 
 let lifecycle: ClusterLifecycle | null = null;
 let supervisor: Supervisor | null = null;
+const sessions = new Map<number, TargetSession>();
 let isDetached = false;
 let isExiting = false;
 /** Resolves when all messages so far have been written to the channel. */
@@ -55,9 +58,33 @@ async function handle(message: OwnerMessage): Promise<unknown> {
       isDetached = true;
       return {};
     case "call":
-      if (supervisor === null) throw new ClusterError("INVALID_STATE", "The cluster is starting");
-      return call(supervisor, message.name, message.input);
+      return call(started(), message.name, message.input);
+    case "target":
+      return callTarget(started().target, message.call, message.id);
   }
+}
+
+function started(): Supervisor {
+  if (supervisor !== null) return supervisor;
+  throw new ClusterError("INVALID_STATE", "The cluster is starting");
+}
+
+/** Only the owner can open a session. A client of the control API might exit, and leave requests held for good. */
+async function callTarget(target: Target, request: TargetCall, id: number): Promise<unknown> {
+  if (request.method === "open") {
+    sessions.set(id, await target.open(request.options));
+    return id;
+  }
+  if (request.method !== "session") return target[request.method]();
+  const session = sessions.get(request.sessionId);
+  if (session === undefined) {
+    throw new ClusterError(
+      "INVALID_STATE",
+      "The scenario has ended. Await each of its steps before play() returns.",
+    );
+  }
+  if (request.name === "close") sessions.delete(request.sessionId);
+  return Reflect.apply(session[request.name], session, request.args);
 }
 
 /** Calls an operation. Only the owner may name a program to run, so the schemas do not know that option. */

@@ -1,5 +1,6 @@
 import * as z from "zod";
 import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { faultKind } from "../../scenarios/fault-schemas.ts";
 
 // The runtime form of the audit's report (src/audit/api/types.ts), for the OpenAPI document.
 
@@ -19,7 +20,7 @@ const advice = z.object({
 });
 
 const fault = z.object({
-  kind: z.string(),
+  kind: faultKind,
   description: z.string(),
   scenario: z.string().nullable(),
   nodeIds,

@@ -1,8 +1,10 @@
 import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
 import type { ClusterErrorBody } from "../../client/errors.ts";
+import type { ScenarioName } from "../../scenarios/built-in.ts";
 import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
-import type { ScenarioAim, ScenarioName, ScenarioResult } from "../../scenarios/types.ts";
+import type { Target, TargetSession } from "../../scenarios/target.ts";
+import type { ScenarioAim, ScenarioResult } from "../../scenarios/types.ts";
 import type { Acl, CertificateKind, Credentials } from "./security.ts";
 import type {
   ClusterInfo,
@@ -130,6 +132,17 @@ export interface NodeLogEntry {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
+/** A call of a method of `Target`, or of one of its sessions. */
+export type TargetCall =
+  | { readonly method: "capabilities" | "cancel" }
+  | { readonly method: "open"; readonly options: Parameters<Target["open"]>[0] }
+  | {
+      readonly method: "session";
+      readonly sessionId: number;
+      readonly name: keyof TargetSession;
+      readonly args: readonly unknown[];
+    };
+
 /** A message to the supervisor process, over the IPC channel from the process that started it. */
 export type OwnerMessage =
   /** The first message. It has a response like any call, with an empty output. */
@@ -145,6 +158,8 @@ export type OwnerMessage =
       readonly name: OperationName;
       readonly input: unknown;
     }
+  /** Calls the cluster's `Target`. The response to `open` is the id of that message, which then names the session. */
+  | { readonly kind: "target"; readonly id: number; readonly call: TargetCall }
   /** Keeps the cluster running when the channel closes. Has a response with an empty output. */
   | { readonly kind: "detach"; readonly id: number };
 

@@ -1,24 +1,31 @@
 import * as z from "zod";
 import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { parse } from "../../client/validate.ts";
 import { APIS } from "../../protocol/apis.ts";
-import { errorNames } from "../../protocol/errors/kafka-error.ts";
+import { SCENARIO_NAMES } from "../../scenarios/built-in.ts";
+import {
+  ACTIONS,
+  diskRule,
+  ERROR_ACTIONS,
+  injectedError,
+  PLAIN_ACTIONS,
+  selector,
+  skewMs,
+  TIMED_ACTIONS,
+} from "../../scenarios/fault-schemas.ts";
 import { PROFILES } from "../../server/config/profiles.ts";
 import { auditReport } from "./audit-schemas.ts";
-import { ClusterError } from "../../client/errors.ts";
 import type { InputOf, OperationName, Operations, OutputOf } from "./operations.ts";
-import { SCENARIO_NAMES } from "../../scenarios/types.ts";
-import { input, oneOf, unknownName, variants } from "../../base/schema-builders.ts";
+import { input, oneOf, variants } from "../../base/schema-builders.ts";
 import { CERTIFICATE_KINDS } from "./security-names.ts";
 import { acl, securityInfo, securityOptions, userCredentials } from "./security-schemas.ts";
 import type { ClusterSpec } from "./types.ts";
 
 // The runtime form of types.ts. It validates every input, and produces the OpenAPI document.
 
-/** A century. Without a limit, a node's timestamps could exceed the safe integers. */
-const MAX_SKEW_MS = 100 * 365 * 86_400_000;
-
 const count = z.int32().min(0);
 const positive = z.int32().min(1);
+const bytes = z.int().min(0);
 const nodeId = count.describe("A node id");
 const name = z.string().min(1);
 const port = z.int().min(1).max(65_535);
@@ -38,32 +45,6 @@ const addresses = z
     z.string().regex(/^(\[[\da-fA-F:.]+\]|[\w.-]+):\d{1,5}$/, "must be host:port"),
   )
   .describe("The host:port to advertise to clients, by node id");
-
-const selector = z
-  .union(
-    [
-      nodeId,
-      z.enum(["all", "controller"]),
-      z.templateLiteral(["leader:", name, "/", z.int()]),
-      z.templateLiteral(["coordinator:", name]),
-      z.templateLiteral(["transaction-coordinator:", name]),
-    ],
-    {
-      error: (issue) =>
-        unknownName("node", issue.input, [
-          "a node id",
-          "all",
-          "controller",
-          "leader:TOPIC/PARTITION",
-          "coordinator:GROUP",
-          "transaction-coordinator:TRANSACTIONAL_ID",
-        ]),
-    },
-  )
-  .describe(
-    'A node id, "all", "controller", "leader:TOPIC/PARTITION", "coordinator:GROUP" or ' +
-      '"transaction-coordinator:TRANSACTIONAL_ID"',
-  );
 
 const nodes = { nodes: z.array(selector).min(1) };
 const brokers = { nodes: nodes.nodes.optional().describe("Default: all brokers") };
@@ -150,71 +131,15 @@ const requestRule = {
   seed: z.int().optional(),
 };
 
-const ERROR_ACTIONS = ["error", "error-after-effect"] as const;
-const PLAIN_ACTIONS = ["drop-request", "drop-response", "blackhole", "kill", "power-off"] as const;
-const TIMED_ACTIONS = ["delay-request", "delay-response", "throttle"] as const;
-const ACTIONS = [...ERROR_ACTIONS, ...PLAIN_ACTIONS, ...TIMED_ACTIONS] as const;
-
 const requestFaultRule = variants("action", ACTIONS, [
   input({
     action: z.enum(ERROR_ACTIONS),
-    error: oneOf(
-      "error",
-      errorNames().filter((each) => each !== "NONE"),
-    ),
+    error: injectedError,
     ...requestRule,
   }),
   input({ action: z.enum(PLAIN_ACTIONS), ...requestRule }),
   input({ action: z.enum(TIMED_ACTIONS), delayMs: count, ...requestRule }),
 ]);
-
-const DISK_OPERATIONS = [
-  "open",
-  "create",
-  "read",
-  "writev",
-  "datasync",
-  "truncate",
-  "size",
-  "close",
-  "rename",
-  "remove",
-  "mkdir",
-  "list",
-  "syncDir",
-  "statfs",
-  "lock",
-] as const;
-const diskOperation = z.enum(DISK_OPERATIONS);
-const errno = z.string().regex(/^E[A-Z0-9]+$/, "must be an errno name such as EIO or ENOSPC");
-const bytes = z.int().min(0);
-
-const diskRule = {
-  fault: variants(
-    "kind",
-    ["error", "delay", "shortWrite", "flipBit"],
-    [
-      input({ kind: z.literal("error"), code: errno.optional() }),
-      input({ kind: z.literal("delay"), ms: count }),
-      input({ kind: z.literal("shortWrite"), bytes: bytes.optional(), code: errno.optional() }),
-      input({
-        kind: z.literal("flipBit"),
-        position: bytes.optional(),
-        bit: count.max(7).optional(),
-      }),
-    ],
-  ),
-  operation: z
-    .union([diskOperation, z.array(diskOperation)], {
-      error: (issue) => unknownName("operation", issue.input, DISK_OPERATIONS),
-    })
-    .optional(),
-  path: name.optional().describe('A glob for the end of the path, such as "orders-0/*.log"'),
-  after: count.optional().describe("Matching calls that succeed first; default 0"),
-  times: positive.optional().describe("Calls that fail; default 1"),
-  sticky: z.boolean().optional().describe("Whether all further calls fail"),
-  at: oneOf("layer", ["call", "device"]).optional(),
-};
 
 const nodeIds = z.array(nodeId);
 
@@ -399,7 +324,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: OperationSchema<Nam
   },
   skewClock: {
     summary: "Set the offset of the nodes' wall clocks from the real time",
-    input: input({ ...nodes, ms: z.int().min(-MAX_SKEW_MS).max(MAX_SKEW_MS) }),
+    input: input({ ...nodes, ms: skewMs }),
     output: affectedNodes,
   },
   advertise: {
@@ -503,7 +428,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: OperationSchema<Nam
       timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
     }),
     output: z.object({
-      name: z.enum(SCENARIO_NAMES),
+      name: z.string(),
       metTraffic: z.boolean(),
       steps: z.array(z.string()),
     }),
@@ -542,26 +467,4 @@ export async function invoke<Name extends OperationName>(
 ): Promise<OutputOf<Name>> {
   const table: OperationTable = operations;
   return table[operation](parseInput(operation, value));
-}
-
-/** Validates a value. Throws ClusterError with the code INVALID_ARGUMENT, and names `subject`. */
-export function parse<T>(subject: string, schema: z.ZodType<T>, value: unknown): T {
-  const result = schema.safeParse(value);
-  if (result.success) return result.data;
-  const problems = result.error.issues.flatMap((issue) => describeIssue(issue, []));
-  throw new ClusterError("INVALID_ARGUMENT", `${subject}: ${problems.join(". ")}`);
-}
-
-/** Describes an issue. For a union, it prefers the alternative that has the value's type. */
-function describeIssue(issue: z.core.$ZodIssue, parentPath: readonly PropertyKey[]): string[] {
-  const path = [...parentPath, ...issue.path];
-  if (issue.code === "invalid_key")
-    return issue.issues.flatMap((each) => describeIssue(each, path));
-  const alternatives = issue.code === "invalid_union" ? issue.errors : [];
-  const closest = alternatives.find((issues) => issues.every((each) => each.path.length > 0));
-  if (closest !== undefined) return closest.flatMap((each) => describeIssue(each, path));
-  const message = issue.message.replace(/^Invalid input: /, "");
-  const isSelfExplanatory =
-    path.length === 0 || (path.length === 1 && /^(unknown|missing) (?!option)/.test(message));
-  return [isSelfExplanatory ? message : `${z.core.toDotPath(path)}: ${message}`];
 }

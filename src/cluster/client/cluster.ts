@@ -1,9 +1,10 @@
 import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
+import { type ScenarioName, SCENARIOS } from "../../scenarios/built-in.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { ScenarioAim, ScenarioName, ScenarioResult } from "../../scenarios/types.ts";
+import type { ScenarioAim, ScenarioResult } from "../../scenarios/types.ts";
 import type {
   Acl,
   CertificateKind,
@@ -325,11 +326,11 @@ export class Cluster {
    */
   async scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
     const { crash, ...aim } = checked(options);
-    const isCrash = name === "application-crash";
+    const isCrash = Object.hasOwn(SCENARIOS, name) && SCENARIOS[name].needs.includes("application");
     if (isCrash && typeof crash !== "function") {
       throw new ClusterError(
         "INVALID_ARGUMENT",
-        "scenario: application-crash needs the option crash, a function that kills and restarts the application",
+        `scenario: ${name} needs the option crash, a function that kills and restarts the application`,
       );
     }
     const result = await this.#connection.call("scenario", { ...aim, name });

@@ -1,4 +1,5 @@
 import { ClusterError } from "../../client/errors.ts";
+import type { Target } from "../../scenarios/target.ts";
 import type { NodeLogEntry } from "../api/operations.ts";
 import type { ClusterSpec } from "../api/types.ts";
 import { checked } from "./arguments.ts";
@@ -41,6 +42,13 @@ export interface ConnectOptions {
  * const kafka = new Kafka({ brokers: cluster.brokers });
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  return (await startTarget(options)).cluster;
+}
+
+/** Like `startCluster`, and also returns the cluster as a target for scenarios that run in this process. */
+export async function startTarget(
+  options: ClusterOptions,
+): Promise<{ readonly cluster: Cluster; readonly target: Target }> {
   const { logger, signal, ...spec } = checked(options);
   if (logger !== undefined) checkLogger(logger);
   signal?.throwIfAborted();
@@ -51,7 +59,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   try {
     const token = spec.control?.token ?? controlToken();
     await supervisor.start({ ...spec, control: { ...spec.control, token } });
-    return await Cluster.open(supervisor);
+    return { cluster: await Cluster.open(supervisor), target: supervisor.target };
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.
     if (signal?.aborted === true) await supervisor.waitForExit();

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
+import type { Target } from "../../scenarios/target.ts";
 import type {
   InputOf,
   NodeLogEntry,
@@ -15,6 +16,7 @@ import type {
 } from "../api/operations.ts";
 import type { ClusterInfo, ClusterSpec } from "../api/types.ts";
 import { type Connection, toJson } from "./connection.ts";
+import { remoteTarget } from "./remote-target.ts";
 
 /** Callbacks for the events of a cluster. */
 export interface SupervisorListeners {
@@ -102,6 +104,11 @@ export class Supervisor implements Connection {
     if (name === "close") await this.waitForExit();
     // The supervisor responds with the output of the operation that was named.
     return output as OutputOf<Name>;
+  }
+
+  /** The cluster as a target for scenarios that run in this process. */
+  get target(): Target {
+    return remoteTarget((call) => this.#request((id) => ({ kind: "target", id, call })));
   }
 
   /** Lets the cluster outlive this process. It then runs until its control API receives `close`. */

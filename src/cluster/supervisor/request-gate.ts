@@ -3,7 +3,7 @@ import type { BrokerMessage } from "../../server/process/parent.ts";
 import type { SupervisedNode } from "./node.ts";
 
 /** A client request that waits in a node, before it has any effect. */
-export interface HeldRequest extends HeldRequestRecord {
+export interface GatedRequest extends HeldRequestRecord {
   readonly node: SupervisedNode;
   readonly holdId: number;
 }
@@ -16,9 +16,9 @@ export class RequestGate {
   readonly #nodes: readonly SupervisedNode[];
   #apis: readonly string[] = [];
   /** Oldest first. */
-  #held: readonly HeldRequest[] = [];
+  #held: readonly GatedRequest[] = [];
   #wake: (() => void) | null = null;
-  #watched: { readonly request: HeldRequest; readonly onServed: () => void } | null = null;
+  #watched: { readonly request: GatedRequest; readonly onServed: () => void } | null = null;
 
   constructor(nodes: readonly SupervisedNode[]) {
     this.#nodes = nodes;
@@ -36,14 +36,14 @@ export class RequestGate {
     this.hold([]);
   }
 
-  release(request: HeldRequest): void {
+  release(request: GatedRequest): void {
     if (!this.#held.includes(request)) return;
     this.#held = this.#held.filter((each) => each !== request);
     request.node.send("releaseRequest", { holdId: request.holdId });
   }
 
   /** Resolves with the oldest held request, which stays held, or with null when `signal` aborts. */
-  async oldest(signal: AbortSignal): Promise<HeldRequest | null> {
+  async oldest(signal: AbortSignal): Promise<GatedRequest | null> {
     const wake = (): void => this.#wake?.();
     signal.addEventListener("abort", wake);
     while (this.#held.length === 0 && !signal.aborted) {
@@ -54,7 +54,7 @@ export class RequestGate {
   }
 
   /** Resolves when a request that is still held has been released and served. Only the last call counts. */
-  served(request: HeldRequest): Promise<void> {
+  served(request: GatedRequest): Promise<void> {
     return new Promise((onServed) => (this.#watched = { request, onServed }));
   }
 

@@ -2,7 +2,9 @@ import { existsSync } from "node:fs";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
+import { SCENARIOS } from "../../scenarios/built-in.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
+import { playScenario } from "../../scenarios/play.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -34,11 +36,11 @@ import { checkApi } from "./request-fault.ts";
 import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "./request-gate.ts";
-import { ScenarioQueue } from "./target.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, nodeWithId, Selection } from "./selectors.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Deadline, Pending, within } from "../../client/wait.ts";
+import { ClusterTarget } from "./target.ts";
 
 /** How long an admin operation keeps later mutations waiting. One that takes longer is waiting for the cluster. */
 const ADMIN_HOLD_MS = 1_000;
@@ -65,6 +67,7 @@ interface Launch {
 export class Supervisor implements Operations {
   readonly nodes: NodeList;
   readonly security: ClusterLayout["security"];
+  readonly target: ClusterTarget;
   /** The URL of the control API. It is empty until that has started. */
   controlUrl = "";
   readonly #host: SupervisorHost;
@@ -74,13 +77,12 @@ export class Supervisor implements Operations {
   readonly #ledger: ClusterLedger;
   readonly #history = new FaultHistory({
     nowMs: () => this.#ledger.nowMs(),
-    scenario: () => this.#scenarios.current,
+    scenario: () => this.target.scenario,
   });
   readonly #faults = new FaultRegistry(this.#history);
   readonly #requestFaults: RequestFaults;
   readonly #securityOperations: SecurityOperations;
   readonly #gate: RequestGate;
-  readonly #scenarios: ScenarioQueue;
   readonly #mutations = new KeyedMutex();
 
   /** Creates the nodes without starting them. Throws ClusterError if their configuration is invalid. */
@@ -125,13 +127,16 @@ export class Supervisor implements Operations {
     for (const id of Object.keys(spec.advertise ?? {})) this.#brokerWithId(Number(id));
     this.#links = new Links(this.nodes);
     this.#gate = new RequestGate(this.nodes);
-    this.#scenarios = new ScenarioQueue({
-      cluster: this,
-      gate: this.#gate,
-      history: this.#history,
-      takeSnapshot: () => this.#snapshot(),
-      signal: host.signal,
-    });
+    this.target = new ClusterTarget(
+      {
+        cluster: this,
+        gate: this.#gate,
+        history: this.#history,
+        takeSnapshot: () => this.#snapshot(),
+        signal: host.signal,
+      },
+      this.nodes,
+    );
   }
 
   get currentInfo(): ClusterInfo {
@@ -469,12 +474,25 @@ export class Supervisor implements Operations {
     return this.#mutate([], () => this.#faults.remove(id));
   }
 
-  scenario({ name, ...aim }: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
-    return this.#scenarios.run(name, aim);
+  async scenario({ name, ...aim }: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
+    const scenario = SCENARIOS[name];
+    const session = await this.target.open({ scenario: name, apis: scenario.apis });
+    const steps: string[] = [];
+    try {
+      const log = (sentence: string): void => void steps.push(sentence);
+      const metTraffic = await playScenario(scenario, aim, {
+        session,
+        crashApplication: null,
+        log,
+      });
+      return { name, metTraffic, steps };
+    } finally {
+      await session.close();
+    }
   }
 
   async cancelScenarios(): Promise<OutputOf<"cancelScenarios">> {
-    await this.#scenarios.cancel();
+    await this.target.cancel();
     return {};
   }
 

@@ -1,18 +1,24 @@
-import { delay, SystemClock } from "../../base/clock.ts";
-import { randomBelow, SeededRandom } from "../../base/random.ts";
-import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
-import type { PartitionView } from "../../server/process/parent.ts";
+import { must } from "../../base/assert.ts";
+import { SystemClock } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { Operations } from "../api/operations.ts";
-import type { ScenarioAim } from "../../scenarios/types.ts";
-import type { FaultHistory } from "./fault-history.ts";
-import type { HeldRequest, RequestGate } from "./request-gate.ts";
-import { nameOf, Snapshot } from "./snapshot.ts";
 import { Deadline, DEFAULT_TIMEOUT_MS, Pending, within } from "../../client/wait.ts";
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import { CLUSTER_FAULTS, type ClusterFault } from "../../scenarios/faults.ts";
+import {
+  type HeldRequest,
+  type RequestQuery,
+  type TargetSession,
+  TRIGGER_APIS,
+  type TriggerApi,
+} from "../../scenarios/target.ts";
+import type { OperationName, Operations } from "../api/operations.ts";
+import { invoke } from "../api/schemas.ts";
+import type { FaultHistory } from "./fault-history.ts";
+import type { GatedRequest, RequestGate } from "./request-gate.ts";
+import { nameOf, Snapshot } from "./snapshot.ts";
 
 /** The time limit for nodes to start and catch up. It is generous, because a timeout ends a whole run. */
-export const RECOVERY = { timeoutMs: 120_000 };
+const RECOVERY = { timeoutMs: 120_000 };
 /** How long a failover may take beyond the broker's session: a controller election may come first. */
 const FAILOVER_MARGIN_MS = 10_000;
 /** How long a partition must stay offline to show that no other replica will be elected. */
@@ -22,17 +28,7 @@ const SERVED_TIMEOUT_MS = 15_000;
 
 const clock = new SystemClock();
 
-/** A held request, and the partition on which it acts. The node that holds it is the leader. */
-export interface Target {
-  readonly request: HeldRequest;
-  /** For a request to a coordinator, this is a partition of the internal topic. */
-  readonly partition: PartitionView;
-  readonly leader: number;
-  /** The partition as `TOPIC-PARTITION`. */
-  readonly name: string;
-}
-
-export interface ScenarioDependencies {
+export interface SessionDependencies {
   readonly cluster: Operations;
   readonly gate: RequestGate;
   readonly history: FaultHistory;
@@ -41,52 +37,42 @@ export interface ScenarioDependencies {
   readonly signal: AbortSignal;
 }
 
-/** One run of a scenario: the steps that scenarios are made of, and the cleanup after them. */
-export class ScenarioRun {
-  readonly cluster: Operations;
-  /** The steps that have run so far, as sentences. */
-  readonly steps: string[] = [];
-  readonly #dependencies: ScenarioDependencies;
-  readonly #aim: ScenarioAim;
+/** A scenario's use of a supervised cluster, and the cleanup after it. `TargetSession` documents the methods. */
+export class ClusterSession implements TargetSession {
+  /** True from the first request that it has got until it closes. Faults at other times are not the scenario's. */
+  hasBegun = false;
+  readonly #dependencies: SessionDependencies;
+  readonly #cluster: Operations;
   readonly #cancelled: AbortSignal;
-  readonly #random: SeededRandom;
+  readonly #onClosed: () => void;
+  /** The requests that `next` has returned, by id. */
+  readonly #requests: GatedRequest[] = [];
+  /** The request faults and disk faults that may still be in force, oldest first. */
   readonly #faultIds: number[] = [];
+  #diskFaultId: number | null = null;
+  #needsRecovery = false;
+  #hasSkewedClocks = false;
 
-  /** After `cancelled` has aborted, the scenario waits for no further request. */
-  constructor(dependencies: ScenarioDependencies, aim: ScenarioAim, cancelled: AbortSignal) {
-    this.cluster = dependencies.cluster;
+  constructor(dependencies: SessionDependencies, cancelled: AbortSignal, onClosed: () => void) {
     this.#dependencies = dependencies;
-    this.#aim = aim;
+    this.#cluster = dependencies.cluster;
     this.#cancelled = cancelled;
-    this.#random = new SeededRandom(aim.seed ?? 1);
+    this.#onClosed = onClosed;
   }
 
-  get isCancelled(): boolean {
-    return this.#cancelled.aborted;
-  }
-
-  /** Returns an integer in [0, bound) that the seed determines. */
-  choose(bound: number): number {
-    return randomBelow(this.#random, bound);
-  }
-
-  /**
-   * Waits for a request of one of the APIs that has reached the right leader or coordinator. That
-   * request and all later ones of these APIs stay held. Resolves with null if none arrives in time.
-   */
-  async next(
-    apis: readonly string[],
-    timeoutMs = this.#aim.timeoutMs ?? DEFAULT_TIMEOUT_MS,
-  ): Promise<Target | null> {
+  async next(query: RequestQuery): Promise<HeldRequest | null> {
     const { gate, signal } = this.#dependencies;
     const timeout = new AbortController();
-    const timer = clock.after(timeoutMs, () => timeout.abort());
+    const timer = clock.after(query.timeoutMs, () => timeout.abort());
     const ended = AbortSignal.any([timeout.signal, this.#cancelled, signal]);
-    gate.hold(apis);
+    gate.hold(query.apis);
     try {
       for (let request; (request = await gate.oldest(ended)) !== null;) {
-        const target = await this.#targetOf(request);
-        if (target !== null) return target;
+        const found = await locate(request, query);
+        if (found !== null) {
+          this.hasBegun = true;
+          return { id: this.#requests.push(request) - 1, ...found };
+        }
         gate.release(request);
       }
       signal.throwIfAborted();
@@ -96,122 +82,185 @@ export class ScenarioRun {
     }
   }
 
-  /** Lets one request proceed, while later ones stay held. */
-  release({ request }: Target): void {
-    this.#dependencies.gate.release(request);
+  release(request: HeldRequest): Promise<void> {
+    this.#dependencies.gate.release(this.#gated(request));
+    return Promise.resolve();
   }
 
-  /** Lets all requests proceed, and resolves after `durationMs`. */
-  async allowTraffic(durationMs = 0): Promise<void> {
-    this.#dependencies.gate.open();
-    await delay(clock, durationMs);
-  }
-
-  /** Lets all requests proceed, and resolves when the target's has succeeded or failed. */
-  async allowTrafficUntilServed({ request }: Target): Promise<void> {
-    const { gate } = this.#dependencies;
-    const served = gate.served(request);
-    gate.open();
-    await within(SERVED_TIMEOUT_MS, served);
-  }
-
-  /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
-  async failRequest(target: Target, action: RequestAction): Promise<void> {
-    const { api, clientId, node } = target.request;
+  async failRequest(request: HeldRequest, action: RequestAction): Promise<void> {
+    const { api, clientId, node } = this.#gated(request);
     const match = { api, clientId: clientId ?? undefined, node: node.id };
-    const topic = api === "Produce" ? target.partition.topic : undefined;
-    const { id } = await this.cluster.injectRequestFault({ ...match, topic, ...action, times: 1 });
+    const topic = api === "Produce" ? request.topic : undefined;
+    const rule = { ...match, topic, ...action, times: 1 };
+    const { id } = await invoke(this.#cluster, "injectRequestFault", rule);
     this.#faultIds.push(id);
-    this.release(target);
-    await unlessTimeout(this.cluster.waitForHit({ id }));
-    await this.cluster.removeFault({ id });
+    this.#needsRecovery ||= action.action in CLUSTER_FAULTS;
+    await this.release(request);
+    await unlessTimeout(this.#cluster.waitForHit({ id }));
+    await this.#cluster.removeFault({ id });
   }
 
-  /** Injects a fault into the leader's writes to the partition, and lets requests proceed until it strikes. */
-  async failDisk({ leader, name }: Target, fault: DiskFaultRule["fault"]): Promise<void> {
-    const rule = { fault, operation: "writev", path: `${name}/*.log`, sticky: true } as const;
-    const { id } = await this.cluster.injectDiskFault({ node: leader, ...rule });
-    this.#faultIds.push(id);
-    await this.allowTraffic();
-    await unlessTimeout(this.cluster.waitForHit({ id }));
+  async releaseAll(request: HeldRequest | null): Promise<void> {
+    const { gate } = this.#dependencies;
+    const served = request === null ? null : gate.served(this.#gated(request));
+    gate.open();
+    if (served !== null) await within(SERVED_TIMEOUT_MS, served);
   }
 
-  /** Waits until the partition has another leader, or until it is clear that it will get none. */
-  async waitForFailover({ request, partition, leader, name }: Target): Promise<void> {
+  /** A user's scenario supplies the fault, so it is validated like the input of the control API. */
+  async inject({ kind, ...input }: ClusterFault): Promise<void> {
+    if (!Object.hasOwn(CLUSTER_FAULTS, kind)) {
+      const choices = Object.keys(CLUSTER_FAULTS).join(", ");
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `inject: unknown kind ${JSON.stringify(kind)}; the choices are ${choices}`,
+      );
+    }
+    this.#needsRecovery ||= kind !== "rebalance";
+    this.#hasSkewedClocks ||= kind === "skew-clock";
+    if (kind === "disk-fault") {
+      this.#diskFaultId = (await invoke(this.#cluster, "injectDiskFault", input)).id;
+      this.#faultIds.push(this.#diskFaultId);
+    } else {
+      const startsNodes = kind === "start" || kind === "restart";
+      await invoke(
+        this.#cluster,
+        operationOf(kind),
+        startsNodes ? { ...RECOVERY, ...input } : input,
+      );
+    }
+  }
+
+  async waitForDiskFault(): Promise<void> {
+    if (this.#diskFaultId !== null)
+      await unlessTimeout(this.#cluster.waitForHit({ id: this.#diskFaultId }));
+  }
+
+  async waitForFailover(request: HeldRequest): Promise<number | null> {
     const { takeSnapshot, signal } = this.#dependencies;
     const leaderOtherThan = (timeoutMs: number, ...ids: readonly (number | null)[]) =>
       unlessTimeout(
         new Deadline(signal, timeoutMs).until("a failover", async () => {
           const { partitions } = await takeSnapshot();
-          const now = partitions.find((view) => nameOf(view) === nameOf(partition))?.leader;
+          const now = partitions.find((view) => nameOf(view) === nameOf(request))?.leader;
           return now === undefined || ids.includes(now) ? new Pending("It has not happened.") : now;
         }),
       );
-    if (partition.replicas.length === 1) return;
-    const sessionMs = request.node.config["broker.session.timeout.ms"];
-    let successor = await leaderOtherThan(sessionMs + FAILOVER_MARGIN_MS, leader);
+    const sessionMs = this.#gated(request).node.config["broker.session.timeout.ms"];
+    const successor = await leaderOtherThan(sessionMs + FAILOVER_MARGIN_MS, request.leader);
     // The partition is offline, but a replica that is still starting may yet be elected.
     if (successor === null) await unlessTimeout(this.#waitForStartingNodes());
-    successor ??= await leaderOtherThan(OFFLINE_MS, leader, null);
-    this.steps.push(
-      typeof successor === "number"
-        ? `Node ${successor} became the leader of ${name}.`
-        : `No other node became the leader of ${name}.`,
-    );
+    return successor ?? (await leaderOtherThan(OFFLINE_MS, request.leader, null)) ?? null;
   }
 
-  /** Adds the crash that the scenario's caller is about to cause to the audit's timeline. */
-  recordApplicationCrash(): void {
+  async waitUntilHealthy(): Promise<void> {
+    await this.#cluster.waitUntilHealthy(RECOVERY);
+  }
+
+  async nodeIds(): Promise<readonly number[]> {
+    return (await this.#cluster.info({})).nodes.map(({ id }) => id);
+  }
+
+  isCancelled(): Promise<boolean> {
+    return Promise.resolve(this.#cancelled.aborted);
+  }
+
+  recordApplicationCrash(): Promise<void> {
     this.#dependencies.history.add("application-crash", "The application was killed");
+    return Promise.resolve();
   }
 
-  async removeFaults(): Promise<void> {
-    for (const id of this.#faultIds.splice(0)) await this.cluster.removeFault({ id });
+  async close(): Promise<void> {
+    this.hasBegun = false;
+    try {
+      for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });
+      if (this.#needsRecovery) await this.#restoreCluster();
+    } finally {
+      this.#onClosed();
+    }
   }
 
   /** Undoes all faults on nodes and on the network, and waits until the cluster is healthy. */
-  async restoreCluster(): Promise<void> {
-    await this.allowTraffic();
-    await this.cluster.heal({});
-    await this.cluster.start({ nodes: ["all"], ...RECOVERY });
-    await this.cluster.waitUntilHealthy(RECOVERY);
+  async #restoreCluster(): Promise<void> {
+    const all = { nodes: ["all"] } as const;
+    this.#dependencies.gate.open();
+    await this.#cluster.heal({});
+    if (this.#hasSkewedClocks) await this.#cluster.skewClock({ ...all, ms: 0 });
+    await this.#cluster.resume(all);
+    await this.#cluster.start({ ...all, ...RECOVERY });
+    await this.waitUntilHealthy();
   }
 
   #waitForStartingNodes(): Promise<null> {
     return new Deadline(this.#dependencies.signal).until("the nodes to start", async () => {
-      const { nodes } = await this.cluster.info({});
+      const { nodes } = await this.#cluster.info({});
       return nodes.some(({ state }) => state === "starting") ? new Pending("One has not.") : null;
     });
   }
 
-  /** Returns null if the aim excludes the request, or if the node is going to reject it anyway. */
-  async #targetOf(request: HeldRequest): Promise<Target | null> {
-    const { topic, group } = this.#aim;
-    const topics = request.topics.filter((each) => topic === undefined || each.topic === topic);
-    const isForCoordinator = request.api !== "Produce" && request.api !== "Fetch";
-    const isExcluded = isForCoordinator
-      ? group !== undefined && !request.groups.includes(group)
-      : topics.length === 0;
-    if (isExcluded) return null;
-    // The node's own view decides whether it rejects the request. A busy node may be slow to report it.
-    const snapshot = await Snapshot.take([request.node], [], DEFAULT_TIMEOUT_MS);
-    const named = isForCoordinator ? coordinatorTopicsOf(request, snapshot) : topics;
-    const leader = request.node.id;
-    const partition = snapshot.partitions.find(
-      (view) =>
-        view.leader === leader &&
-        named.some((each) => each.topic === view.topic && each.partitions.includes(view.partition)),
+  #gated({ id }: HeldRequest): GatedRequest {
+    const request = this.#requests[id];
+    if (request !== undefined) return request;
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      "Expected a request that this run of the scenario has received",
     );
-    if (partition === undefined) return null;
-    return { request, partition, leader, name: `${partition.topic}-${partition.partition}` };
   }
 }
 
+/** Returns the control operation that injects a fault, such as `powerOff` for `power-off`. */
+function operationOf(kind: Exclude<ClusterFault["kind"], "disk-fault">): OperationName {
+  // A unit test checks that each of these operations exists.
+  return kind.replace(/-(.)/g, (_match, letter: string) => letter.toUpperCase()) as OperationName;
+}
+
+/** Finds a request's partition. Returns null if the query excludes the request, or if the node is going to reject it anyway. */
+async function locate(
+  request: GatedRequest,
+  { apis, topic, group }: RequestQuery,
+): Promise<Omit<HeldRequest, "id"> | null> {
+  const api = must(
+    apis.find((each) => each === request.api),
+    "only the APIs of the query are held",
+  );
+  const topics = request.topics.filter((each) => topic === undefined || each.topic === topic);
+  const isForLeader = TRIGGER_APIS[api] === "leader";
+  const isExcluded = isForLeader
+    ? topics.length === 0
+    : group !== undefined && !request.groups.includes(group);
+  if (isExcluded) return null;
+  // The node's own view decides whether it rejects the request. A busy node may be slow to report it.
+  const snapshot = await Snapshot.take([request.node], [], DEFAULT_TIMEOUT_MS);
+  const named = isForLeader ? topics : coordinatorTopicsOf(api, request, snapshot);
+  const leader = request.node.id;
+  const view = snapshot.partitions.find(
+    (each) =>
+      each.leader === leader &&
+      named.some((one) => one.topic === each.topic && one.partitions.includes(each.partition)),
+  );
+  if (view === undefined) return null;
+  const { groups, transactionalIds, isAcksAll } = request;
+  return {
+    api,
+    groups,
+    transactionalIds,
+    isAcksAll,
+    topic: view.topic,
+    partition: view.partition,
+    leader,
+    replicas: view.replicas,
+  };
+}
+
 /** Returns the partition of an internal topic whose leader must serve a request to a coordinator. */
-function coordinatorTopicsOf(request: HeldRequest, snapshot: Snapshot): HeldRequest["topics"] {
-  const [[group], [transactionalId = ""]] = [request.groups, request.transactionalIds];
+function coordinatorTopicsOf(
+  api: TriggerApi,
+  request: GatedRequest,
+  snapshot: Snapshot,
+): GatedRequest["topics"] {
+  const [[group = ""], [transactionalId = ""]] = [request.groups, request.transactionalIds];
   const id = snapshot.findCoordinatorPartition(
-    group === undefined ? { transactionalId } : { group },
+    TRIGGER_APIS[api] === "group" ? { group } : { transactionalId },
   );
   return id instanceof Pending ? [] : [{ topic: id.topic, partitions: [id.partition] }];
 }

@@ -1,54 +1,66 @@
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
-import type { ScenarioAim, ScenarioName, ScenarioResult } from "../../scenarios/types.ts";
-import { type ScenarioDependencies, ScenarioRun } from "./target-session.ts";
-import { SCENARIOS } from "../../scenarios/built-in.ts";
+import { CAPABILITIES, type Capability } from "../../scenarios/faults.ts";
+import type { Target, TargetSession } from "../../scenarios/target.ts";
+import type { SupervisedNode } from "./node.ts";
+import { ClusterSession, type SessionDependencies } from "./target-session.ts";
 
-/**
- * Runs scenarios one at a time, in the order of the calls. A scenario takes over the requests that
- * its predecessor still holds, so a short-lived application cannot finish between the two.
- */
-export class ScenarioQueue {
-  /** The scenario that is injecting faults, if any. */
-  current: ScenarioName | null = null;
-  readonly #dependencies: ScenarioDependencies;
+/** A supervised cluster as the target of scenarios. Its sessions open one at a time, in the order of the calls. */
+export class ClusterTarget implements Target {
+  /** The scenario whose session is open, if any. */
+  get scenario(): string | null {
+    return this.#current?.session.hasBegun === true ? this.#current.scenario : null;
+  }
+
+  readonly #dependencies: SessionDependencies;
+  readonly #nodes: readonly SupervisedNode[];
   readonly #mutex = new KeyedMutex();
-  #unfinishedCount = 0;
+  #current: { readonly scenario: string | null; readonly session: ClusterSession } | null = null;
+  #unclosedCount = 0;
   #cancellation = new AbortController();
 
-  constructor(dependencies: ScenarioDependencies) {
+  constructor(dependencies: SessionDependencies, nodes: readonly SupervisedNode[]) {
     this.#dependencies = dependencies;
+    this.#nodes = nodes;
   }
 
-  async run(name: ScenarioName, aim: ScenarioAim): Promise<ScenarioResult> {
-    const run = new ScenarioRun(this.#dependencies, aim, this.#cancellation.signal);
-    this.#unfinishedCount += 1;
-    try {
-      await this.#mutex.run("scenario", () => this.#play(name, run));
-      return { name, metTraffic: run.steps.length > 0, steps: run.steps };
-    } finally {
-      this.#unfinishedCount -= 1;
-      if (this.#unfinishedCount === 0) this.#dependencies.gate.open();
-    }
+  capabilities(): Promise<readonly Capability[]> {
+    const emulatesPageCache = this.#nodes.every(
+      ({ config }) => config["holdfast.disk.page.cache"] !== "os",
+    );
+    return Promise.resolve(
+      CAPABILITIES.filter(
+        (each) => each !== "application" && (each !== "power" || emulatesPageCache),
+      ),
+    );
   }
 
-  /** Ends all waits for a request, and resolves when the scenario in progress has restored the cluster. */
+  async open({ scenario, apis }: Parameters<Target["open"]>[0]): Promise<TargetSession> {
+    const { gate } = this.#dependencies;
+    const cancelled = this.#cancellation.signal;
+    this.#unclosedCount += 1;
+    const session = await new Promise<ClusterSession>((onOpen) => {
+      void this.#mutex.run("session", async () => {
+        await new Promise<void>((onClosed) => {
+          this.#current = {
+            scenario,
+            session: new ClusterSession(this.#dependencies, cancelled, onClosed),
+          };
+          gate.hold(apis);
+          onOpen(this.#current.session);
+        });
+        this.#current = null;
+        this.#unclosedCount -= 1;
+        if (this.#unclosedCount === 0) gate.open();
+      });
+    });
+    // Calls run in order, so a node that has responded holds the requests.
+    await Promise.all(this.#nodes.map((node) => node.call("ping", null)));
+    return session;
+  }
+
   cancel(): Promise<void> {
     this.#cancellation.abort();
     this.#cancellation = new AbortController();
     return this.#mutex.settled();
-  }
-
-  async #play(name: ScenarioName, run: ScenarioRun): Promise<void> {
-    const { apis, isRequestOnly = false, play } = SCENARIOS[name];
-    const target = await run.next(apis);
-    if (target === null) return;
-    this.current = name;
-    try {
-      await play(run, target);
-    } finally {
-      this.current = null;
-      await run.removeFaults();
-      if (!isRequestOnly) await run.restoreCluster();
-    }
   }
 }

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from "fastify";
 import { SystemClock } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { parse } from "../../cluster/api/schemas.ts";
+import { parse } from "../../client/validate.ts";
 import type { ControlOptions } from "../../cluster/api/types.ts";
 import { type HttpServer, inputOf, startHttpServer } from "../../cluster/control/http.ts";
 import { startControlServer } from "../../cluster/control/server.ts";

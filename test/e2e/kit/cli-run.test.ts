@@ -84,8 +84,8 @@ describe("holdfast run", () => {
     expect(stdout).toContain("finished after SIGINT");
   });
 
-  test("app-kill restarts the command, and a killed holdfast leaves no process", async () => {
-    const { cli } = start(`--faults app-kill --duration unlimited -- ${PRODUCER} --child`);
+  test("application-crash restarts the command, and a killed holdfast leaves no process", async () => {
+    const { cli } = start(`--faults application-crash --duration unlimited -- ${PRODUCER} --child`);
     await cli.waitFor(/connected\nconnected/);
     cli.child.kill("SIGKILL");
     expect(await cli.exited).toMatchObject({ code: "SIGKILL", stdout: "connected\nconnected" });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import type { FaultKind } from "../../../src/scenarios/faults.ts";
 import { Script } from "./support/script.ts";
 
 /** Returns a script with ten records, whose keys are their offsets, and a member of "billing". */
@@ -224,7 +225,7 @@ describe("a commit that may have been lost", () => {
     expect(await script.findings(options)).toEqual(BOTH);
   });
 
-  test.each([
+  test.each<[string, number | null, FaultKind, number[]]>([
     ["a power loss with fsync", 1, "power-off", [1, 2, 3]],
     ["a power loss of two of three replicas", null, "power-off", [1, 2]],
     ["a kill of all nodes", null, "kill", [1, 2, 3]],

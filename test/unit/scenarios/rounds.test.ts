@@ -1,64 +1,59 @@
 import { describe, expect, test } from "vitest";
-import { parseDuration, parseFaults } from "../../../src/cli/run/command.ts";
-import { planOf } from "../../../src/scenarios/rounds.ts";
+import { SCENARIOS } from "../../../src/scenarios/built-in.ts";
+import { roundsOf, selectScenarios } from "../../../src/scenarios/rounds.ts";
 
-function burstsOf(faults: string, seed: number, count: number) {
-  const plan = planOf(parseFaults(faults), seed);
-  return Array.from({ length: count }, () => plan.next()).flatMap((step) =>
+const scenarios = new Map(Object.entries(SCENARIOS));
+
+function stepsOf(faults: string, seed: number, count: number) {
+  const rounds = roundsOf(selectScenarios(faults.split(","), scenarios), scenarios, seed);
+  return Array.from({ length: count }, () => rounds.next()).flatMap((step) =>
     step.done === true ? [] : step.value,
   );
 }
 
-const namesIn = (bursts: ReturnType<typeof burstsOf>) =>
-  bursts.map(({ scenarios }) => scenarios.map(({ name }) => name));
+const namesIn = (steps: ReturnType<typeof stepsOf>) => steps.map(({ scenario }) => scenario);
 
-describe("the fault plan", () => {
-  test("is the same for the same seed, and differs for another", () => {
-    expect(burstsOf("all", 7, 50)).toEqual(burstsOf("all", 7, 50));
-    expect(namesIn(burstsOf("all", 7, 50))).not.toEqual(namesIn(burstsOf("all", 8, 50)));
+describe("the rounds of scenarios", () => {
+  test("are the same for the same seed, and differ for another", () => {
+    expect(stepsOf("all", 7, 50)).toEqual(stepsOf("all", 7, 50));
+    expect(namesIn(stepsOf("all", 7, 50))).not.toEqual(namesIn(stepsOf("all", 8, 50)));
   });
 
-  test.for([1, 2, 3])("begins with three scenarios without a gap for seed %i", (seed) => {
-    expect(namesIn(burstsOf("default", seed, 2))).toEqual([
-      ["lost-ack", "retriable-errors", "unreplicated-tail"],
-      ["power-loss-all"],
+  test.for([1, 2, 3])("begin with three scenarios without a gap for seed %i", (seed) => {
+    expect(
+      stepsOf("default", seed, 4).map(({ scenario, pauseMs }) => [scenario, pauseMs !== undefined]),
+    ).toEqual([
+      ["lost-ack", false],
+      ["retriable-errors", false],
+      ["unreplicated-tail", true],
+      ["power-loss-all", true],
     ]);
   });
 
-  test("has every scenario once in each round", () => {
-    const names = namesIn(burstsOf("kill,partition,lost-ack", 1, 12)).flat();
+  test("have every scenario once in each round", () => {
     const first = ["unreplicated-tail", "leader-crash", "zombie-leader", "lost-ack"];
+    const names = namesIn(stepsOf(first.join(), 1, 12));
     expect(names.slice(0, 4)).toEqual(first);
     for (const start of [4, 8])
       expect(new Set(names.slice(start, start + 4))).toEqual(new Set(first));
   });
 
-  test("is empty for none", () => {
-    expect(burstsOf("none", 1, 1)).toEqual([]);
+  test("are empty for none", () => {
+    expect(stepsOf("none", 1, 1)).toEqual([]);
   });
 });
 
-describe("the options of holdfast run", () => {
-  test("--faults expands short names and drops repetitions", () => {
-    expect(parseFaults("app-kill, power-off,power-loss-all")).toEqual([
-      "application-crash",
-      "power-loss-all",
-      "isr-shrink-power-loss",
-    ]);
-    expect(() => parseFaults("kill,constructor")).toThrow('Unknown fault "constructor"');
-  });
-
-  test.for<[string, number]>([
-    ["25", 25_000],
-    ["1.5s", 1_500],
-    ["200ms", 200],
-    ["5m", 300_000],
-    ["unlimited", Infinity],
-  ])("--duration %s is %d ms", ([text, durationMs]) => {
-    expect(parseDuration(text)).toBe(durationMs);
-  });
-
-  test.for(["0", "-1s", "soon", ""])("--duration rejects %j", (text) => {
-    expect(() => parseDuration(text)).toThrow("Expected a time");
-  });
+test("selectScenarios expands sets, drops repetitions and rejects an unknown name", () => {
+  const selected = selectScenarios(["leader-crash", "default"], scenarios);
+  expect(selected).toEqual([
+    "leader-crash",
+    "lost-ack",
+    "retriable-errors",
+    "unreplicated-tail",
+    "power-loss-all",
+    "coordinator-failover",
+  ]);
+  expect(() => selectScenarios(["constructor"], scenarios)).toThrow(
+    'Unknown scenario "constructor"',
+  );
 });

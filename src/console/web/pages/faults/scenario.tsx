@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import { SCENARIO_NAMES, type ScenarioResult } from "../../../../scenarios/types.ts";
+import { SCENARIO_NAMES, SCENARIOS } from "../../../../scenarios/built-in.ts";
+import type { ScenarioResult } from "../../../../scenarios/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input, Select } from "../../components/field.tsx";
@@ -9,7 +10,7 @@ import { useAction } from "../../data/use-action.ts";
 import { choiceOf, optionalTextOf } from "../../text/form.ts";
 
 /** Only the process that runs the application can crash it. */
-const NAMES = SCENARIO_NAMES.filter((name) => name !== "application-crash");
+const NAMES = SCENARIO_NAMES.filter((name) => !SCENARIOS[name].needs.includes("application"));
 
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
 export function ScenarioCard() {
@@ -17,7 +18,7 @@ export function ScenarioCard() {
   const [result, setResult] = useState<ScenarioResult | null>(null);
   const run = async (form: FormData): Promise<void> => {
     setResult(null);
-    const name = choiceOf(form, "name", NAMES) ?? SCENARIO_NAMES[0];
+    const name = choiceOf(form, "name", NAMES) ?? "lost-ack";
     const aim = { topic: optionalTextOf(form, "topic"), group: optionalTextOf(form, "group") };
     setResult(await control("scenario", { name, ...aim }));
   };

@@ -1,0 +1,35 @@
+import type { Capability } from "../../scenarios/faults.ts";
+import type { Target, TargetSession } from "../../scenarios/target.ts";
+import type { TargetCall } from "../api/operations.ts";
+
+/** Sends a call to the supervisor, which responds with the result of the method that was named. */
+type Send = (call: TargetCall) => Promise<unknown>;
+
+/** Returns a proxy for the supervisor's `Target`. */
+export function remoteTarget(send: Send): Target {
+  return {
+    capabilities: () => send({ method: "capabilities" }) as Promise<readonly Capability[]>,
+    cancel: () => send({ method: "cancel" }) as Promise<void>,
+    open: async (options) => remoteSession(send, Number(await send({ method: "open", options }))),
+  };
+}
+
+function remoteSession(send: Send, sessionId: number): TargetSession {
+  const method = <Name extends keyof TargetSession>(name: Name) =>
+    ((...args: readonly unknown[]) =>
+      send({ method: "session", sessionId, name, args })) as TargetSession[Name];
+  return {
+    next: method("next"),
+    release: method("release"),
+    failRequest: method("failRequest"),
+    releaseAll: method("releaseAll"),
+    inject: method("inject"),
+    waitForDiskFault: method("waitForDiskFault"),
+    waitForFailover: method("waitForFailover"),
+    waitUntilHealthy: method("waitUntilHealthy"),
+    nodeIds: method("nodeIds"),
+    isCancelled: method("isCancelled"),
+    recordApplicationCrash: method("recordApplicationCrash"),
+    close: method("close"),
+  };
+}

@@ -1,0 +1,187 @@
+import * as z from "zod";
+import { input, oneOf, variants } from "../base/schema-builders.ts";
+import { ClusterError } from "../client/errors.ts";
+import { parse } from "../client/validate.ts";
+import {
+  ACTIONS,
+  CLUSTER_FAULT_KINDS,
+  diskRule,
+  ERROR_ACTIONS,
+  injectedError,
+  PLAIN_ACTIONS,
+  selector,
+  skewMs,
+  TIMED_ACTIONS,
+} from "./fault-schemas.ts";
+import { isRequestFault, nodesOf } from "./fault-steps.ts";
+import { CAPABILITIES } from "./faults.ts";
+import {
+  type FaultStep,
+  type Plan,
+  PLAN_VERSION,
+  type PlanStep,
+  type ScenarioStep,
+} from "./plan.ts";
+import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
+import type { Scenario } from "./types.ts";
+
+const count = z.int32().min(0);
+const name = z.string().min(1);
+// The keys of an object literal are the ones that its type lists.
+const api = oneOf("API", Object.keys(TRIGGER_APIS) as readonly TriggerApi[]);
+const SELECTORS =
+  'a node id, "controller", "leader:TOPIC/PARTITION", "coordinator:GROUP" or "transaction-coordinator:ID"';
+const node = z.union([z.literal("receiver"), selector], `must be "receiver", ${SELECTORS}`);
+const nodes = z
+  .array(
+    z.union(
+      [z.enum(["receiver", "followers"]), selector],
+      `must be "receiver", "followers", "all", ${SELECTORS}`,
+    ),
+  )
+  .min(1);
+
+const fault = variants(
+  "kind",
+  [...new Set([...CLUSTER_FAULT_KINDS, ...ACTIONS]), "application-crash"],
+  [
+    input({
+      kind: z.enum(["kill", "power-off", "pause", "resume", "stop", "restart", "wipe-disk"]),
+      nodes,
+    }),
+    input({ kind: z.literal("start"), nodes, wait: z.boolean().optional() }),
+    input({ kind: z.literal("skew-clock"), nodes, ms: skewMs }),
+    input({ kind: z.literal("isolate"), node }),
+    input({
+      kind: z.literal("partition-network"),
+      groups: z.array(nodes).min(2),
+      oneWay: z.boolean().optional(),
+    }),
+    input({ kind: z.literal("degrade"), from: node, to: node, latencyMs: count }),
+    input({ kind: z.enum(["heal", "application-crash"]) }),
+    input({ kind: z.literal("disk-fault"), node, ...diskRule }),
+    input({ kind: z.literal("move-leader"), topic: name, partition: count }),
+    input({
+      kind: z.literal("move-coordinator"),
+      group: name.optional(),
+      transactionalId: name.optional(),
+    }),
+    input({ kind: z.literal("rebalance"), group: name }),
+    input({ kind: z.enum(ERROR_ACTIONS), error: injectedError }),
+    input({ kind: z.enum(PLAIN_ACTIONS).exclude(["kill", "power-off"]) }),
+    input({ kind: z.enum(TIMED_ACTIONS), delayMs: count }),
+  ],
+);
+
+const aim = { topic: name.optional(), group: name.optional(), timeoutMs: count.optional() };
+
+const scenarioStep: z.ZodType<ScenarioStep> = input({
+  scenario: name,
+  ...aim,
+  seed: z.int().optional(),
+  pauseMs: count.optional(),
+});
+
+const faultStep: z.ZodType<FaultStep> = input({
+  trigger: input({
+    api,
+    ...aim,
+    occurrence: z.int32().min(1).optional(),
+    at: oneOf("moment", ["before", "after"]).optional(),
+  }).optional(),
+  fault,
+  until: z
+    .union([z.literal("failover"), input({ ms: count })], 'must be "failover" or { "ms": N }')
+    .optional(),
+  keep: z.boolean().optional(),
+  pauseMs: count.optional(),
+});
+
+/**
+ * Validates a plan. Throws ClusterError with the code INVALID_ARGUMENT, and a message that starts with
+ * `subject`, such as the name of the file.
+ */
+export function parsePlan(subject: string, value: unknown): Plan {
+  const { version } = parse(subject, z.looseObject({ version: z.int().min(1) }), value);
+  if (version > PLAN_VERSION) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `${subject}: the plan has version ${version}, but this Holdfast reads only version ${PLAN_VERSION}. Upgrade Holdfast.`,
+    );
+  }
+  const plan = parse(
+    subject,
+    input({ version: z.int(), steps: z.array(z.looseObject({})) }),
+    value,
+  );
+  const subjectOf = (index: number): string => `${subject}: step ${index + 1}`;
+  const steps = plan.steps.map((step, index): PlanStep =>
+    "scenario" in step
+      ? parse(subjectOf(index), scenarioStep, step)
+      : parse(subjectOf(index), faultStep, step),
+  );
+  let hasRequest = false;
+  for (const [index, step] of steps.entries()) {
+    if ("scenario" in step) continue;
+    hasRequest ||= step.trigger !== undefined;
+    const problem = triggerProblemOf(step, hasRequest) ?? keepProblemOf(step, steps[index + 1]);
+    if (problem !== null)
+      throw new ClusterError("INVALID_ARGUMENT", `${subjectOf(index)}: ${problem}`);
+    hasRequest &&= step.keep === true;
+  }
+  return { version: PLAN_VERSION, steps };
+}
+
+/** `hasRequest` tells whether this step, or one whose fault is kept for it, has a trigger. */
+function triggerProblemOf(
+  { trigger, fault: planned, until }: FaultStep,
+  hasRequest: boolean,
+): string | null {
+  if (isRequestFault(planned)) {
+    if (trigger === undefined) return `${planned.kind} acts on a request. Add a trigger.`;
+    if (trigger.at !== undefined)
+      return `${planned.kind} decides itself whether the request takes effect. Remove "at".`;
+  }
+  if (trigger !== undefined) {
+    const server = TRIGGER_APIS[trigger.api];
+    if (trigger.topic !== undefined && server !== "leader")
+      return `${trigger.api} requests cannot be selected by topic. Remove "topic".`;
+    if (trigger.group !== undefined && server !== "group")
+      return `${trigger.api} requests cannot be selected by group. Remove "group".`;
+  }
+  const relative = [...nodesOf(planned), until].find(
+    (each) => each === "receiver" || each === "followers" || each === "failover",
+  );
+  return relative === undefined || hasRequest
+    ? null
+    : `"${relative}" refers to a request. Add a trigger.`;
+}
+
+function keepProblemOf({ keep, pauseMs }: FaultStep, next: PlanStep | undefined): string | null {
+  if (keep !== true) return null;
+  if (next === undefined || "scenario" in next)
+    return 'no fault step follows for which to keep the fault. Remove "keep".';
+  return pauseMs === undefined
+    ? null
+    : 'a kept fault is in force during the pause. Use "until" instead of "pauseMs".';
+}
+
+const scenarios = z.record(
+  name,
+  input({
+    apis: z.array(api).min(1),
+    needs: z.array(oneOf("capability", CAPABILITIES)),
+    isBrief: z.boolean().optional(),
+    isDefault: z.boolean().optional(),
+    play: z.custom<Scenario["play"]>((value) => typeof value === "function", "must be a function"),
+  }),
+  "must be an object with a scenario for each name",
+);
+
+/** Validates a user's scenarios by name. Throws like `parsePlan`. */
+export function parseScenarios(
+  subject: string,
+  value: unknown,
+): Readonly<Record<string, Scenario>> {
+  return parse(subject, scenarios, value);
+}

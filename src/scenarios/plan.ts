@@ -1,0 +1,72 @@
+import type { RequestAction } from "../intercept/faults/action-types.ts";
+import type { ClusterFault, NodeSelector } from "./faults.ts";
+import type { TriggerApi } from "./target.ts";
+import type { ScenarioAim } from "./types.ts";
+
+/** The version of the plan format that this build writes and reads. */
+export const PLAN_VERSION = 1;
+
+/** The faults of a run, as JSON. docs/guide/plans.md describes the format. */
+export interface Plan {
+  readonly version: typeof PLAN_VERSION;
+  /** They run one after another. */
+  readonly steps: readonly PlanStep[];
+}
+
+/** A step of a {@link Plan}: a named scenario, or one fault. */
+export type PlanStep = ScenarioStep | FaultStep;
+
+/** A step that plays a built-in scenario, or one of the user's. It waits 6 seconds for a request by default. */
+export interface ScenarioStep extends ScenarioAim {
+  readonly scenario: string;
+  /** The time without faults after the step. Without a pause, no request slips through before the next step. */
+  readonly pauseMs?: number | undefined;
+}
+
+/** A step that injects one fault. */
+export interface FaultStep {
+  /** The request at which the fault is aimed. Without one, the fault strikes at once. */
+  readonly trigger?: Trigger | undefined;
+  readonly fault: PlannedFault;
+  /** How long the step lasts once the fault is in force. Default: it ends at once. */
+  readonly until?: Until | undefined;
+  /** Whether the fault stays in force for the next step. Otherwise the cluster is restored. Default: false. */
+  readonly keep?: boolean | undefined;
+  /** The time without faults after the step. */
+  readonly pauseMs?: number | undefined;
+}
+
+/** Selects one request of the application. */
+export interface Trigger {
+  readonly api: TriggerApi;
+  /** For a request to a leader. Default: any topic. */
+  readonly topic?: string | undefined;
+  /** For a request to a group coordinator. Default: any group. */
+  readonly group?: string | undefined;
+  /** Which of the matching requests, counted from the start of the step. Default: 1, the first. */
+  readonly occurrence?: number | undefined;
+  /**
+   * Whether the fault strikes before the request takes effect (the default), or after that and before
+   * its response. A request action, such as `drop-response`, decides this itself.
+   */
+  readonly at?: "before" | "after" | undefined;
+  /** How long to wait for each matching request, in milliseconds. Default: 60,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** `"failover"` waits until the partition of the last trigger has another leader, or clearly gets none. */
+export type Until = "failover" | { readonly ms: number };
+
+/** A node selector, or the `"receiver"` of the last trigger's request, or the `"followers"` of its partition. */
+export type PlannedNode = NodeSelector | "receiver" | "followers";
+
+/** A fault in a plan: on the cluster, on the triggering request, or on the application. */
+export type PlannedFault =
+  | ClusterFault<PlannedNode>
+  | RequestFault
+  | { readonly kind: "application-crash" };
+
+/** A request action with its name as `kind`. To end the node that has served a request, use `at: "after"`. */
+export type RequestFault<Action extends RequestAction = RequestAction> = Action extends unknown
+  ? { readonly kind: Exclude<Action["action"], ClusterFault["kind"]> } & Omit<Action, "action">
+  : never;

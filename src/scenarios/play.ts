@@ -1,0 +1,72 @@
+import { delay, SystemClock } from "../base/clock.ts";
+import { randomBelow, SeededRandom } from "../base/random.ts";
+import { DEFAULT_TIMEOUT_MS } from "../client/wait.ts";
+import type { HeldRequest, TargetSession } from "./target.ts";
+import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
+
+const clock = new SystemClock();
+
+/** What a scenario acts on and reports to. */
+export interface Stage {
+  readonly session: TargetSession;
+  /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
+  readonly crashApplication: (() => void | Promise<void>) | null;
+  readonly log: (sentence: string) => void;
+}
+
+/** Waits for a request that triggers the scenario, and plays it. Resolves with whether it has logged a step. */
+export async function playScenario(
+  scenario: Scenario,
+  aim: ScenarioAim,
+  stage: Stage,
+): Promise<boolean> {
+  let hasLogged = false;
+  const log = (sentence: string): void => {
+    hasLogged = true;
+    stage.log(sentence);
+  };
+  const run = scenarioRunOf({ ...stage, log }, aim);
+  const request = await run.next(scenario.apis, aim.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  if (request !== null) await scenario.play(run, request);
+  return hasLogged;
+}
+
+/** Builds the steps of a scenario from the operations of a session. */
+export function scenarioRunOf(
+  { session, crashApplication, log }: Stage,
+  { topic, group, seed = 1 }: ScenarioAim,
+): ScenarioRun {
+  const random = new SeededRandom(seed);
+  return {
+    log,
+    choose: (bound) => randomBelow(random, bound),
+    isCancelled: () => session.isCancelled(),
+    nodeIds: () => session.nodeIds(),
+    next: (apis, timeoutMs) => session.next({ apis, topic, group, timeoutMs }),
+    release: (request) => session.release(request),
+    failRequest: (request, action) => session.failRequest(request, action),
+    inject: (fault) => session.inject(fault),
+    waitUntilHealthy: () => session.waitUntilHealthy(),
+    allowTrafficUntilServed: (request) => session.releaseAll(request),
+    async allowTraffic(durationMs = 0) {
+      await session.releaseAll(null);
+      await delay(clock, durationMs);
+    },
+    async allowTrafficUntilDiskFails() {
+      await session.releaseAll(null);
+      await session.waitForDiskFault();
+    },
+    async crashApplication() {
+      await session.recordApplicationCrash();
+      if (crashApplication === null) return;
+      await crashApplication();
+      log("The application crashed.");
+    },
+    async waitForFailover(request: HeldRequest) {
+      if (request.replicas.length === 1) return;
+      const successor = await session.waitForFailover(request);
+      const subject = successor === null ? "No other node" : `Node ${successor}`;
+      log(`${subject} became the leader of ${request.topic}-${request.partition}.`);
+    },
+  };
+}

@@ -1,0 +1,100 @@
+import type { RequestAction } from "../intercept/faults/action-types.ts";
+import type { Capability, ClusterFault } from "./faults.ts";
+
+/**
+ * The APIs whose requests can trigger a fault, each with the broker that serves it: the partition's
+ * leader, the group coordinator or the transaction coordinator.
+ */
+export const TRIGGER_APIS = {
+  Produce: "leader",
+  Fetch: "leader",
+  ListOffsets: "leader",
+  OffsetCommit: "group",
+  OffsetFetch: "group",
+  JoinGroup: "group",
+  SyncGroup: "group",
+  Heartbeat: "group",
+  LeaveGroup: "group",
+  ConsumerGroupHeartbeat: "group",
+  TxnOffsetCommit: "group",
+  AddPartitionsToTxn: "transaction",
+  AddOffsetsToTxn: "transaction",
+  EndTxn: "transaction",
+} as const;
+
+/** The name, in the Kafka protocol guide, of an API whose requests can trigger a fault. */
+export type TriggerApi = keyof typeof TRIGGER_APIS;
+
+/** A request of the application that waits at the broker which is to serve it, before it has any effect. */
+export interface HeldRequest {
+  /** Identifies the request within its session. */
+  readonly id: number;
+  readonly api: TriggerApi;
+  readonly groups: readonly string[];
+  readonly transactionalIds: readonly string[];
+  /** Whether it is a Produce request with acks=all, which cannot succeed while replication is stalled. */
+  readonly isAcksAll: boolean;
+  /** The partition on which it acts. For a request to a coordinator, this is one of the internal topic. */
+  readonly topic: string;
+  readonly partition: number;
+  /** The node that holds the request, which is the partition's leader. */
+  readonly leader: number;
+  readonly replicas: readonly number[];
+}
+
+/** The requests for which a scenario waits. */
+export interface RequestQuery {
+  readonly apis: readonly TriggerApi[];
+  /** Selects among the requests to leaders. */
+  readonly topic?: string | undefined;
+  /** Selects among the requests to coordinators. */
+  readonly group?: string | undefined;
+  readonly timeoutMs: number;
+}
+
+/** A cluster at which scenarios aim their faults. Its methods reject with ClusterError. */
+export interface Target {
+  capabilities(): Promise<readonly Capability[]>;
+  /**
+   * Opens a session once all earlier ones have closed, and resolves when requests of `apis` are held. A
+   * session takes over the requests that its predecessor still holds, so a short-lived application
+   * cannot finish between the two. The audit attributes the session's faults to `scenario`.
+   */
+  open(options: {
+    readonly scenario: string | null;
+    readonly apis: readonly TriggerApi[];
+  }): Promise<TargetSession>;
+  /** Ends the waits for a request in all sessions so far, and resolves when they have closed. */
+  cancel(): Promise<void>;
+}
+
+/**
+ * The exclusive use of a target. All arguments and results are JSON, so that a scenario can run in
+ * another process than its target.
+ */
+export interface TargetSession {
+  /**
+   * Waits for a request that has reached the right leader or coordinator. That request and all later ones
+   * of these APIs stay held. Resolves with null if none arrives in time, or the session is cancelled.
+   */
+  next(query: RequestQuery): Promise<HeldRequest | null>;
+  /** Lets one request proceed, while later ones stay held. */
+  release(request: HeldRequest): Promise<void>;
+  /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
+  failRequest(request: HeldRequest, action: RequestAction): Promise<void>;
+  /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
+  releaseAll(request: HeldRequest | null): Promise<void>;
+  /** Resolves when the fault is in force. It lasts until the session closes. */
+  inject(fault: ClusterFault): Promise<void>;
+  /** Resolves when the last disk fault has struck, or when it is clear that no call will meet it. */
+  waitForDiskFault(): Promise<void>;
+  /** Resolves with the next leader of the request's partition, or with null once it is clear that it will get none. */
+  waitForFailover(request: HeldRequest): Promise<number | null>;
+  waitUntilHealthy(): Promise<void>;
+  nodeIds(): Promise<readonly number[]>;
+  isCancelled(): Promise<boolean>;
+  /** Adds a crash of the application, which the caller is about to cause, to the audit's timeline. */
+  recordApplicationCrash(): Promise<void>;
+  /** Ends the session's faults, waits until the cluster has recovered from them, and lets the next session open. */
+  close(): Promise<void>;
+}

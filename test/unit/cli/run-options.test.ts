@@ -1,0 +1,18 @@
+import { describe, expect, test } from "vitest";
+import { parseDuration } from "../../../src/cli/run/command.ts";
+
+describe("the options of holdfast run", () => {
+  test.for<[string, number]>([
+    ["25", 25_000],
+    ["1.5s", 1_500],
+    ["200ms", 200],
+    ["5m", 300_000],
+    ["unlimited", Infinity],
+  ])("--duration %s is %d ms", ([text, durationMs]) => {
+    expect(parseDuration(text)).toBe(durationMs);
+  });
+
+  test.for(["0", "-1s", "soon", ""])("--duration rejects %j", (text) => {
+    expect(() => parseDuration(text)).toThrow("Expected a time");
+  });
+});
