@@ -21,7 +21,9 @@ class Driver:
                 raise KafkaException(errors[0])
 
     def open(self, config):
-        config = {**json.loads(config), "reconnect.backoff.max.ms": 200}
+        # Keep the default reconnect.backoff.max.ms. With 200, a consumer that is validating its position when the
+        # leader is killed can retry that broker for over a minute without requesting metadata (docs/guide/faults.md).
+        config = json.loads(config)
         self.values = []
         self.producer = Producer({**config, "enable.idempotence": True})
         self.consumer = Consumer({**config, "group.id": NAME, "auto.offset.reset": "earliest"})
