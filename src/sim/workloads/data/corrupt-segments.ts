@@ -70,6 +70,12 @@ function corruptSegments(
     durable
       .openNow(path)
       .writeNow([corrupt(Buffer.from(bytes), (bound) => schedule.below(bound))], 0);
-    if (schedule.below(2) === 0) void durable.remove(path.replace(/log$/, "timeindex"));
+    if (schedule.below(2) === 0) removeTimeIndex(node, path);
   }
+}
+
+/** Removes a segment's time index, unless an earlier fault did and the broker has not rebuilt it. */
+function removeTimeIndex({ disk: { durable } }: ClusterNode, segmentPath: string): void {
+  const path = segmentPath.replace(/log$/, "timeindex");
+  if (durable.contentOf(path) !== null) void durable.remove(path);
 }
