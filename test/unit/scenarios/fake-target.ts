@@ -1,0 +1,64 @@
+import { KeyedMutex } from "../../../src/base/keyed-mutex.ts";
+import { CAPABILITIES, type Capability } from "../../../src/scenarios/faults.ts";
+import type {
+  HeldRequest,
+  Target,
+  TargetSession,
+  TriggerApi,
+} from "../../../src/scenarios/target.ts";
+
+/** A target that logs its calls. Its application sends the scripted requests, each to node 2 for orders-0. */
+export class FakeTarget implements Target {
+  readonly calls: string[] = [];
+  available: readonly Capability[] = CAPABILITIES;
+  readonly #requests: HeldRequest[];
+  readonly #mutex = new KeyedMutex();
+  #isCancelled = false;
+
+  constructor(apis: readonly TriggerApi[]) {
+    const location = { topic: "orders", partition: 0, leader: 2, replicas: [1, 2, 3] };
+    const names = { groups: ["billing"], transactionalIds: [] };
+    this.#requests = apis.map((api, id) => ({ id, api, isAcksAll: true, ...names, ...location }));
+  }
+
+  capabilities(): Promise<readonly Capability[]> {
+    return Promise.resolve(this.available);
+  }
+
+  open({ scenario }: Parameters<Target["open"]>[0]): Promise<TargetSession> {
+    return new Promise((onOpen) => {
+      void this.#mutex.run("session", async () => {
+        this.calls.push(`open ${scenario}`);
+        await new Promise<void>((onClosed) => onOpen(this.#session(onClosed)));
+      });
+    });
+  }
+
+  cancel(): Promise<void> {
+    this.#isCancelled = true;
+    return this.#mutex.settled();
+  }
+
+  #session(onClosed: () => void): TargetSession {
+    const log = (call: string): Promise<void> => Promise.resolve(void this.calls.push(call));
+    return {
+      next: ({ apis }) => {
+        const index = this.#isCancelled
+          ? -1
+          : this.#requests.findIndex(({ api }) => apis.includes(api));
+        return Promise.resolve(index === -1 ? null : this.#requests.splice(index, 1)[0]!);
+      },
+      release: ({ id }) => log(`release ${id}`),
+      failRequest: ({ id }, { action }) => log(`${action} ${id}`),
+      releaseAll: () => log("release all"),
+      inject: (fault) => log(JSON.stringify(fault)),
+      waitForDiskFault: () => log("wait for the disk"),
+      waitForFailover: () => log("wait for a failover").then(() => 3),
+      waitUntilHealthy: () => log("wait until healthy"),
+      nodeIds: () => Promise.resolve([1, 2, 3]),
+      isCancelled: () => Promise.resolve(this.#isCancelled),
+      recordApplicationCrash: () => log("record the crash"),
+      close: () => log("close").then(onClosed),
+    };
+  }
+}

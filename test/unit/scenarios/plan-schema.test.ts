@@ -1,0 +1,60 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { SCENARIO_NAMES } from "../../../src/scenarios/built-in.ts";
+import { CLUSTER_FAULTS } from "../../../src/scenarios/faults.ts";
+import { parsePlan, parseScenarios } from "../../../src/scenarios/plan-schema.ts";
+
+const guide = readFileSync("docs/guide/plans.md", "utf8");
+const write = { api: "Produce" };
+const heal = { kind: "heal" };
+
+describe("parsePlan", () => {
+  test("accepts the guide's example", () => {
+    const example: unknown = JSON.parse(/```json\n(.*?)```/s.exec(guide)![1]!);
+    expect(parsePlan("plan.json", example)).toEqual(example);
+  });
+
+  test.for<[string, readonly object[]]>([
+    [
+      'step 1: fault.kind: unknown kind "app-kill"; the choices are kill,',
+      [{ fault: { kind: "app-kill" } }],
+    ],
+    ['step 2: unknown option "pause"', [{ fault: heal }, { scenario: "lost-ack", pause: 1 }]],
+    ['trigger.api: unknown API "Metadata"', [{ trigger: { api: "Metadata" }, fault: heal }]],
+    ["drop-response acts on a request. Add a trigger.", [{ fault: { kind: "drop-response" } }]],
+    ['Remove "at"', [{ trigger: { ...write, at: "after" }, fault: { kind: "blackhole" } }]],
+    ['Remove "group"', [{ trigger: { ...write, group: "g" }, fault: heal }]],
+    ['"failover" refers to a request', [{ fault: heal, until: "failover" }]],
+    [
+      'must be "receiver", a node id',
+      [{ trigger: write, fault: { kind: "isolate", node: "followers" } }],
+    ],
+    [
+      'step 2: "receiver" refers to a request',
+      [{ trigger: write, fault: heal }, { fault: { kind: "kill", nodes: ["receiver"] } }],
+    ],
+    ['Remove "keep"', [{ fault: heal, keep: true }, { scenario: "lost-ack" }]],
+    ['Use "until"', [{ fault: heal, keep: true, pauseMs: 1 }, { fault: heal }]],
+  ])("reports: %s", ([message, steps]) => {
+    expect(() => parsePlan("plan.json", { version: 1, steps })).toThrow(message);
+  });
+
+  test("rejects a newer version before it looks at the steps", () => {
+    expect(() => parsePlan("plan.json", { version: 2, phases: [] })).toThrow(
+      "plan.json: the plan has version 2, but this Holdfast reads only version 1. Upgrade Holdfast.",
+    );
+  });
+});
+
+test("parseScenarios names the scenario and the property at fault", () => {
+  expect(() => parseScenarios("own.mjs", { mine: { apis: ["Produce"], needs: [] } })).toThrow(
+    "own.mjs: mine.play: must be a function",
+  );
+});
+
+test("the guides list every fault and every scenario", () => {
+  const missingIn = (page: string, names: readonly string[]) =>
+    names.filter((name) => !page.includes(`\`${name}\``));
+  expect(missingIn(guide, Object.keys(CLUSTER_FAULTS))).toEqual([]);
+  expect(missingIn(readFileSync("docs/guide/run.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
+});

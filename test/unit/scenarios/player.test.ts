@@ -1,0 +1,143 @@
+import { describe, expect, test } from "vitest";
+import { SCENARIOS } from "../../../src/scenarios/built-in.ts";
+import { CLUSTER_FAULTS } from "../../../src/scenarios/faults.ts";
+import type { PlanStep } from "../../../src/scenarios/plan.ts";
+import { playScenario } from "../../../src/scenarios/play.ts";
+import { PlanPlayer } from "../../../src/scenarios/player.ts";
+import type { TriggerApi } from "../../../src/scenarios/target.ts";
+import type { Scenario, ScenarioResult } from "../../../src/scenarios/types.ts";
+import { FakeTarget } from "./fake-target.ts";
+
+function setUp(requests: readonly TriggerApi[], own: Readonly<Record<string, Scenario>> = {}) {
+  const target = new FakeTarget(requests);
+  const results: ScenarioResult[] = [];
+  const player = new PlanPlayer({
+    target,
+    scenarios: new Map(Object.entries({ ...SCENARIOS, ...own })),
+    crashApplication: () => void target.calls.push("crash"),
+    onNext: () => undefined,
+    onResult: (result) => results.push(result),
+  });
+  const play = (...steps: PlanStep[]) => player.play(steps, () => target.calls.push("armed"));
+  return { target, results, player, play };
+}
+
+describe("a fault step", () => {
+  test("strikes the receiver after the chosen occurrence has taken effect", async () => {
+    const { target, results, play } = setUp(["Produce", "Fetch", "Produce", "Produce"]);
+    await play({
+      trigger: { api: "Produce", occurrence: 2, at: "after" },
+      fault: { kind: "kill", nodes: ["receiver"] },
+      until: "failover",
+    });
+    expect(target.calls).toEqual([
+      "open null",
+      "armed",
+      "release 0",
+      "delay-response 2",
+      '{"kind":"kill","nodes":[2]}',
+      "release all",
+      "wait for a failover",
+      "close",
+    ]);
+    expect(results).toEqual([
+      {
+        name: "kill",
+        metTraffic: true,
+        steps: [
+          "Injected kill (nodes: 2) after the Produce request for orders-0 at node 2.",
+          "Node 3 became the leader of orders-0.",
+        ],
+      },
+    ]);
+  });
+
+  test("with keep shares its session and its held request with the next step", async () => {
+    const { target, play } = setUp(["Produce"]);
+    await play(
+      { trigger: { api: "Produce" }, fault: { kind: "stop", nodes: ["followers"] }, keep: true },
+      { fault: { kind: "power-off", nodes: ["receiver"] } },
+      { fault: { kind: "application-crash" } },
+    );
+    expect(target.calls.join(" | ")).toBe(
+      'open null | armed | {"kind":"stop","nodes":[1,3]} | {"kind":"power-off","nodes":[2]} | close | ' +
+        "open null | record the crash | crash | close",
+    );
+  });
+
+  test("applies a request action to the trigger's request", async () => {
+    const { target, play } = setUp(["Produce", "OffsetCommit"]);
+    await play({ trigger: { api: "OffsetCommit" }, fault: { kind: "drop-response" } });
+    expect(target.calls).toContain("drop-response 1");
+  });
+
+  test("injects nothing, also in its kept successors, if its request does not arrive", async () => {
+    const { target, results, play } = setUp(["Produce"]);
+    await play(
+      { trigger: { api: "EndTxn" }, fault: { kind: "isolate", node: "receiver" }, keep: true },
+      { fault: { kind: "kill", nodes: ["all"] } },
+    );
+    expect(target.calls).toEqual(["open null", "armed", "close"]);
+    expect(results).toEqual([{ name: "isolate+kill", metTraffic: false, steps: [] }]);
+  });
+});
+
+describe("PlanPlayer", () => {
+  test("closes every session after a scenario has failed, and keeps only the steps that began", async () => {
+    const broken: Scenario = {
+      apis: ["Produce"],
+      needs: [],
+      play: () => Promise.reject(new Error("typo")),
+    };
+    const { target, player, play } = setUp(["Produce", "Produce"], { broken });
+    await expect(play({ scenario: "broken" }, { scenario: "lost-ack" })).rejects.toThrow("typo");
+    expect(target.calls).toEqual(["open broken", "armed", "close", "open lost-ack", "close"]);
+    expect(player.played).toEqual([{ scenario: "broken" }]);
+  });
+
+  test("lets the application start if there are no steps", async () => {
+    const { target, play } = setUp([]);
+    await play();
+    expect(target.calls).toEqual(["armed"]);
+  });
+
+  test("rejects an unknown scenario, and one that needs what the target cannot do", async () => {
+    const { target, player } = setUp([]);
+    target.available = ["requests"];
+    await player.check([{ scenario: "lost-ack" }, { scenario: "application-crash" }]);
+    await expect(player.check([{ scenario: "typo" }])).rejects.toThrow('Unknown scenario "typo"');
+    await expect(player.check([{ scenario: "power-loss-all" }])).rejects.toThrow(
+      'power-loss-all needs the capability "power"',
+    );
+    await expect(player.check([{ fault: { kind: "heal" } }])).rejects.toThrow(
+      'heal needs the capability "network"',
+    );
+  });
+});
+
+test.for(Object.entries(SCENARIOS))(
+  "%s declares everything that it needs",
+  async ([name, scenario]) => {
+    const target = new FakeTarget([...scenario.apis, ...scenario.apis]);
+    const session = await target.open({ scenario: name, apis: scenario.apis });
+    const used = new Set<string>();
+    const use = (capability: string): Promise<void> => Promise.resolve(void used.add(capability));
+    const stage = { session, crashApplication: null, log: () => undefined };
+    const observed: Scenario = {
+      ...scenario,
+      play: (run, request) =>
+        scenario.play(
+          {
+            ...run,
+            allowTraffic: () => Promise.resolve(),
+            inject: ({ kind }) => use(CLUSTER_FAULTS[kind]),
+            failRequest: () => use("requests"),
+            crashApplication: () => use("application"),
+          },
+          request,
+        ),
+    };
+    expect(await playScenario(observed, {}, stage)).toBe(true);
+    expect(scenario.needs).toEqual(expect.arrayContaining([...used]));
+  },
+);
