@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
-import { type Disk, DiskError, type DiskLock } from "../../base/disk.ts";
+import { type Disk, DiskError, type DiskLock, isOutOfSpace } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { type Logger, MAX_LOGGED_PARTITIONS } from "../../base/logger.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
@@ -147,9 +147,14 @@ export class LogDirectory {
     let lock: DiskLock | null = null;
     try {
       await disk.mkdir(path);
-      // The lock is a file too, for which a full disk may have no space.
+      // The reserve belongs to the lock's owner. But the lock is a file too, for which a full disk may
+      // have no space.
+      lock = await disk.lock(path).catch(async (error: unknown) => {
+        if (!(error instanceof DiskError) || !isOutOfSpace(error)) throw error;
+        await reserve.releaseForStartup();
+        return await disk.lock(path);
+      });
       await reserve.releaseForStartup();
-      lock = await disk.lock(path);
       const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
       const meta = bytes === null ? null : decodeMetaProperties(bytes);
       if (meta === null) await ensureNoPartitions(disk, path);

@@ -174,6 +174,15 @@ describe("a log directory whose disk is full", () => {
   });
 });
 
+test("a second process leaves the reserve of a nearly full directory to its owner", async () => {
+  const { small, reservedBytes } = await start();
+  const before = reservedBytes();
+  small.foreignBytes += small.freeBytes - KIB;
+  await expect(start(small)).rejects.toThrow();
+  expect(reservedBytes()).toBe(before);
+  expect(before).toBeGreaterThan(0);
+});
+
 test("a segment whose rebuilt indexes do not fit on the disk can be read, and expires", async () => {
   const before = await start(new SmallDisk(), 0);
   await write(before.log, 15);
