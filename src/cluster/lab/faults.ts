@@ -1,18 +1,19 @@
-import { type Fault, type FaultKind, FIRST_TO_RETURN } from "../../lab/matrix/cells.ts";
+import { type CellFault, type CellFaultKind, FIRST_TO_RETURN } from "../../lab/matrix/cells.ts";
 import { type Cell, CELLS } from "../../lab/matrix/grid.ts";
 import type { Cluster } from "../client/cluster.ts";
 import type { ClusterNode } from "../client/node.ts";
 import { CONTROLLER, type LabCluster, NODE_OF, SESSION_MS, TIMEOUT_MS } from "./cluster.ts";
 
 /** The faults that run on real processes. Each resolves when it is in force. */
-export const INJECTORS: Readonly<Partial<Record<FaultKind, (kit: Cluster) => Promise<void>>>> = {
-  "kill-leader": (kit) => crash([kit.node(NODE_OF.L)], "kill"),
-  "kill-all": (kit) => crash(kit.nodes, "kill"),
-  "power-loss-leader": (kit) => crash([kit.node(NODE_OF.L)], "powerOff"),
-  "power-loss-all": (kit) => crash(kit.nodes, "powerOff"),
-  "partition-leader": (kit) => kit.isolate(NODE_OF.L),
-  "pause-leader": (kit) => kit.node(NODE_OF.L).pause(),
-};
+export const INJECTORS: Readonly<Partial<Record<CellFaultKind, (kit: Cluster) => Promise<void>>>> =
+  {
+    "leader-crash": (kit) => crash([kit.node(NODE_OF.L)], "kill"),
+    "crash-all": (kit) => crash(kit.nodes, "kill"),
+    "leader-power-loss": (kit) => crash([kit.node(NODE_OF.L)], "powerOff"),
+    "power-loss-all": (kit) => crash(kit.nodes, "powerOff"),
+    "zombie-leader": (kit) => kit.isolate(NODE_OF.L),
+    "leader-pause": (kit) => kit.node(NODE_OF.L).pause(),
+  };
 
 /**
  * The cells that run on real processes. Transactions and the least informative rows are left to the
@@ -34,10 +35,10 @@ const TAKEOVER_MS = 60_000;
 /** Keeps the fault in place until L has been fenced and the topics that should stay available have resumed. */
 export async function sustainFault(
   cluster: LabCluster,
-  { kind, variant }: Fault,
+  { kind, variant }: CellFault,
   { isDetectedAtOnce, hasResumed }: { isDetectedAtOnce: boolean; hasResumed: () => boolean },
 ): Promise<void> {
-  if (kind === "kill-all" || kind === "power-loss-all") {
+  if (kind === "crash-all" || kind === "power-loss-all") {
     const replica = FIRST_TO_RETURN[variant];
     if (replica === undefined) return;
     const first = NODE_OF[replica];

@@ -1,7 +1,12 @@
 // Runs cells of the durability matrix on real broker processes, with kafkajs as the producer.
 import { assert, must } from "../../base/assert.ts";
 import { delay } from "../../base/clock.ts";
-import { type Fault, type FaultKind, faultText, type StartIsr } from "../../lab/matrix/cells.ts";
+import {
+  type CellFault,
+  type CellFaultKind,
+  faultText,
+  type StartIsr,
+} from "../../lab/matrix/cells.ts";
 import { type AckedRecord, successorOf } from "../../lab/matrix/check-run.ts";
 import { expect } from "../../lab/matrix/expectation.ts";
 import {
@@ -22,7 +27,7 @@ interface RunPlan {
   readonly profile: Profile;
   readonly seed: number;
   readonly startIsr: StartIsr;
-  readonly fault: Fault;
+  readonly fault: CellFault;
   readonly logEvent: (text: string) => void;
 }
 
@@ -39,8 +44,8 @@ interface FaultTimes {
 const MIN_ACKS = 10;
 /** The fault follows this many acks with replication blocked, or this time if L acknowledges none. */
 const UNREPLICATED = { acks: 30, ms: 500 };
-const LEADER_LIVES: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
-const SHOWS_AVAILABILITY: ReadonlySet<FaultKind> = new Set([...LEADER_LIVES, "kill-leader"]);
+const LEADER_LIVES: ReadonlySet<CellFaultKind> = new Set(["zombie-leader", "leader-pause"]);
+const SHOWS_AVAILABILITY: ReadonlySet<CellFaultKind> = new Set([...LEADER_LIVES, "leader-crash"]);
 
 /**
  * Runs the selected cells of a group in a new cluster. The seed chooses the fault's variant and the

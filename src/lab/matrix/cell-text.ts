@@ -1,7 +1,7 @@
 // Describes expected and observed outcomes in words, for the terminal, the HTML page and the guide.
 import { must } from "../../base/assert.ts";
 import type { Profile } from "../../server/config/profiles.ts";
-import { type FaultKind, type Row, type Variant, VARIANTS } from "./cells.ts";
+import { type CellFaultKind, type Row, type Variant, VARIANTS } from "./cells.ts";
 import { expect, type Expectation, type Loss, LOSSES } from "./expectation.ts";
 import type { Cell } from "./grid.ts";
 import { type CellRun, hasLoss } from "./results.ts";
@@ -22,7 +22,7 @@ export function cellText({ row, kind }: Cell, profile: Profile): string {
 }
 
 /** Describes the outcome of a fault's mildest variant, and then what the other variants add. */
-export function expectedText(situation: Situation, kind: FaultKind, profile: Profile): string {
+export function expectedText(situation: Situation, kind: CellFaultKind, profile: Profile): string {
   if (situation.configs.every(({ acks }) => acks === 0)) return "no guarantee";
   const variants = expectationsOf(situation, kind, profile);
   const usual = must(variants[0], "a fault must have a variant");
@@ -71,7 +71,7 @@ export function countText(count: number, noun: string): string {
 }
 
 /** Returns, for each variant of a fault, the combined expectation of all configurations. */
-function expectationsOf({ configs, startIsr }: Situation, kind: FaultKind, profile: Profile) {
+function expectationsOf({ configs, startIsr }: Situation, kind: CellFaultKind, profile: Profile) {
   return VARIANTS[kind].map((variant) => {
     const all = configs.map((config) => expect(config, startIsr, { kind, variant }, profile));
     return {

@@ -32,46 +32,49 @@ export type Replica = (typeof REPLICAS)[number];
 /** The ISR size when the fault occurs: 1 is {L}, 2 is {L, F1}, 3 is all replicas. */
 export type StartIsr = 1 | 2 | 3;
 
-/** The faults of the matrix by name, each with a short description for reports. */
+/**
+ * The faults of the matrix by name, each with a short description for reports. One that a built-in
+ * scenario also injects has that scenario's name.
+ */
 export const FAULTS = {
-  "kill-leader": "the leader's process crashes",
-  "kill-all": "every process crashes",
-  "power-loss-leader": "the leader loses power",
+  "leader-crash": "the leader's process crashes",
+  "crash-all": "every process crashes",
+  "leader-power-loss": "the leader loses power",
   "power-loss-all": "all nodes lose power",
-  "partition-leader": "the leader is isolated from the other nodes",
-  "pause-leader": "the leader's process is frozen, then resumed",
-  "disk-full": "the leader's disk fills up",
+  "zombie-leader": "the leader is isolated from the other nodes",
+  "leader-pause": "the leader's process is frozen, then resumed",
+  "full-disk": "the leader's disk fills up",
   "fsync-error": "an fsync on the leader fails with EIO",
   "bit-flip": "a batch on the leader's disk is corrupted",
   "slow-disk": "the leader's disk stalls",
 } as const;
-export type FaultKind = keyof typeof FAULTS;
-export const FAULT_KINDS = Object.keys(FAULTS) as readonly FaultKind[];
+export type CellFaultKind = keyof typeof FAULTS;
+export const FAULT_KINDS = Object.keys(FAULTS) as readonly CellFaultKind[];
 
 /** The variants of each fault, mildest first. Variants of one fault can lose different records. */
 export const VARIANTS = {
-  "kill-leader": ["default"],
-  "kill-all": [
+  "leader-crash": ["default"],
+  "crash-all": [
     "all nodes return",
     "only the freshest follower returns",
     "only the stalest follower returns",
   ],
-  "power-loss-leader": ["default"],
+  "leader-power-loss": ["default"],
   "power-loss-all": [
     "all nodes return",
     "only the freshest follower returns",
     "only the stalest follower returns",
   ],
-  "partition-leader": ["default"],
-  "pause-leader": ["default"],
-  "disk-full": ["default"],
+  "zombie-leader": ["default"],
+  "leader-pause": ["default"],
+  "full-disk": ["default"],
   "fsync-error": ["default"],
   /** Whether the followers have already replicated the corrupted batch. */
   "bit-flip": ["replicated", "not replicated"],
   /** Whether the stall is long enough for the leader to resign (rule `resign-on-disk-failure`). */
   "slow-disk": ["short", "long"],
-} as const satisfies Record<FaultKind, readonly string[]>;
-export type Variant = (typeof VARIANTS)[FaultKind][number];
+} as const satisfies Record<CellFaultKind, readonly string[]>;
+export type Variant = (typeof VARIANTS)[CellFaultKind][number];
 
 /** The follower that returns long before the other replicas, for the variants that have one. */
 export const FIRST_TO_RETURN: Readonly<Partial<Record<Variant, Replica>>> = {
@@ -80,13 +83,13 @@ export const FIRST_TO_RETURN: Readonly<Partial<Record<Variant, Replica>>> = {
 };
 
 /** A fault to inject: its kind, and which of its variants. */
-export interface Fault {
-  readonly kind: FaultKind;
+export interface CellFault {
+  readonly kind: CellFaultKind;
   readonly variant: Variant;
 }
 
 /** Returns a fault's name, followed by its variant if it has several. */
-export function faultText({ kind, variant }: Fault): string {
+export function faultText({ kind, variant }: CellFault): string {
   return variant === "default" ? kind : `${kind} (${variant})`;
 }
 

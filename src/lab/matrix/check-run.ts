@@ -2,8 +2,8 @@ import type { Profile } from "../../server/config/profiles.ts";
 import {
   FIRST_TO_RETURN,
   type DurabilityConfig,
-  type Fault,
-  type FaultKind,
+  type CellFault,
+  type CellFaultKind,
   type Replica,
   REPLICAS,
   type StartIsr,
@@ -23,7 +23,7 @@ export interface PartitionObservation {
   readonly profile: Profile;
   readonly config: DurabilityConfig;
   readonly startIsr: StartIsr;
-  readonly fault: Fault;
+  readonly fault: CellFault;
   readonly faultMs: number;
   readonly acked: readonly AckedRecord[];
   /** The record values in the log after recovery, by offset. */
@@ -60,8 +60,8 @@ export interface CheckResult {
   readonly violations: readonly string[];
 }
 
-const OLD_LEADER_SURVIVES: ReadonlySet<FaultKind> = new Set(["partition-leader", "pause-leader"]);
-const LOSES_UNSYNCED: ReadonlySet<FaultKind> = new Set(["power-loss-leader", "fsync-error"]);
+const OLD_LEADER_SURVIVES: ReadonlySet<CellFaultKind> = new Set(["zombie-leader", "leader-pause"]);
+const LOSES_UNSYNCED: ReadonlySet<CellFaultKind> = new Set(["leader-power-loss", "fsync-error"]);
 /** Tolerance on time bounds, for one fsync and the delivery of an ack. */
 const SLACK_MS = 200;
 

@@ -1,9 +1,9 @@
 import type { Profile } from "../../server/config/profiles.ts";
 import {
   type DurabilityConfig,
-  type Fault,
+  type CellFault,
   FIRST_TO_RETURN,
-  type FaultKind,
+  type CellFaultKind,
   type Replica,
   REPLICAS,
   type StartIsr,
@@ -64,7 +64,7 @@ interface LeaderLoss {
 export function expect(
   config: DurabilityConfig,
   startIsr: StartIsr,
-  fault: Fault,
+  fault: CellFault,
   profile: Profile,
 ): Expectation {
   if (config.acks === 0) return noLoss("continues");
@@ -75,21 +75,21 @@ const CLEAN_STOP: LeaderLoss = { losesUnsynced: false, isIsolated: false };
 const POWER_LOSS: LeaderLoss = { losesUnsynced: true, isIsolated: false };
 const ISOLATION: LeaderLoss = { losesUnsynced: false, isIsolated: true };
 
-const OUTCOMES: Readonly<Record<FaultKind, (state: State, fault: Fault) => Expectation>> = {
-  "kill-leader": (state) => withoutLeader(state, CLEAN_STOP),
-  "kill-all": afterFullOutage,
+const OUTCOMES: Readonly<Record<CellFaultKind, (state: State, fault: CellFault) => Expectation>> = {
+  "leader-crash": (state) => withoutLeader(state, CLEAN_STOP),
+  "crash-all": afterFullOutage,
   // A leader that restarts quickly cannot continue with a shorter log (rule `restart-fencing`).
-  "power-loss-leader": (state) => withoutLeader(state, POWER_LOSS),
+  "leader-power-loss": (state) => withoutLeader(state, POWER_LOSS),
   "power-loss-all": afterFullOutage,
-  "partition-leader": (state) => {
+  "zombie-leader": (state) => {
     const outcome = withoutLeader(state, ISOLATION);
     // If no other replica can be elected, the leader continues without the controller (rule
     // `leader-lease`).
     const isAlone = outcome.allowed.length === 0 && state.startIsr === 1 && canAckAlone(state);
     return isAlone ? { ...outcome, availability: "continues" } : outcome;
   },
-  "pause-leader": (state) => withoutLeader(state, ISOLATION),
-  "disk-full": afterResignation,
+  "leader-pause": (state) => withoutLeader(state, ISOLATION),
+  "full-disk": afterResignation,
   // The unsynced data counts as lost (rule `fsync-failure-is-final`).
   "fsync-error": (state) => withoutLeader(state, POWER_LOSS),
   "bit-flip": afterCorruption,
@@ -171,7 +171,7 @@ function canAckAlone({ config, startIsr }: State): boolean {
 }
 
 /** Predicts the outcome when all nodes stop at once. */
-function afterFullOutage(state: State, { kind, variant }: Fault): Expectation {
+function afterFullOutage(state: State, { kind, variant }: CellFault): Expectation {
   const outcome = kind === "power-loss-all" ? afterLosingUnsynced(state) : noLoss("stops");
   const lacking = blindlyElected(state, FIRST_TO_RETURN[variant]).flatMap((replica) =>
     lossIfElected(state, replica),
@@ -209,7 +209,7 @@ function afterLosingUnsynced({ profile, config: { flush } }: State): Expectation
  * Predicts the outcome of a corrupt batch on the leader. The batch is repaired from another replica
  * if one has it (rule `repair-from-replica`); otherwise it is lost.
  */
-function afterCorruption({ holders, startIsr }: State, { variant }: Fault): Expectation {
+function afterCorruption({ holders, startIsr }: State, { variant }: CellFault): Expectation {
   const isElsewhere = holders.length > 1 || (startIsr > 1 && variant === "replicated");
   if (isElsewhere) return noLoss("continues");
   const loss = startIsr > 1 ? "unreplicated-tail" : "only-copy-corrupted";

@@ -6,7 +6,7 @@ import {
   type Acks,
   type DurabilityConfig,
   FAULT_KINDS,
-  type FaultKind,
+  type CellFaultKind,
   type StartIsr,
   VARIANTS,
 } from "./cells.ts";
@@ -29,7 +29,7 @@ export interface TopicDurability {
 
 /** The effect of one fault on acknowledged records. */
 export interface FaultExplanation {
-  readonly fault: FaultKind;
+  readonly fault: CellFaultKind;
   /** The replicas in sync when the fault occurs. */
   readonly inSync: "all" | "only-leader";
   /** The loss classes of all variants of the fault. With acks=0 any record can be lost, so it is empty. */

@@ -3,9 +3,9 @@ import { must } from "../../base/assert.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import {
   type DurabilityConfig,
-  type Fault,
+  type CellFault,
   FAULT_KINDS,
-  type FaultKind,
+  type CellFaultKind,
   type Row,
   ROWS,
   type StartIsr,
@@ -18,13 +18,13 @@ import { TRANSACTION_ROWS, type TransactionRow } from "./transactions.ts";
 /** One cell of the durability matrix: a row (configuration) under a fault. */
 export interface Cell {
   readonly row: Row | TransactionRow;
-  readonly kind: FaultKind;
+  readonly kind: CellFaultKind;
 }
 
 /** Rows with the same initial state. One cluster tests them together, each with its own topic. */
 export interface RecordGroup {
   readonly type: "records";
-  readonly kind: FaultKind;
+  readonly kind: CellFaultKind;
   readonly startIsr: StartIsr;
   readonly isElrEnabled: boolean;
   readonly rows: readonly Row[];
@@ -33,7 +33,7 @@ export interface RecordGroup {
 /** A row for transactions. It needs its own cluster, because it configures `__transaction_state`. */
 export interface TransactionGroup {
   readonly type: "transactions";
-  readonly kind: FaultKind;
+  readonly kind: CellFaultKind;
   readonly rows: readonly [TransactionRow];
 }
 
@@ -96,7 +96,7 @@ export function groupsOf(cells: readonly Cell[]): readonly CellGroup[] {
 }
 
 /** Returns the fault that a seed injects. Consecutive seeds rotate through its variants. */
-export function faultOf(kind: FaultKind, seed: number): Fault {
+export function faultOf(kind: CellFaultKind, seed: number): CellFault {
   const variants: readonly Variant[] = VARIANTS[kind];
   return { kind, variant: must(variants[(seed - 1) % variants.length], "seeds start at 1") };
 }
@@ -115,7 +115,7 @@ export function topicsOf({ kind, isElrEnabled, rows }: RecordGroup, seed: number
   });
 }
 
-function recordGroup(kind: FaultKind, startIsr: StartIsr, isElrEnabled: boolean): RecordGroup {
+function recordGroup(kind: CellFaultKind, startIsr: StartIsr, isElrEnabled: boolean): RecordGroup {
   const rows = ROWS.filter(
     (row) =>
       row.startIsr === startIsr && row.configs.some((each) => each.isElrEnabled === isElrEnabled),

@@ -1,7 +1,7 @@
 // The results of `holdfast lab`. They are plain JSON, and the same for simulated and real runs.
 import { must } from "../../base/assert.ts";
 import type { Profile } from "../../server/config/profiles.ts";
-import type { FaultKind, Variant } from "./cells.ts";
+import type { CellFaultKind, Variant } from "./cells.ts";
 import { checkRun, type PartitionObservation } from "./check-run.ts";
 import type { Loss } from "./expectation.ts";
 import type { Anomaly } from "./transactions.ts";
@@ -58,7 +58,7 @@ export interface GroupRun {
 export interface CellReport {
   readonly cell: string;
   readonly configuration: string;
-  readonly fault: FaultKind;
+  readonly fault: CellFaultKind;
   readonly expected: string;
   readonly observed: string;
   /**

@@ -1,6 +1,6 @@
 // The rows of the durability matrix for transactions, their predictions, and the classification of
 // what a run observed. See docs/guide/durability.md.
-import type { FaultKind } from "./cells.ts";
+import type { CellFaultKind } from "./cells.ts";
 
 /** A configuration with three replicas in sync, `min.insync.replicas=2` and no unclean election. */
 export interface TransactionRow {
@@ -55,7 +55,7 @@ export interface TransactionObservation {
  * Predicts which anomalies a fault may cause. Every step of a transaction is a write with acks=all,
  * so only a power loss of all nodes can undo one. Each log then loses a tail of its own length.
  */
-export function allowedAnomalies(row: TransactionRow, kind: FaultKind): readonly Anomaly[] {
+export function allowedAnomalies(row: TransactionRow, kind: CellFaultKind): readonly Anomaly[] {
   if (kind !== "power-loss-all" || (row.flushesTopics && row.flushesStateLog)) return [];
   return [
     "lost-commit",

@@ -1,5 +1,5 @@
 // The HTML page of `holdfast lab`: the matrix, and one panel for each cell that opens from it.
-import { FAULTS, type FaultKind } from "../matrix/cells.ts";
+import { FAULTS, type CellFaultKind } from "../matrix/cells.ts";
 import { type CellReport, hasLoss, type LabReport } from "../matrix/results.ts";
 import { timelineOf } from "./timeline.ts";
 import { type Markup, markup } from "../../report/markup.ts";
@@ -77,7 +77,7 @@ function verdictOf({ ok, profile, mode, seconds, cells }: LabReport): Markup {
 function matrixOf(cells: readonly CellReport[]): Markup {
   const faults = [...new Set(cells.map(({ fault }) => fault))];
   const configurations = [...new Set(cells.map(({ configuration }) => configuration))];
-  const entryOf = (configuration: string, fault: FaultKind): Markup => {
+  const entryOf = (configuration: string, fault: CellFaultKind): Markup => {
     const cell = cells.find((each) => each.configuration === configuration && each.fault === fault);
     if (cell === undefined) return markup`<td></td>`;
     return markup`<td class="${toneOf(cell)}"><a href="#${cell.cell}" title="Expected: ${cell.expected}">${expectedLabel(cell)}<b>${observedLabel(cell)}</b></a></td>`;

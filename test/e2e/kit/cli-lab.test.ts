@@ -10,7 +10,7 @@ import { portOf, START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { expectAgreementWithLab } from "../../support/explain.ts";
 import { freePorts } from "../../support/ports.ts";
 
-const CELL = "acks=1,flush=never/partition-leader";
+const CELL = "acks=1,flush=never/zombie-leader";
 
 test("holdfast lab writes its page, and the command on it replays the same run", async () => {
   await withTemporaryFolder(async (folder) => {
@@ -25,14 +25,14 @@ test("holdfast lab writes its page, and the command on it replays the same run",
 
     const again = await holdfast(`${replay.replace("holdfast ", "")} --json`, { folder });
     expect((JSON.parse(again.stdout) as LabReport).cells[0]!.runs).toEqual(runs.slice(-1));
-    expect(again.stderr).toMatch(/acks-1_flush-never: .* injected partition-leader/s);
+    expect(again.stderr).toMatch(/acks-1_flush-never: .* injected zombie-leader/s);
     expect(again.stderr).not.toContain(" acks-0: ");
   });
 });
 
 test.each([
   ["--cell flood", 'Unknown configuration or fault "flood"'],
-  ["--real --cell disk-full", "With --real, only part of the matrix can run"],
+  ["--real --cell full-disk", "With --real, only part of the matrix can run"],
   ["--seeds 0-3", "Expected a count, or a range"],
   ["--html package.json/lab.html", "Cannot write the page"],
 ])("holdfast lab rejects %s", async (options, message) => {

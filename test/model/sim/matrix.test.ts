@@ -72,7 +72,7 @@ test(
   async () => {
     const row = "acks=all,min-isr=2,flush=never,only-leader-in-sync";
     for (const each of [row, `${row},no-eligible-leader-replicas`]) {
-      expect(losing(await run(`${each}/power-loss-leader`, 1))).not.toContain(each);
+      expect(losing(await run(`${each}/leader-power-loss`, 1))).not.toContain(each);
     }
   },
 );
@@ -82,7 +82,7 @@ test(
   TIMEOUT,
   async () => {
     const row = "acks=all,min-isr=2,flush=never,only-leader-in-sync,no-eligible-leader-replicas";
-    await runUntilLoss(row, "power-loss-leader", "kafka");
+    await runUntilLoss(row, "leader-power-loss", "kafka");
   },
 );
 

@@ -1,7 +1,7 @@
 import { type Random, randomBelow } from "../../../base/random.ts";
 import { batchSizeBytes, completeBatchesBytes } from "../../../protocol/records/batch.ts";
 import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
-import type { Fault } from "../../../lab/matrix/cells.ts";
+import type { CellFault } from "../../../lab/matrix/cells.ts";
 import type { Profile } from "../../../server/config/profiles.ts";
 import { FSYNC_FAILS, DISK_FULL } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
@@ -69,22 +69,25 @@ export function replicasOf(world: ClusterWorld): readonly [ClusterNode, ClusterN
  * Injects a fault immediately. Resolves once it has lasted long enough to take effect and the nodes
  * are restarting or resumed. The caller heals network partitions.
  */
-export function inject({ world, random, profile, topics }: Injection, fault: Fault): Promise<void> {
+export function inject(
+  { world, random, profile, topics }: Injection,
+  fault: CellFault,
+): Promise<void> {
   const [leader] = replicasOf(world);
   switch (fault.kind) {
-    case "kill-leader":
+    case "leader-crash":
       return stopAndRestart(world, leader, () => leader.kill(), CRASH_MS[profile]);
-    case "power-loss-leader":
+    case "leader-power-loss":
       return stopAndRestart(world, leader, () => leader.powerOff(), SILENT_MS);
-    case "kill-all":
+    case "crash-all":
       return stopAndRestartAll(world, fault, random, (node) => node.kill());
     case "power-loss-all":
       return stopAndRestartAll(world, fault, random, (node) => node.powerOff());
-    case "partition-leader":
+    case "zombie-leader":
       return partition(world, leader);
-    case "pause-leader":
+    case "leader-pause":
       return pause(world, leader);
-    case "disk-full":
+    case "full-disk":
       return applyDiskFaults(world, leader, DISK_FULL, DEAD_MS);
     case "fsync-error":
       return failSyncs(world, leader, FSYNC_ERROR_MS[profile]);
@@ -117,7 +120,7 @@ async function stopAndRestart(
  */
 async function stopAndRestartAll(
   world: ClusterWorld,
-  { variant }: Fault,
+  { variant }: CellFault,
   random: Random,
   end: (node: ClusterNode) => void,
 ): Promise<void> {
@@ -190,7 +193,7 @@ async function failSyncs(world: ClusterWorld, node: ClusterNode, ms: number): Pr
  */
 async function flipBits(
   world: ClusterWorld,
-  { variant }: Fault,
+  { variant }: CellFault,
   topics: readonly string[],
 ): Promise<void> {
   const [leader, ...followers] = replicasOf(world);

@@ -9,9 +9,9 @@ import {
 import { type Profile, PROFILE_CONFIGS } from "../../../server/config/profiles.ts";
 import type { PartitionImage } from "../../../server/metadata/image.ts";
 import {
-  type Fault,
+  type CellFault,
   faultText,
-  type FaultKind,
+  type CellFaultKind,
   type Replica,
   REPLICAS,
   type StartIsr,
@@ -58,7 +58,7 @@ export interface MatrixPlan {
   readonly profile: Profile;
   readonly startIsr: StartIsr;
   readonly isElrEnabled: boolean;
-  readonly fault: Fault;
+  readonly fault: CellFault;
   /** Whether replication to the followers has a high latency at the time of the fault. */
   readonly isSlow: boolean;
   readonly topics: readonly CellTopic[];
@@ -364,11 +364,11 @@ export class MatrixScenario {
 
 /** Writes count as available if one is acknowledged within this time before the fault ends. */
 const AVAILABILITY_WINDOW_MS = 1_000;
-const SHOWS_AVAILABILITY: ReadonlySet<FaultKind> = new Set([
-  "kill-leader",
-  "partition-leader",
-  "pause-leader",
-  "disk-full",
+const SHOWS_AVAILABILITY: ReadonlySet<CellFaultKind> = new Set([
+  "leader-crash",
+  "zombie-leader",
+  "leader-pause",
+  "full-disk",
   "fsync-error",
   "slow-disk",
 ]);

@@ -1,5 +1,5 @@
 import { type Random, randomBelow } from "../../../base/random.ts";
-import type { Fault } from "../../../lab/matrix/cells.ts";
+import type { CellFault } from "../../../lab/matrix/cells.ts";
 import {
   allowedAnomalies,
   type TransactionObservation,
@@ -50,7 +50,7 @@ export function transactionClusterOf(
     fault,
     seed,
     profile,
-  }: { readonly fault: Fault; readonly seed: number; readonly profile: Profile },
+  }: { readonly fault: CellFault; readonly seed: number; readonly profile: Profile },
 ): ClusterPlan {
   const plan = clusterPlanOf({
     profile,
@@ -108,7 +108,7 @@ export class TransactionMatrixScenario {
     this.#leaders = new LeaderHistory(world);
   }
 
-  async run(fault: Fault, profile: Profile): Promise<TransactionOutcome> {
+  async run(fault: CellFault, profile: Profile): Promise<TransactionOutcome> {
     const world = this.#world;
     for (const node of world.nodes) world.start(node);
     await until(world, isQuorumConverged, "all brokers to be registered");

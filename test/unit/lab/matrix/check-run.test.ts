@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Fault } from "../../../../src/lab/matrix/cells.ts";
+import type { CellFault } from "../../../../src/lab/matrix/cells.ts";
 import { checkRun, type PartitionObservation } from "../../../../src/lab/matrix/check-run.ts";
 
 const FAULT_MS = 10_000;
@@ -36,7 +36,7 @@ const LOST_LAST = new Map([
   [0, "r0"],
   [1, "r1"],
 ]);
-const KILLED: Fault = { kind: "kill-leader", variant: "default" };
+const KILLED: CellFault = { kind: "leader-crash", variant: "default" };
 const { config } = observation();
 
 describe("checkRun", () => {
@@ -71,7 +71,7 @@ describe("checkRun", () => {
       "the leader lease had expired",
       {
         config: { ...config, acks: 1 },
-        fault: { kind: "partition-leader", variant: "default" },
+        fault: { kind: "zombie-leader", variant: "default" },
         ...{ successor: "F1", faultMs: FAULT_MS - 5_000 },
       },
       /lease had expired/,
@@ -95,7 +95,7 @@ describe("checkRun", () => {
       {
         config: { ...config, minInsyncReplicas: 1 },
         startIsr: 1,
-        fault: { kind: "power-loss-leader", variant: "default" },
+        fault: { kind: "leader-power-loss", variant: "default" },
       },
     ],
   ])("requires the best log to be elected if %s", (_name, changes) => {

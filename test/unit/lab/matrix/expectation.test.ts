@@ -45,12 +45,12 @@ describe("docs/guide/durability.md", () => {
 
 describe("the kafka profile", () => {
   test.each([
-    ["acks=1,flush.messages=1/kill-all", "no loss, writes stop", "loses unreplicated records"],
-    ["acks=1,flush=never/partition-leader", "(until its lease ends)", /deposed leader$/],
+    ["acks=1,flush.messages=1/crash-all", "no loss, writes stop", "loses unreplicated records"],
+    ["acks=1,flush=never/zombie-leader", "(until its lease ends)", /deposed leader$/],
     ["acks=all,min-isr=2,flush.ms=1000/power-loss-all", "(up to flush.ms)", /not fsynced$/],
     ["acks=all,min-isr=2,flush=never/slow-disk", /^no loss$/, "no loss, writes stop"],
     [
-      "acks=all,min-isr=2,flush=never,only-leader-in-sync,no-eligible-leader-replicas/power-loss-leader",
+      "acks=all,min-isr=2,flush=never,only-leader-in-sync,no-eligible-leader-replicas/leader-power-loss",
       "no loss, writes stop",
       "loses records not fsynced",
     ],

@@ -65,6 +65,6 @@ describe.each(PROFILES)("with the %s profile", (profile) => {
     } as const;
     const { faults } = explain(topic, profile);
     expect(faults.flatMap(({ losses }) => losses)).toEqual(["only-copy-corrupted"]);
-    expect(faults[0]).toMatchObject({ fault: "kill-leader", expected: "no loss, writes stop" });
+    expect(faults[0]).toMatchObject({ fault: "leader-crash", expected: "no loss, writes stop" });
   });
 });

@@ -17,10 +17,10 @@ describe("selectCells", () => {
   });
 
   test.each([
-    ["acks=2/kill-all", /^Unknown configuration "acks=2".*acks=1,flush=never/s],
-    ["acks=1,flush.messages=1/flood", /^Unknown fault "flood".*kill-leader/s],
-    ["flood", /^Unknown configuration or fault "flood".*acks=1,flush=never.*kill-leader/s],
+    ["acks=2/crash-all", /^Unknown configuration "acks=2".*acks=1,flush=never/s],
+    ["acks=1,flush.messages=1/flood", /^Unknown fault "flood".*leader-crash/s],
+    ["flood", /^Unknown configuration or fault "flood".*acks=1,flush=never.*leader-crash/s],
   ])("rejects %s and lists the valid choices", (name, message) => {
-    expect(() => selectCells(["kill-all", name])).toThrow(message);
+    expect(() => selectCells(["crash-all", name])).toThrow(message);
   });
 });

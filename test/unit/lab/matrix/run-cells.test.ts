@@ -4,8 +4,8 @@ import { type CellRun, measureAcks } from "../../../../src/lab/matrix/results.ts
 import { runCells } from "../../../../src/lab/matrix/run-cells.ts";
 import { renderLabPage } from "../../../../src/lab/page/page.ts";
 
-const LOSSY = "acks=1,flush=never/kill-leader";
-const SAFE = "acks=all,min-isr=2,flush=never/kill-leader";
+const LOSSY = "acks=1,flush=never/leader-crash";
+const SAFE = "acks=all,min-isr=2,flush=never/leader-crash";
 const LOSS = { observed: { "unreplicated-tail": 2 }, lostOffsets: [8, 9] };
 const HISTORY = { faultMs: 1000, faultEndMs: 3000, leaders: [{ ms: 0, leader: 1, isr: [1, 2] }] };
 
