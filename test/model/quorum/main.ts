@@ -45,6 +45,8 @@ async function find(
     try {
       await runFaults(seed, wrapDisk);
     } catch (error) {
+      // Throws if the seed also fails without the bug, which must not count as finding it.
+      await runFaults(seed);
       const [line = ""] = error instanceof Error ? error.message.split("\n") : [];
       return `seed ${seed}, ${line}`;
     }

@@ -60,6 +60,8 @@ async function find(bug: PlantedBug, seedCount: number): Promise<string | null> 
         try {
           runModel(planted.newNode, optionsOf(seed, voterCount));
         } catch (error) {
+          // Throws if the seed also fails without the bug, which must not count as finding it.
+          runModel(newNode, optionsOf(seed, voterCount));
           const text =
             error instanceof Error ? (error.message.split("\n")[0] ?? "") : String(error);
           return `${seed} | ${text}`;

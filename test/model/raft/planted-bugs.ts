@@ -229,6 +229,14 @@ const HELPERS = [
   { use: "new Voters(", line: 'import { VoterSet as Voters } from "./voters.ts";' },
 ];
 
+/** Adds the method `forgetVote` for the bugs that call it. */
+export const FORGET_VOTE: PlantedBug = {
+  name: "forgetVote",
+  file: "state.ts",
+  from: "  follow(leaderId: number): void {",
+  to: "  forgetVote(): void { this.#voted = null; }\n  follow(leaderId: number): void {",
+};
+
 const CORE = resolve("src/raft/core");
 
 /**
@@ -244,29 +252,8 @@ export async function plant(
   for (const layer of ["base", "protocol", "storage"]) {
     symlinkSync(resolve("src", layer), join(root, "src", layer));
   }
-  const path = join(core, bug.file);
-  const source = readFileSync(path, "utf8");
-  assert(
-    source.split(bug.from).length === 2,
-    "Planted bug must match its file exactly once",
-    () => bug,
-  );
-  writeFileSync(
-    path,
-    withHelpers(
-      bug,
-      source.replace(bug.from, () => bug.to),
-    ),
-  );
-  if (bug.to.includes("forgetVote")) {
-    const state = join(core, "state.ts");
-    const text = readFileSync(state, "utf8");
-    const anchor = "  follow(leaderId: number): void {";
-    writeFileSync(
-      state,
-      text.replace(anchor, `  forgetVote(): void { this.#voted = null; }\n${anchor}`),
-    );
-  }
+  replaceIn(core, bug);
+  if (bug.to.includes("forgetVote")) replaceIn(core, FORGET_VOTE);
   const importFrom = (file: string): Promise<unknown> =>
     import(pathToFileURL(join(core, file)).href);
   const node = (await importFrom("node.ts")) as { readonly RaftNode: typeof RaftNode };
@@ -275,6 +262,18 @@ export async function plant(
     newNode: (options) => new node.RaftNode({ ...options, log: new log.LogView(options.log) }),
     remove: () => rmSync(root, { recursive: true }),
   };
+}
+
+function replaceIn(core: string, bug: PlantedBug): void {
+  const path = join(core, bug.file);
+  const source = readFileSync(path, "utf8");
+  assert(
+    source.split(bug.from).length === 2,
+    "Planted bug must match its file exactly once",
+    () => bug,
+  );
+  const changed = source.replace(bug.from, () => bug.to);
+  writeFileSync(path, withHelpers(bug, changed));
 }
 
 /** Prepends the imports that the replacement needs. */

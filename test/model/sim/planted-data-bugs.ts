@@ -118,7 +118,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "local-loss-stays-local: a replica joins the ISR before it is repaired",
     file: "replica/partition/followed-partition.ts",
-    from: "if (!this.#isInSync && this.#log.corruptRanges.some(isMissingRange)) return 0;",
+    from: " || this.#log.corruptRanges.some(isMissingRange)",
     to: "",
   },
   {

@@ -17,6 +17,8 @@ import { PLANTED_TRANSACTION_BUGS } from "./planted-transaction-bugs.ts";
 
 type Run = (options: SeedOptions) => Promise<WorldRunResult>;
 type Load = (file: string) => Promise<unknown>;
+/** Runs a seed and returns its first violation, or null if it passes. */
+type RunSeed = (seed: number) => Promise<string | null>;
 
 interface Workload {
   readonly bugs: readonly PlantedBug[];
@@ -50,9 +52,9 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
 
 /**
  * Implements `npm run test:model:sim:planted -- WORKLOAD N|FIRST-LAST [text...]`. Plants each bug
- * in a copy of the sources, runs the seeds in order, and prints the first seed that finds it. With
- * texts, plants only the bugs whose name contains one of them. Returns exit code 1 if a bug is not
- * found.
+ * in a copy of the sources, runs the seeds in order, and prints the first seed that fails with the
+ * bug and passes without it. With texts, plants only the bugs whose name contains one of them.
+ * Returns exit code 1 if a bug is not found, or if a seed fails without a bug.
  */
 async function main([name = "", range = "100", ...texts]: readonly string[]): Promise<number> {
   process.setSourceMapsEnabled(true);
@@ -64,36 +66,39 @@ async function main([name = "", range = "100", ...texts]: readonly string[]): Pr
     (bug) => texts.length === 0 || texts.some((text) => bug.name.includes(text)),
   );
   assert(bugs.length > 0, "a bug's name contains one of the texts");
-  let missedCount = 0;
+  const runOriginal = await loadCopy(workload, null);
+  const originalViolations = new Map<number, string | null>();
+  const passesWithoutBug = async (seed: number): Promise<boolean> => {
+    if (!originalViolations.has(seed)) originalViolations.set(seed, await runOriginal(seed));
+    return originalViolations.get(seed) === null;
+  };
+  let failedCount = 0;
   for (const bug of bugs) {
-    const found = await find(workload, bug, { first, last });
-    if (found === null) missedCount += 1;
+    const run = await loadCopy(workload, bug);
+    let found: string | null = null;
+    for (let seed = first; seed <= last && found === null; seed += 1) {
+      const violation = await run(seed);
+      if (violation !== null && (await passesWithoutBug(seed))) found = `${seed} | ${violation}`;
+    }
+    if (found === null) failedCount += 1;
     console.log(`| ${bug.name} | ${found ?? `not found in seeds ${first} to ${last}`} |`);
   }
-  return missedCount === 0 ? 0 : 1;
+  for (const [seed, violation] of originalViolations) {
+    if (violation === null) continue;
+    failedCount += 1;
+    console.error(`Seed ${seed} was not counted, because it fails without a bug: ${violation}`);
+  }
+  return failedCount === 0 ? 0 : 1;
 }
 
-async function find(
-  workload: Workload,
-  bug: PlantedBug,
-  seeds: { readonly first: number; readonly last: number },
-): Promise<string | null> {
+/** Loads a copy of the sources, with the bug if one is given. */
+async function loadCopy(workload: Workload, bug: PlantedBug | null): Promise<RunSeed> {
   const root = mkdtempSync(join(tmpdir(), "planted-"));
   try {
     cpSync("src", join(root, "src"), { recursive: true });
     writeFileSync(join(root, "package.json"), '{ "type": "module" }');
     symlinkSync(resolve("node_modules"), join(root, "node_modules"));
-    const path = join(root, "src", bug.file);
-    const source = readFileSync(path, "utf8");
-    assert(
-      source.split(bug.from).length === 2,
-      "the bug's snippet occurs exactly once in its file",
-      () => bug,
-    );
-    writeFileSync(
-      path,
-      source.replace(bug.from, () => bug.to),
-    );
+    if (bug !== null) plant(join(root, "src", bug.file), bug);
     // Bundle the copy: it is loaded again for every bug, and a few large files load faster.
     await build({
       entryPoints: [join(root, "src", workload.entry), join(root, "src/server/process/offload.ts")],
@@ -107,17 +112,28 @@ async function find(
     const run = await workload.run(load);
     const { InlineOffload } = (await load("server/process/offload.ts")) as typeof OffloadModule;
     const offload = await InlineOffload.open();
-    for (let seed = seeds.first; seed <= seeds.last; seed += 1) {
-      const { findings } = await run({ seed, offload });
-      const [first] = findings;
-      if (first === undefined) continue;
+    return async (seed) => {
+      const [first] = (await run({ seed, offload })).findings;
+      if (first === undefined) return null;
       const [line = ""] = first.detail.split("\n");
-      return `${seed} | ${first.rule}: ${line.slice(0, 160)}`;
-    }
-    return null;
+      return `${first.rule}: ${line.slice(0, 160)}`;
+    };
   } finally {
     rmSync(root, { recursive: true });
   }
+}
+
+function plant(path: string, bug: PlantedBug): void {
+  const source = readFileSync(path, "utf8");
+  assert(
+    source.split(bug.from).length === 2,
+    "the bug's snippet occurs exactly once in its file",
+    () => bug,
+  );
+  writeFileSync(
+    path,
+    source.replace(bug.from, () => bug.to),
+  );
 }
 
 process.exitCode = await main(process.argv.slice(2));

@@ -1,0 +1,24 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { FORGET_VOTE, PLANTED_BUGS } from "../model/raft/planted-bugs.ts";
+import { PLANTED_DATA_BUGS } from "../model/sim/planted-data-bugs.ts";
+import { PLANTED_GROUP_BUGS } from "../model/sim/planted-group-bugs.ts";
+import { PLANTED_QUORUM_BUGS } from "../model/sim/planted-quorum-bugs.ts";
+import { PLANTED_TRANSACTION_BUGS } from "../model/sim/planted-transaction-bugs.ts";
+
+// A planted bug replaces a snippet of source text. This is a unit test, so that a change to that
+// text fails `npm test` and not only the nightly run.
+
+test.each([
+  ["data workload", "src", PLANTED_DATA_BUGS],
+  ["groups workload", "src", PLANTED_GROUP_BUGS],
+  ["quorum workload", "src", PLANTED_QUORUM_BUGS],
+  ["transactions workload", "src", PLANTED_TRANSACTION_BUGS],
+  ["Raft model", "src/raft/core", [...PLANTED_BUGS, FORGET_VOTE]],
+])("%s: the snippet of each planted bug occurs exactly once in its file", (_, directory, bugs) => {
+  const outdated = bugs.filter(
+    ({ file, from }) => readFileSync(join(directory, file), "utf8").split(from).length !== 2,
+  );
+  expect(outdated).toEqual([]);
+});
