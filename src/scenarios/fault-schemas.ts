@@ -1,6 +1,10 @@
 // The runtime form of faults.ts, for the inputs of the control API and for plans.
 import * as z from "zod";
+import { groupBy } from "../base/group-by.ts";
 import { input, oneOf, unknownName, variants } from "../base/schema-builders.ts";
+import type { ParameterName } from "../intercept/faults/action-definition.ts";
+import type { RequestAction } from "../intercept/faults/action-types.ts";
+import { ACTION_NAMES, type ActionName, ACTIONS, PARAMETERS } from "../intercept/faults/actions.ts";
 import { errorNames } from "../protocol/errors/kafka-error.ts";
 import { CLUSTER_FAULTS, type ClusterFault, OTHER_FAULT_KINDS } from "./faults.ts";
 
@@ -39,26 +43,51 @@ export const selector = z
       '"transaction-coordinator:TRANSACTIONAL_ID"',
   );
 
-export const ERROR_ACTIONS = ["error", "error-after-effect"] as const;
-export const PLAIN_ACTIONS = [
-  "drop-request",
-  "drop-response",
-  "blackhole",
-  "kill",
-  "power-off",
-] as const;
-export const TIMED_ACTIONS = ["delay-request", "delay-response", "throttle"] as const;
-export const ACTIONS = [...ERROR_ACTIONS, ...PLAIN_ACTIONS, ...TIMED_ACTIONS] as const;
+/** The schema for each type of parameter that a request action can take. */
+const PARAMETER_TYPES = {
+  "error-name": oneOf(
+    "error",
+    errorNames().filter((each) => each !== "NONE"),
+  ),
+  count,
+};
 
-export const injectedError = oneOf(
-  "error",
-  errorNames().filter((each) => each !== "NONE"),
-);
+/**
+ * Returns an object schema for each group of `names` that take the same parameters. It has the action's
+ * name under `key`, the parameters, and the properties of `shape`. `Value` is the type that results.
+ */
+export function actionVariants<Value>(
+  key: string,
+  names: readonly ActionName[],
+  shape: z.ZodRawShape = {},
+): [Variant<Value>, ...Variant<Value>[]] {
+  const groups = groupBy(names, (each) => ACTIONS[each].parameters.join()).values();
+  const options = Array.from(groups, (group) => {
+    const parameters = group.flatMap((each): readonly ParameterName[] => ACTIONS[each].parameters);
+    const schemas = parameters.map(
+      (each) => [each, PARAMETER_TYPES[PARAMETERS[each].type]] as const,
+    );
+    return input({ [key]: z.enum(group), ...Object.fromEntries(schemas), ...shape });
+  });
+  // The compiler cannot follow the loop, but the types derive from the same definitions.
+  return options as unknown as [Variant<Value>, ...Variant<Value>[]];
+}
+
+type Variant<Value> = z.ZodObject & z.ZodType<Value, Value>;
+
+/** Returns the schema of a request action together with the properties of `shape`. */
+export function requestActionWith<Shape extends z.ZodRawShape>(
+  shape: Shape,
+): z.ZodType<WithAction<Shape>, WithAction<Shape>> {
+  return variants("action", ACTION_NAMES, actionVariants<never>("action", ACTION_NAMES, shape));
+}
+
+type WithAction<Shape extends z.ZodRawShape> = RequestAction & z.output<z.ZodObject<Shape>>;
 
 // The keys of an object literal are the ones that its type lists.
 export const CLUSTER_FAULT_KINDS = Object.keys(CLUSTER_FAULTS) as readonly ClusterFault["kind"][];
 export const faultKind = z.enum([
-  ...new Set([...CLUSTER_FAULT_KINDS, ...ACTIONS, ...OTHER_FAULT_KINDS]),
+  ...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES, ...OTHER_FAULT_KINDS]),
 ]);
 
 const DISK_OPERATIONS = [

@@ -2,24 +2,22 @@ import * as z from "zod";
 import { input, oneOf, variants } from "../base/schema-builders.ts";
 import { ClusterError } from "../client/errors.ts";
 import { parse } from "../client/validate.ts";
+import { ACTION_NAMES } from "../intercept/faults/actions.ts";
 import {
-  ACTIONS,
+  actionVariants,
   CLUSTER_FAULT_KINDS,
   diskRule,
-  ERROR_ACTIONS,
-  injectedError,
-  PLAIN_ACTIONS,
   selector,
   skewMs,
-  TIMED_ACTIONS,
 } from "./fault-schemas.ts";
 import { isRequestFault, nodesOf } from "./fault-steps.ts";
-import { CAPABILITIES } from "./faults.ts";
+import { CAPABILITIES, CLUSTER_FAULTS } from "./faults.ts";
 import {
   type FaultStep,
   type Plan,
   PLAN_VERSION,
   type PlanStep,
+  type RequestFault,
   type ScenarioStep,
 } from "./plan.ts";
 import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
@@ -43,7 +41,7 @@ const nodes = z
 
 const fault = variants(
   "kind",
-  [...new Set([...CLUSTER_FAULT_KINDS, ...ACTIONS]), "application-crash"],
+  [...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES]), "application-crash"],
   [
     input({
       kind: z.enum(["kill", "power-off", "pause", "resume", "stop", "restart", "wipe-disk"]),
@@ -67,9 +65,10 @@ const fault = variants(
       transactionalId: name.optional(),
     }),
     input({ kind: z.literal("rebalance"), group: name }),
-    input({ kind: z.enum(ERROR_ACTIONS), error: injectedError }),
-    input({ kind: z.enum(PLAIN_ACTIONS).exclude(["kill", "power-off"]) }),
-    input({ kind: z.enum(TIMED_ACTIONS), delayMs: count }),
+    ...actionVariants<RequestFault>(
+      "kind",
+      ACTION_NAMES.filter((action) => !(action in CLUSTER_FAULTS)),
+    ),
   ],
 );
 

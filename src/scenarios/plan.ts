@@ -67,6 +67,8 @@ export type PlannedFault =
   | { readonly kind: "application-crash" };
 
 /** A request action with its name as `kind`. To end the node that has served a request, use `at: "after"`. */
-export type RequestFault<Action extends RequestAction = RequestAction> = Action extends unknown
-  ? { readonly kind: Exclude<Action["action"], ClusterFault["kind"]> } & Omit<Action, "action">
-  : never;
+export type RequestFault<Action extends RequestAction = RequestAction> = Action extends {
+  readonly action: ClusterFault["kind"];
+}
+  ? never
+  : { readonly kind: Action["action"] } & Omit<Action, "action">;

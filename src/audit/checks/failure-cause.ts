@@ -1,11 +1,8 @@
+import { actionNamed } from "../../intercept/faults/actions.ts";
 import { ERRORS } from "../../protocol/errors/table.ts";
-import type { FaultKind } from "../../scenarios/faults.ts";
 import type { LedgerFault } from "../source/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
-
-/** The request faults that close the connection, which also fails the other requests in flight on it. */
-const DISCONNECTING_FAULTS: ReadonlySet<FaultKind> = new Set(["drop-request", "drop-response"]);
 
 /** Returns the fault that made a send fail, or that may have kept its response from the client. */
 export function faultBehindFailure(
@@ -15,7 +12,11 @@ export function faultBehindFailure(
   const injected = cluster.requestFault(send.faultId);
   if (injected !== undefined) return injected;
   const onConnection = cluster.requestFault(producers.lastFaultIdOn(send.connectionId));
-  if (send.error === null && onConnection && DISCONNECTING_FAULTS.has(onConnection.kind))
+  if (
+    send.error === null &&
+    onConnection &&
+    actionNamed(onConnection.kind)?.closesConnection === true
+  )
     return onConnection;
   if (send.error?.endsWith("AUTHORIZATION_FAILED") === true) {
     return cluster.lastFault(["revoke-acl", "deny-acl"], -Infinity, send.resultMs);
@@ -53,9 +54,10 @@ export function wasNeverStored({ logs, cluster }: Evidence, sends: readonly Send
   return sends.every((send) => {
     const log = logs.of(send);
     if (log === undefined || send.outcome === "pending") return false;
-    const injected = cluster.requestFault(send.faultId)?.kind;
-    if (injected === "error-after-effect") return log.isWhole();
-    const isRejected = REJECTIONS.has(send.error) || injected === "drop-request";
+    const action = actionNamed(cluster.requestFault(send.faultId)?.kind);
+    // An error that replaces the handler's response says nothing about the append.
+    if (action?.effect === "full" && action.parameters.includes("error")) return log.isWhole();
+    const isRejected = REJECTIONS.has(send.error) || action?.effect === "none";
     return log.isWhole() || isRejected;
   });
 }

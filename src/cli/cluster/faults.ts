@@ -6,6 +6,7 @@ import type {
   RequestFilter,
   WaitOptions,
 } from "../../cluster/api/types.ts";
+import { ACTION_NAMES, ACTIONS, PARAMETERS } from "../../intercept/faults/actions.ts";
 import type { DiskFailure, DiskFaultRule } from "../../scenarios/disk-faults.ts";
 import { parseInteger, parseNumber } from "../common/arguments.ts";
 import { type Result, table } from "../common/output.ts";
@@ -70,17 +71,31 @@ function defineInject(define: Define): void {
         await cluster.call("injectRequestFault", { action, ...options } as RequestFaultRule),
       ),
   )
-    .argument(
-      "<action>",
-      "error, error-after-effect, drop-request, drop-response, blackhole, delay-request, delay-response, throttle, kill or power-off",
-    )
-    .option("--error <name>", "The error to respond with, such as NOT_LEADER_OR_FOLLOWER")
-    .option("--delay-ms <ms>", "The delay or throttle time", parseInteger);
+    .argument("<action>", ACTION_NAMES.join(", "))
+    .addHelpText("after", `\n${actionsTable()}`);
+  for (const [name, parameter] of Object.entries(PARAMETERS)) {
+    if (parameter.type === "count")
+      inject.option(`${flagOf(name)} <${parameter.unit}>`, parameter.help, parseInteger);
+    else inject.option(`${flagOf(name)} <name>`, parameter.help);
+  }
   withMatchOptions(inject)
     .option("--skip <count>", "Matching requests to let through first", parseInteger)
     .option("--times <count>", "Max requests that get the fault (default: all)", parseInteger)
     .option("--probability <chance>", "The chance that a request gets it, 0 to 1", parseNumber)
     .option("--seed <seed>", "The seed for --probability", parseInteger);
+}
+
+function actionsTable(): string {
+  const rows = Object.entries(ACTIONS).map(([name, { parameters, summary }]) => [
+    [name, ...parameters.map(flagOf)].join(" "),
+    summary,
+  ]);
+  return table(["ACTION", "WHAT HAPPENS TO THE REQUEST"], rows);
+}
+
+/** For example "--delay-ms" for "delayMs". */
+function flagOf(parameter: string): string {
+  return `--${parameter.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
 function defineInjectDisk(define: Define): void {

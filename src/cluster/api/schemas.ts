@@ -1,22 +1,14 @@
 import * as z from "zod";
 import { FINDING_KINDS } from "../../audit/api/types.ts";
 import { parse } from "../../client/validate.ts";
+import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { SCENARIO_NAMES } from "../../scenarios/built-in.ts";
-import {
-  ACTIONS,
-  diskRule,
-  ERROR_ACTIONS,
-  injectedError,
-  PLAIN_ACTIONS,
-  selector,
-  skewMs,
-  TIMED_ACTIONS,
-} from "../../scenarios/fault-schemas.ts";
+import { diskRule, requestActionWith, selector, skewMs } from "../../scenarios/fault-schemas.ts";
 import { PROFILES } from "../../server/config/profiles.ts";
 import { auditReport } from "./audit-schemas.ts";
 import type { InputOf, OperationName, Operations, OutputOf } from "./operations.ts";
-import { input, oneOf, variants } from "../../base/schema-builders.ts";
+import { input, oneOf } from "../../base/schema-builders.ts";
 import { CERTIFICATE_KINDS } from "./security-names.ts";
 import { acl, securityInfo, securityOptions, userCredentials } from "./security-schemas.ts";
 import type { ClusterSpec } from "./types.ts";
@@ -131,15 +123,7 @@ const requestRule = {
   seed: z.int().optional(),
 };
 
-const requestFaultRule = variants("action", ACTIONS, [
-  input({
-    action: z.enum(ERROR_ACTIONS),
-    error: injectedError,
-    ...requestRule,
-  }),
-  input({ action: z.enum(PLAIN_ACTIONS), ...requestRule }),
-  input({ action: z.enum(TIMED_ACTIONS), delayMs: count, ...requestRule }),
-]);
+const requestFaultRule = requestActionWith(requestRule);
 
 const nodeIds = z.array(nodeId);
 
@@ -204,7 +188,7 @@ const loggedRequest = z.object({
   groups: z.array(z.string()),
   transactionalIds: z.array(z.string()),
   errors: z.array(z.string()).nullable(),
-  fault: z.object({ id: count, action: z.enum(ACTIONS) }).nullable(),
+  fault: z.object({ id: count, action: z.enum(ACTION_NAMES) }).nullable(),
 });
 
 /** The description of one operation. */

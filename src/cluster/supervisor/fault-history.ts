@@ -1,6 +1,7 @@
 import type { LedgerFault } from "../../audit/source/source.ts";
+import { ACTIONS } from "../../intercept/faults/actions.ts";
 import type { FaultKind } from "../../scenarios/faults.ts";
-import type { FaultInfo, NodeState, RequestFaultRule } from "../api/types.ts";
+import type { FaultInfo, NodeState } from "../api/types.ts";
 
 type Nodes = readonly { readonly id: number }[];
 type FaultSummary = Pick<LedgerFault, "kind" | "description" | "nodeIds">;
@@ -14,20 +15,6 @@ const NODE_FAULTS: Partial<Record<NodeState, readonly [kind: FaultKind, predicat
   killed: ["kill", "was killed"],
   "powered-off": ["power-off", "lost power"],
   crashed: ["crash", "crashed"],
-};
-
-/** The rest of the sentence "Produce requests …" for each action of a request fault. */
-const REQUEST_FAULTS: Readonly<Record<RequestFaultRule["action"], string>> = {
-  error: "failed",
-  "error-after-effect": "took effect but failed",
-  "drop-request": "were dropped",
-  "drop-response": "lost their responses",
-  blackhole: "were ignored",
-  kill: "triggered a kill",
-  "power-off": "triggered a power loss",
-  "delay-request": "were delayed",
-  "delay-response": "had their responses delayed",
-  throttle: "were throttled",
 };
 
 export interface FaultHistoryDependencies {
@@ -156,7 +143,7 @@ function summaryOf(info: FaultInfo): FaultSummary {
   const { rule } = info;
   const subject = rule.api === undefined ? "Requests" : `${rule.api} requests`;
   const detail = "error" in rule ? ` with ${rule.error}` : "";
-  const description = `${subject} ${REQUEST_FAULTS[rule.action]}${detail}`;
+  const description = `${subject} ${ACTIONS[rule.action].predicate}${detail}`;
   return { kind: rule.action, description, nodeIds: [] };
 }
 

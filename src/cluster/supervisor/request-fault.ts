@@ -1,7 +1,8 @@
 import { SeededRandom } from "../../base/random.ts";
 import type { Api } from "../../protocol/apis.ts";
 import { errorNamed } from "../../protocol/errors/kafka-error.ts";
-import { canName, canThrottle, SERVED_APIS } from "../../intercept/faults/apis.ts";
+import { actionNamed } from "../../intercept/faults/actions.ts";
+import { canName, SERVED_APIS } from "../../intercept/faults/apis.ts";
 import type { RequestRule } from "../../intercept/faults/rules.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { FaultInfo, RequestFaultRule, RequestMatch } from "../api/types.ts";
@@ -83,9 +84,8 @@ export function checkApi(match: RequestMatch & { readonly action?: string }): vo
       canName(api, condition),
     );
   }
-  if (match.action === "throttle") {
-    demand(`${match.api} responses have no throttle time. Choose another API`, canThrottle);
-  }
+  const apis = actionNamed(match.action)?.apis;
+  if (apis !== undefined) demand(`${match.api} ${apis.problem}. Choose another API`, apis.accepts);
 }
 
 function nodeRuleOf(id: number, rule: RequestFaultRule): RequestRule {

@@ -1,29 +1,20 @@
-/** The effect of a request fault on a matching request. */
-export type RequestAction =
-  | {
-      /**
-       * Responds with an error. With `"error"` the request has no effect; with
-       * `"error-after-effect"` it takes effect first.
-       */
-      readonly action: "error" | "error-after-effect";
-      /** The error's name in the Kafka protocol guide, such as `"NOT_LEADER_OR_FOLLOWER"`. */
-      readonly error: string;
-    }
-  | {
-      /**
-       * - `"drop-request"`: closes the connection; the request has no effect.
-       * - `"drop-response"`: the request takes effect, then the connection closes (a lost acknowledgement).
-       * - `"blackhole"`: the request has no effect and gets no response; the connection stays open.
-       * - `"kill"`, `"power-off"`: the node crashes or loses power right after it has sent the response.
-       */
-      readonly action: "drop-request" | "drop-response" | "blackhole" | "kill" | "power-off";
-    }
-  | {
-      /**
-       * - `"delay-request"`: the request takes effect after the delay, even if its client has disconnected.
-       * - `"delay-response"`: the request takes effect at once, and its response is held back.
-       * - `"throttle"`: the response has this `throttle_time_ms`, and the connection is muted for as long (KIP-219).
-       */
-      readonly action: "delay-request" | "delay-response" | "throttle";
-      readonly delayMs: number;
-    };
+import type { ActionParameters } from "./action-definition.ts";
+import type { ActionName, ACTIONS } from "./actions.ts";
+
+/**
+ * The effect of a request fault on a matching request: the name of an action, and that action's parameters.
+ * `error` is a name in the Kafka protocol guide, such as `"NOT_LEADER_OR_FOLLOWER"`. docs/guide/request-faults.md
+ * describes each action.
+ *
+ * @useDeclaredType
+ */
+export type RequestAction = EachAction[ActionName] extends infer Action ? Action : never;
+
+// The `infer` above changes nothing, but makes the API reference spell out the union.
+type EachAction = {
+  [Name in ActionName]: {
+    readonly [Key in "action" | ParameterOf<Name>]: ({ action: Name } & ActionParameters)[Key];
+  };
+};
+
+type ParameterOf<Name extends ActionName> = (typeof ACTIONS)[Name]["parameters"][number];

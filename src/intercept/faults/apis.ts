@@ -21,11 +21,6 @@ export function canName(api: Api, condition: keyof typeof KEYS_OF_CONDITION): bo
   return KEYS_OF_CONDITION[condition].some((key) => keys.includes(key));
 }
 
-/** Whether an API's responses have a `throttle_time_ms` field. */
-export function canThrottle(api: Api): boolean {
-  return "throttleTimeMs" in api.response.fields;
-}
-
 function keysIn({ keys, list }: Layout): Key[] {
   const own = keys.map(({ key }) => key);
   if (list === null) return own;

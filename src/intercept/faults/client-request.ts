@@ -23,6 +23,7 @@ import {
   type Struct,
 } from "../../protocol/requests/layout.ts";
 import { type Call, type CallResult, CLOSE_CONNECTION, type FetchSessionLookup } from "../call.ts";
+import { ACTIONS } from "./actions.ts";
 import type { SequencedBatch } from "./rejected-batches.ts";
 import {
   type ErrorRule,
@@ -160,7 +161,8 @@ export class ClientRequest {
     const failure = this.#failureOf(rule, this.#targets.filter(isFailed));
     const isPartial = layout.list !== null && this.#needsHandler(failure);
     let served: CallResult | null = null;
-    if (rule.action === "error-after-effect") served = await this.#call.handle(this.#call.request);
+    if (ACTIONS[rule.action].effect === "full")
+      served = await this.#call.handle(this.#call.request);
     else if (isPartial) served = await this.#call.handle(this.#remainder(isFailed));
 
     // As in Kafka, closing the connection is the only way to report an error to acks=0.

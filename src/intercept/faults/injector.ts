@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 import type { Api } from "../../protocol/apis.ts";
@@ -11,6 +12,8 @@ import {
   type Interceptor,
   NO_RESPONSE,
 } from "../call.ts";
+import type { ActionParameters, FaultedRequest } from "./action-definition.ts";
+import { actionNamed } from "./actions.ts";
 import { ClientRequest, type ClientRequestDependencies } from "./client-request.ts";
 import { RejectedBatches, type SequencedBatch } from "./rejected-batches.ts";
 import {
@@ -152,8 +155,7 @@ export class FaultInjector {
       const rule = rejected.onArrival(batch);
       if (rule !== null) behind.push(batch);
       earlier ??= rule;
-      if (claimed?.action === "error" && matchesTarget(claimed, batch))
-        rejected.add(batch, claimed);
+      if (isRejection(claimed) && matchesTarget(claimed, batch)) rejected.add(batch, claimed);
     }
     if (claimed !== null) return { rule: claimed, serve: () => this.#apply(claimed, exchange) };
     if (earlier === null) return { rule: null, serve: () => this.#handle(exchange) };
@@ -166,44 +168,30 @@ export class FaultInjector {
     return call.handle(call.request);
   }
 
-  async #apply(rule: RequestRule, exchange: Exchange): Promise<CallResult> {
-    const confirm = (): void => this.#dependencies.host.confirm(rule);
-    const { call, connection } = exchange;
-    switch (rule.action) {
-      case "error":
-      case "error-after-effect":
-        return failRequest(rule, exchange).finally(confirm);
-      case "drop-request":
-        connection.discardWith = CLOSE_CONNECTION;
-        confirm();
-        return CLOSE_CONNECTION;
-      case "drop-response":
-        connection.discardWith = CLOSE_CONNECTION;
-        await this.#handle(exchange).finally(confirm);
-        return CLOSE_CONNECTION;
-      case "blackhole":
-        confirm();
-        return blackhole(exchange);
-      case "delay-request":
-        confirm();
-        // Only shutdown ends this delay: the request must take effect even if its client has left.
-        await this.#delay(rule.delayMs, null);
-        return this.#handle(exchange);
-      case "delay-response":
-        return this.#holdBack(await this.#handle(exchange).finally(confirm), rule.delayMs, call);
-      case "throttle":
-        return this.#throttle(rule.delayMs, exchange).finally(confirm);
-      case "kill":
-      case "power-off":
-        return this.#crash(rule, exchange);
-    }
-  }
-
-  /** Serves a request, and starts no other on its connection until `delayMs` after the response. */
-  async #throttle(delayMs: number, { call, connection }: Exchange): Promise<CallResult> {
-    const result = await call.handle(call.request);
-    connection.mutedUntilMs = this.#dependencies.clock.nowMs() + delayMs;
-    return typeof result === "symbol" ? result : { ...result, throttleTimeMs: delayMs };
+  #apply(rule: RequestRule, exchange: Exchange): Promise<CallResult> {
+    const { host, clock } = this.#dependencies;
+    const { call, request, connection } = exchange;
+    const faulted: FaultedRequest = {
+      expectsResponse: request.expectsResponse,
+      confirm: () => host.confirm(rule),
+      serve: () => this.#handle(exchange),
+      serveAlone: async () => call.handle(call.request),
+      serveAndCrash: () => this.#crash(rule, exchange),
+      fail: () => {
+        assert("error" in rule, "an action that fails a request has the parameter error");
+        return failRequest(rule, exchange);
+      },
+      delay: (delayMs) => this.#delay(delayMs, null),
+      holdBack: (response, delayMs) => this.#holdBack(response, delayMs, call),
+      mute: (delayMs) => {
+        connection.mutedUntilMs = clock.nowMs() + delayMs;
+      },
+      discardLaterRequests: (result) => {
+        connection.discardWith = result;
+      },
+    };
+    // A rule has the parameters that its action lists, and the action reads no others.
+    return actionNamed(rule.action).apply(faulted, rule as RequestRule & ActionParameters);
   }
 
   /** Serves a request, and crashes the node as soon as the response has left. */
@@ -286,13 +274,9 @@ function failRequest(
   return request.fail(rule, failed);
 }
 
-/**
- * Ignores a request, and all later ones on its connection, whose responses would be out of order.
- * Discarding them, instead of leaving them unread, lets the node notice when the client disconnects.
- */
-function blackhole({ request, connection }: Exchange): CallResult {
-  if (request.expectsResponse) connection.discardWith = NO_RESPONSE;
-  return NO_RESPONSE;
+/** Whether a rule responds with an error instead of serving what it matches. */
+function isRejection(rule: RequestRule | null): rule is ErrorRule {
+  return rule !== null && "error" in rule && actionNamed(rule.action).effect !== "full";
 }
 
 /** The results of the connection's requests that are in flight and arrived before `call`. */

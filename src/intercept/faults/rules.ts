@@ -1,5 +1,6 @@
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { TargetName } from "../../protocol/requests/targets.ts";
+import type { RequestAction } from "./action-types.ts";
 
 /** The conditions that select requests. A request matches if it meets all that are given. */
 export interface RequestConditions {
@@ -11,13 +12,11 @@ export interface RequestConditions {
   readonly transactionalId?: string | undefined;
 }
 
-/** A request fault as a node sees it. docs/guide/request-faults.md describes the actions. */
+/** A request fault as a node sees it. actions.ts defines the actions. */
 export type RequestRule = { readonly id: number } & RequestConditions &
-  (
-    | { readonly action: "error" | "error-after-effect"; readonly error: ErrorName }
-    | { readonly action: "drop-request" | "drop-response" | "blackhole" | "kill" | "power-off" }
-    | { readonly action: "delay-request" | "delay-response" | "throttle"; readonly delayMs: number }
-  );
+  (Exclude<RequestAction, ErrorAction> | (ErrorAction & { readonly error: ErrorName }));
+
+type ErrorAction = Extract<RequestAction, { readonly error: string }>;
 
 export type ErrorRule = Extract<RequestRule, { readonly error: ErrorName }>;
 

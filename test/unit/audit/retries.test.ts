@@ -213,6 +213,24 @@ describe("abandoned", () => {
     expect(await script.findings()).toEqual([]);
   });
 
+  test.each([
+    ["drop-request", true],
+    ["blackhole", true],
+    ["drop-response", false],
+  ] as const)(
+    "after retention, knows whether %s kept a record from the log",
+    async (kind, isKnown) => {
+      const script = new Script();
+      script.fault(kind, [], { id: 4 });
+      script.send(["a"], { result: "no-response", faultId: 4 });
+      script.send(["b"], { connection: "second" });
+      script.trim(1);
+      expect(await script.findings()).toEqual(
+        isKnown ? [expect.stringContaining("abandoned")] : [],
+      );
+    },
+  );
+
   test("does not report a record that was stored, was transactional, or was the last", async () => {
     const script = new Script();
     script.send(["a"], LOST_ACK);

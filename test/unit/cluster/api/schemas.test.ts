@@ -40,9 +40,9 @@ describe("the input of an operation", () => {
     [
       "injectRequestFault",
       { action: "drop" },
-      'injectRequestFault: unknown action "drop"; the choices are error,',
+      'injectRequestFault: unknown action "drop"; the choices are drop-response,',
     ],
-    ["injectRequestFault", {}, "missing action; the choices are error,"],
+    ["injectRequestFault", {}, "missing action; the choices are drop-response,"],
     [
       "injectRequestFault",
       { action: "kill", api: "produce" },

@@ -12,6 +12,7 @@ import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { handlerFor } from "../../../../src/server/api/api-handler.ts";
 import { Dispatcher } from "../../../../src/server/api/dispatch.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
+import { ACTION_NAMES, actionNamed } from "../../../../src/intercept/faults/actions.ts";
 import { FaultInjector } from "../../../../src/intercept/faults/injector.ts";
 import type { RequestFaultHost, RequestRule } from "../../../../src/intercept/faults/rules.ts";
 import { ClientConnection } from "../../../../src/server/network/connection.ts";
@@ -146,6 +147,23 @@ function responsesIn({ written }: MemoryConnection) {
       return { correlationId, ...body };
     });
 }
+
+// The audit believes these traits, and nothing else compares them with the code of a new action.
+test.each(ACTION_NAMES)("the action %s does what its definition declares", async (action) => {
+  const { parameters, effect, closesConnection = false } = actionNamed(action);
+  const values = { error: "NOT_ENOUGH_REPLICAS", delayMs: 100 };
+  const node = setUp({
+    action,
+    ...Object.fromEntries(parameters.map((name) => [name, values[name]])),
+  } as Action);
+  const client = node.connect();
+  await client.send(1);
+  await node.clock.advance(100);
+  await node.settle();
+  expect(node.appended).toEqual(effect === "full" ? [1] : []);
+  expect(client.socket.isEnded).toBe(closesConnection);
+  expect(node.events).toBeOneOf([["confirm"], ["crash"]]);
+});
 
 describe("a fault on the second of three pipelined Produce requests", () => {
   const error = "NOT_ENOUGH_REPLICAS";

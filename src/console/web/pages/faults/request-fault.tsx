@@ -1,27 +1,20 @@
 import { useState } from "preact/hooks";
+import type { ParameterName } from "../../../../intercept/faults/action-definition.ts";
 import type { RequestAction } from "../../../../intercept/faults/action-types.ts";
+import {
+  ACTION_NAMES,
+  type ActionName,
+  ACTIONS,
+  PARAMETERS,
+} from "../../../../intercept/faults/actions.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { choiceOf, numberOf, optionalNumberOf, optionalTextOf, textOf } from "../../text/form.ts";
 import type { FaultForm } from "./fault-form.ts";
 import { NodeSelect } from "./node-select.tsx";
 
-const PLAIN_ACTIONS = ["drop-response", "drop-request", "blackhole", "kill", "power-off"] as const;
-const ERROR_ACTIONS = ["error", "error-after-effect"] as const;
-const TIMED_ACTIONS = ["delay-request", "delay-response", "throttle"] as const;
-
-const HINTS: Readonly<Record<RequestAction["action"], string>> = {
-  "drop-response": "Takes effect, then the connection closes",
-  "drop-request": "No effect; the connection closes",
-  blackhole: "No effect and no response",
-  kill: "The node crashes after it responds",
-  "power-off": "The node loses power after it responds",
-  error: "No effect; responds with an error",
-  "error-after-effect": "Takes effect, but responds with an error",
-  "delay-request": "Takes effect after the delay",
-  "delay-response": "Takes effect at once, and responds late",
-  throttle: "Responds with a throttle time",
-};
+/** A `Select` starts with its first choice. */
+const [INITIAL_ACTION = "drop-response"] = ACTION_NAMES;
 
 const COMMON_APIS = [
   "Produce",
@@ -62,22 +55,19 @@ export const REQUEST_FAULT: FaultForm = {
 };
 
 function RequestFaultFields() {
-  const [action, setAction] = useState<RequestAction["action"]>(PLAIN_ACTIONS[0]);
+  const [action, setAction] = useState<ActionName>(INITIAL_ACTION);
   return (
     <>
       <Select
         label="Action"
         name="action"
-        choices={[...PLAIN_ACTIONS, ...ERROR_ACTIONS, ...TIMED_ACTIONS]}
-        hint={HINTS[action]}
+        choices={ACTION_NAMES}
+        hint={ACTIONS[action].summary}
         onChange={setAction}
       />
-      {ERROR_ACTIONS.some((each) => each === action) && (
-        <Input label="Error" name="error" suggestions={COMMON_ERRORS} isRequired />
-      )}
-      {TIMED_ACTIONS.some((each) => each === action) && (
-        <Input label="Delay (ms)" name="delayMs" type="number" initial={1000} isRequired />
-      )}
+      {ACTIONS[action].parameters.map((name) => (
+        <ParameterInput key={name} name={name} />
+      ))}
       <Input label="API" name="api" initial="Produce" placeholder="Any" suggestions={COMMON_APIS} />
       <Input label="Topic" name="topic" placeholder="Any" />
       <Input label="Partition" name="partition" type="number" placeholder="Any" />
@@ -92,10 +82,22 @@ function RequestFaultFields() {
   );
 }
 
+function ParameterInput({ name }: { name: ParameterName }) {
+  const parameter = PARAMETERS[name];
+  const field = { label: parameter.label, name, isRequired: true };
+  return parameter.type === "count" ? (
+    <Input {...field} type="number" initial={parameter.initial} />
+  ) : (
+    <Input {...field} suggestions={COMMON_ERRORS} />
+  );
+}
+
 function actionOf(form: FormData): RequestAction {
-  const errorAction = choiceOf(form, "action", ERROR_ACTIONS);
-  if (errorAction !== undefined) return { action: errorAction, error: textOf(form, "error") };
-  const timedAction = choiceOf(form, "action", TIMED_ACTIONS);
-  if (timedAction !== undefined) return { action: timedAction, delayMs: numberOf(form, "delayMs") };
-  return { action: choiceOf(form, "action", PLAIN_ACTIONS) ?? PLAIN_ACTIONS[0] };
+  const action = choiceOf(form, "action", ACTION_NAMES) ?? INITIAL_ACTION;
+  const parameters = ACTIONS[action].parameters.map((name) => {
+    const read = PARAMETERS[name].type === "count" ? numberOf : textOf;
+    return [name, read(form, name)] as const;
+  });
+  // These are the parameters that the action's definition lists, and the cluster validates them.
+  return { action, ...Object.fromEntries(parameters) } as RequestAction;
 }
