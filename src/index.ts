@@ -50,7 +50,7 @@ export type {
   Trigger,
   Until,
 } from "./scenarios/plan.ts";
-export type { HeldRequest, TriggerApi } from "./scenarios/target.ts";
+export type { HeldRequest, TopicCondition, TriggerApi } from "./scenarios/target.ts";
 export type * from "./scenarios/types.ts";
 export type { BrokerOptions, EmbeddedBroker };
 

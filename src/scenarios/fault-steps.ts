@@ -51,7 +51,7 @@ export async function playFaultSteps(steps: readonly FaultStep[], stage: Stage):
     await inject(run, fault, request);
     run.log(describe(fault, trigger, request));
     // A fault that follows at once strikes while the same request is held.
-    if (until !== undefined) await allowTrafficUntil(run, until, request);
+    if (until !== undefined) await allowTrafficUntil([until].flat(), request, { run, stage });
     else if (request !== null && steps[index + 1]?.trigger !== undefined)
       await run.release(request);
   }
@@ -70,13 +70,27 @@ async function waitForTrigger(
 }
 
 async function allowTrafficUntil(
-  run: ScenarioRun,
-  until: Until,
+  waits: readonly Until[],
   request: HeldRequest | null,
+  { run, stage }: { readonly run: ScenarioRun; readonly stage: Stage },
 ): Promise<void> {
   await run.allowTraffic();
-  if (until === "failover") return run.waitForFailover(triggering(request));
-  for (let leftMs = until.ms; leftMs > 0 && !(await run.isCancelled()); leftMs -= CANCEL_POLL_MS) {
+  for (const until of waits) {
+    if (until === "failover") await run.waitForFailover(triggering(request));
+    else if ("ms" in until) await allowTrafficFor(run, until.ms);
+    else {
+      const reason = await stage.session.waitForTopics(until);
+      if (reason !== null) run.log(`The wait ended before its condition held. ${reason}`);
+    }
+  }
+}
+
+async function allowTrafficFor(run: ScenarioRun, durationMs: number): Promise<void> {
+  for (
+    let leftMs = durationMs;
+    leftMs > 0 && !(await run.isCancelled());
+    leftMs -= CANCEL_POLL_MS
+  ) {
     await run.allowTraffic(Math.min(leftMs, CANCEL_POLL_MS));
   }
 }

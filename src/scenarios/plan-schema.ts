@@ -74,6 +74,22 @@ const fault = variants(
 
 const aim = { topic: name.optional(), group: name.optional(), timeoutMs: count.optional() };
 
+const UNTIL = 'must be "failover", { "ms": N }, { "topics": [NAME], … } or a list of these';
+const wait = z.union(
+  [
+    z.literal("failover"),
+    input({ ms: count }),
+    input({
+      topics: z.array(name).min(1),
+      leader: count.optional(),
+      isr: z.array(count).optional(),
+      newRecords: count.optional(),
+      timeoutMs: count.optional(),
+    }),
+  ],
+  UNTIL,
+);
+
 const scenarioStep: z.ZodType<ScenarioStep> = input({
   scenario: name,
   ...aim,
@@ -89,9 +105,7 @@ const faultStep: z.ZodType<FaultStep> = input({
     at: oneOf("moment", ["before", "after"]).optional(),
   }).optional(),
   fault,
-  until: z
-    .union([z.literal("failover"), input({ ms: count })], 'must be "failover" or { "ms": N }')
-    .optional(),
+  until: z.union([wait, z.array(wait).min(1)], UNTIL).optional(),
   keep: z.boolean().optional(),
   pauseMs: count.optional(),
 });
@@ -148,9 +162,9 @@ function triggerProblemOf(
     if (trigger.group !== undefined && server !== "group")
       return `${trigger.api} requests cannot be selected by group. Remove "group".`;
   }
-  const relative = [...nodesOf(planned), until].find(
-    (each) => each === "receiver" || each === "followers" || each === "failover",
-  );
+  const relative = [...nodesOf(planned), until]
+    .flat()
+    .find((each) => each === "receiver" || each === "followers" || each === "failover");
   return relative === undefined || hasRequest
     ? null
     : `"${relative}" refers to a request. Add a trigger.`;

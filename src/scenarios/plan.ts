@@ -1,6 +1,6 @@
 import type { RequestAction } from "../intercept/faults/action-types.ts";
 import type { ClusterFault, NodeSelector } from "./faults.ts";
-import type { TriggerApi } from "./target.ts";
+import type { TopicCondition, TriggerApi } from "./target.ts";
 import type { ScenarioAim } from "./types.ts";
 
 /** The version of the plan format that this build writes and reads. */
@@ -28,8 +28,8 @@ export interface FaultStep {
   /** The request at which the fault is aimed. Without one, the fault strikes at once. */
   readonly trigger?: Trigger | undefined;
   readonly fault: PlannedFault;
-  /** How long the step lasts once the fault is in force. Default: it ends at once. */
-  readonly until?: Until | undefined;
+  /** How long the step lasts once the fault is in force. A list is awaited in order. Default: it ends at once. */
+  readonly until?: Until | readonly Until[] | undefined;
   /** Whether the fault stays in force for the next step. Otherwise the cluster is restored. Default: false. */
   readonly keep?: boolean | undefined;
   /** The time without faults after the step. */
@@ -54,8 +54,11 @@ export interface Trigger {
   readonly timeoutMs?: number | undefined;
 }
 
-/** `"failover"` waits until the partition of the last trigger has another leader, or clearly gets none. */
-export type Until = "failover" | { readonly ms: number };
+/**
+ * `"failover"` waits until the partition of the last trigger has another leader, or clearly gets none. The plan
+ * also continues if a condition does not hold in time, and the report says so.
+ */
+export type Until = "failover" | { readonly ms: number } | TopicCondition;
 
 /** A node selector, or the `"receiver"` of the last trigger's request, or the `"followers"` of its partition. */
 export type PlannedNode = NodeSelector | "receiver" | "followers";

@@ -52,6 +52,19 @@ export interface RequestQuery {
   readonly timeoutMs: number;
 }
 
+/** A state that all partitions of some topics are to reach. A topic that does not exist yet is awaited too. */
+export interface TopicCondition {
+  readonly topics: readonly string[];
+  /** The id of the node that is the leader. */
+  readonly leader?: number | undefined;
+  /** The ids of exactly the nodes in the ISR, in any order. */
+  readonly isr?: readonly number[] | undefined;
+  /** The number of records that the current leader has taken and committed since the wait began. */
+  readonly newRecords?: number | undefined;
+  /** How long to wait, in milliseconds. Default: 60,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** A cluster at which scenarios aim their faults. Its methods reject with ClusterError. */
 export interface Target {
   capabilities(): Promise<readonly Capability[]>;
@@ -90,6 +103,8 @@ export interface TargetSession {
   waitForDiskFault(): Promise<void>;
   /** Resolves with the next leader of the request's partition, or with null once it is clear that it will get none. */
   waitForFailover(request: HeldRequest): Promise<number | null>;
+  /** Resolves with null when the condition holds, or with the reason why it does not after its timeout or a cancellation. */
+  waitForTopics(condition: TopicCondition): Promise<string | null>;
   waitUntilHealthy(): Promise<void>;
   nodeIds(): Promise<readonly number[]>;
   isCancelled(): Promise<boolean>;

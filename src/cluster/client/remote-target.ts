@@ -26,6 +26,7 @@ function remoteSession(send: Send, sessionId: number): TargetSession {
     inject: method("inject"),
     waitForDiskFault: method("waitForDiskFault"),
     waitForFailover: method("waitForFailover"),
+    waitForTopics: method("waitForTopics"),
     waitUntilHealthy: method("waitUntilHealthy"),
     nodeIds: method("nodeIds"),
     isCancelled: method("isCancelled"),

@@ -8,6 +8,7 @@ import {
   type HeldRequest,
   type RequestQuery,
   type TargetSession,
+  type TopicCondition,
   TRIGGER_APIS,
   type TriggerApi,
 } from "../../scenarios/target.ts";
@@ -16,6 +17,7 @@ import { invoke } from "../api/schemas.ts";
 import type { FaultHistory } from "./fault-history.ts";
 import type { GatedRequest, RequestGate } from "./request-gate.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";
+import { checkTopics } from "./topic-condition.ts";
 
 /** The time limit for nodes to start and catch up. It is generous, because a timeout ends a whole run. */
 const RECOVERY = { timeoutMs: 120_000 };
@@ -25,6 +27,7 @@ const FAILOVER_MARGIN_MS = 10_000;
 const OFFLINE_MS = 2_000;
 /** How long a request may take on a busy machine. */
 const SERVED_TIMEOUT_MS = 15_000;
+const CONDITION_TIMEOUT_MS = 60_000;
 
 const clock = new SystemClock();
 
@@ -151,6 +154,20 @@ export class ClusterSession implements TargetSession {
     // The partition is offline, but a replica that is still starting may yet be elected.
     if (successor === null) await unlessTimeout(this.#waitForStartingNodes());
     return successor ?? (await leaderOtherThan(OFFLINE_MS, request.leader, null)) ?? null;
+  }
+
+  waitForTopics(condition: TopicCondition): Promise<string | null> {
+    const { takeSnapshot, signal } = this.#dependencies;
+    const deadlineMs = clock.nowMs() + (condition.timeoutMs ?? CONDITION_TIMEOUT_MS);
+    const firstEndOffsets = new Map<string, number>();
+    return new Deadline(signal, Infinity).until<string | null>(
+      "a condition on topics",
+      async () => {
+        const pending = await checkTopics(await takeSnapshot(), condition, firstEndOffsets);
+        const isOver = clock.nowMs() >= deadlineMs || this.#cancelled.aborted;
+        return pending !== null && isOver ? pending.reason : pending;
+      },
+    );
   }
 
   async waitUntilHealthy(): Promise<void> {

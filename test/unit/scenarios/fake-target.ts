@@ -54,6 +54,10 @@ export class FakeTarget implements Target {
       inject: (fault) => log(JSON.stringify(fault)),
       waitForDiskFault: () => log("wait for the disk"),
       waitForFailover: () => log("wait for a failover").then(() => 3),
+      waitForTopics: ({ topics }) =>
+        log(`wait for ${topics.join()}`).then(() =>
+          topics.includes("orders") ? null : "There is no such topic.",
+        ),
       waitUntilHealthy: () => log("wait until healthy"),
       nodeIds: () => Promise.resolve([1, 2, 3]),
       isCancelled: () => Promise.resolve(this.#isCancelled),

@@ -25,6 +25,8 @@ describe("parsePlan", () => {
     ['Remove "at"', [{ trigger: { ...write, at: "after" }, fault: { kind: "blackhole" } }]],
     ['Remove "group"', [{ trigger: { ...write, group: "g" }, fault: heal }]],
     ['"failover" refers to a request', [{ fault: heal, until: "failover" }]],
+    ['step 1: "failover" refers to a request', [{ fault: heal, until: [{ ms: 1 }, "failover"] }]],
+    ['until: must be "failover", { "ms": N }', [{ fault: heal, until: { isr: [1] } }]],
     [
       'must be "receiver", a node id',
       [{ trigger: write, fault: { kind: "isolate", node: "followers" } }],

@@ -65,6 +65,26 @@ describe("a fault step", () => {
     );
   });
 
+  test("awaits its conditions in order, and continues after one that does not hold", async () => {
+    const { target, results, play } = setUp([]);
+    const until = [{ topics: ["typo"] }, { topics: ["orders"], isr: [2] }];
+    await play(
+      { fault: { kind: "isolate", node: 1 }, until, keep: true },
+      { fault: { kind: "heal" } },
+    );
+    expect(target.calls.slice(3, -1)).toEqual([
+      "release all",
+      "wait for typo",
+      "wait for orders",
+      '{"kind":"heal"}',
+    ]);
+    expect(results[0]!.steps).toEqual([
+      "Injected isolate (nodes: 1).",
+      "The wait ended before its condition held. There is no such topic.",
+      "Injected heal.",
+    ]);
+  });
+
   test("applies a request action to the trigger's request", async () => {
     const { target, play } = setUp(["Produce", "OffsetCommit"]);
     await play({ trigger: { api: "OffsetCommit" }, fault: { kind: "drop-response" } });
