@@ -1,8 +1,8 @@
 import { type Clock, schedulePeerTimeout } from "../base/clock.ts";
 import { ClusterError } from "./errors.ts";
-import { AuthenticationError } from "./sasl-client.ts";
+import { AuthenticationError } from "./sasl.ts";
 import type { SendRequest } from "./send-request.ts";
-import { type ConnectionSecurity, TcpClient } from "./tcp-client.ts";
+import { type ConnectionSecurity, TcpClient } from "./connection.ts";
 import { type Api, APIS } from "../protocol/apis.ts";
 
 /** The address of a broker. */

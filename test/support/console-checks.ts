@@ -1,7 +1,7 @@
 // What the console must show of any cluster. The tests run these against Holdfast and against Apache Kafka.
 import kafkajs, { type Kafka } from "kafkajs";
 import { expect, onTestFinished } from "vitest";
-import { TcpClient } from "../../src/client/tcp-client.ts";
+import { TcpClient } from "../../src/client/connection.ts";
 import { APIS } from "../../src/protocol/apis.ts";
 import { type ConsoleClient, isComplete, valuesOf } from "./console-client.ts";
 import { disconnectConsumer } from "./kafkajs-log.ts";

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { readTopic } from "../../src/cli/explain/live-topic.ts";
-import { TcpClient } from "../../src/client/tcp-client.ts";
+import { TcpClient } from "../../src/client/connection.ts";
 import { expectedText } from "../../src/lab/matrix/cell-text.ts";
 import {
   type DurabilityConfig,

@@ -11,7 +11,7 @@ import type { FinalLog, PartitionState } from "./source.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
-import { TcpClient } from "../../client/tcp-client.ts";
+import { TcpClient } from "../../client/connection.ts";
 import type { AuditJob, BrokerAddress } from "./job.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:

@@ -1,8 +1,8 @@
 // Reads the properties file of a Java client, as Kafka's tools do for `--command-config`.
 import { ClusterError } from "../../client/errors.ts";
 import { SASL_MECHANISMS } from "../../cluster/api/security-names.ts";
-import type { SaslLogin } from "../../client/sasl-client.ts";
-import type { ConnectionSecurity } from "../../client/tcp-client.ts";
+import type { SaslLogin } from "../../client/sasl.ts";
+import type { ConnectionSecurity } from "../../client/connection.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { parseJaasConfig } from "../../server/config/jaas.ts";

@@ -14,7 +14,7 @@ import {
   probe,
   type ProbeOptions,
   type ProbeResult,
-} from "../../client/probe.ts";
+} from "./probe.ts";
 import {
   checkUnprotectedPort,
   type UnprotectedPort,

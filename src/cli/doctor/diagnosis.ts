@@ -1,5 +1,5 @@
 // The decisions of `holdfast doctor`: turns what a probe found into a finding and a remedy.
-import type { Address, AdvertisedBroker, ProbeFailure, ProbeResult } from "../../client/probe.ts";
+import type { Address, AdvertisedBroker, ProbeFailure, ProbeResult } from "./probe.ts";
 
 /** The result of checking one address. */
 export interface Check {

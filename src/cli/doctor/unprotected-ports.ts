@@ -2,7 +2,7 @@
 import { parseHostAndPort, WILDCARD_HOSTS } from "../../server/config/listeners.ts";
 import { splitList } from "../../server/config/types.ts";
 import { addressText, type Check, isLoopback } from "./diagnosis.ts";
-import type { Address, AdvertisedBroker, ProbeResult } from "../../client/probe.ts";
+import type { Address, AdvertisedBroker, ProbeResult } from "./probe.ts";
 
 /** A port that has no authentication according to a broker's config. */
 export interface UnprotectedPort extends Address {

@@ -10,7 +10,7 @@ import {
   probe,
   type ProbeConnection,
   type ProbeOptions,
-} from "../../client/probe.ts";
+} from "../doctor/probe.ts";
 
 /** Reads the topic from the first server that responds. Throws ClusterError if it cannot. */
 export async function readTopic(

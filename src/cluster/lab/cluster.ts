@@ -15,7 +15,7 @@ import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts
 import type { Profile } from "../../server/config/profiles.ts";
 import type { Cluster } from "../client/cluster.ts";
 import { startCluster } from "../client/start-cluster.ts";
-import { TcpClient } from "../../client/tcp-client.ts";
+import { TcpClient } from "../../client/connection.ts";
 
 /** The broker session timeout: short, but longer than scheduling delays on a busy machine. */
 export const SESSION_MS = 6_000;

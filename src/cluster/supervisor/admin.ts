@@ -6,7 +6,7 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/to
 import type { PartitionView } from "../../server/process/parent.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../api/types.ts";
-import { TcpClient } from "../../client/tcp-client.ts";
+import { TcpClient } from "../../client/connection.ts";
 import type { SupervisedNode } from "./node.ts";
 import { nameOf, type PartitionId, type Snapshot } from "./snapshot.ts";
 import { type Deadline, Pending } from "../../client/wait.ts";

@@ -8,7 +8,7 @@ import {
   saltPassword,
   SCRAM,
   type ScramMechanism,
-} from "../../client/sasl-client.ts";
+} from "../../client/sasl.ts";
 import { ANY_ACL, filterOf } from "../security/acls.ts";
 import type { Admin } from "./admin.ts";
 

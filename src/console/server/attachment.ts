@@ -3,7 +3,7 @@ import { type Clock, delay } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../client/send-request.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
-import type { ConnectionSecurity } from "../../client/tcp-client.ts";
+import type { ConnectionSecurity } from "../../client/connection.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { PartitionSummary } from "../api/types.ts";
 import { type Address, KafkaClient } from "../../client/cluster-client.ts";

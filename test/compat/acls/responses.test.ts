@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import { createBroker } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { ANY_ACL } from "../../../src/cluster/security/acls.ts";

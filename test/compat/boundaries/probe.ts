@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Uuid } from "../../../src/base/ids.ts";
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../../src/protocol/codec/schema.ts";
 import { errorName, ProtocolError } from "../../../src/protocol/errors/kafka-error.ts";

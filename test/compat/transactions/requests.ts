@@ -1,4 +1,4 @@
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import type { Cluster, ClusterNode } from "../../../src/index.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../../src/protocol/codec/schema.ts";

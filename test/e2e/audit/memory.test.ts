@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";

@@ -10,7 +10,7 @@ import {
   createAuthority,
   issueCertificate,
 } from "../../../src/cluster/security/certificates.ts";
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import type { Config } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { BROKER_RESOURCE } from "../../../src/server/metadata/image.ts";

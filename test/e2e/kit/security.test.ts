@@ -9,7 +9,7 @@ import kafkajs, { type KafkaConfig } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Check } from "../../../src/cli/doctor/diagnosis.ts";
 import { propertiesText } from "../../../src/cluster/api/client-config.ts";
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import {
   type Acl,
   type Cluster,

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import kafkajs, { type Admin } from "kafkajs";
 import { beforeEach, expect, test } from "vitest";
-import { TcpClient } from "../../../src/client/tcp-client.ts";
+import { TcpClient } from "../../../src/client/connection.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
-import type { TcpClient } from "../../../src/client/tcp-client.ts";
+import type { TcpClient } from "../../../src/client/connection.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/server/config/keys-authorizer.ts";

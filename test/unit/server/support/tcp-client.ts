@@ -1,2 +1,2 @@
 /** The minimal Kafka client that the local cluster also uses. */
-export { TcpClient } from "../../../../src/client/tcp-client.ts";
+export { TcpClient } from "../../../../src/client/connection.ts";

@@ -6,7 +6,7 @@ import { codecFor } from "../protocol/codec/codec.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
 import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
-import { authenticate, type SaslLogin } from "./sasl-client.ts";
+import { authenticate, type SaslLogin } from "./sasl.ts";
 
 const CLOSED = "the broker closed the connection";
 /** Brokers reject more frequent re-authentications. */

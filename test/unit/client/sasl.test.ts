@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { authenticate } from "../../../src/client/sasl-client.ts";
+import { authenticate } from "../../../src/client/sasl.ts";
 import type { SendRequest } from "../../../src/client/send-request.ts";
 
 test.each([

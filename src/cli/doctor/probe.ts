@@ -3,14 +3,14 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { authenticate, AuthenticationError } from "./sasl-client.ts";
-import type { SendRequest } from "./send-request.ts";
-import type { ConnectionSecurity } from "./tcp-client.ts";
-import { type Api, APIS } from "../protocol/apis.ts";
-import { codecFor } from "../protocol/codec/codec.ts";
-import type { Encodable, Infer, Message } from "../protocol/codec/schema.ts";
-import { FrameDecoder } from "../protocol/frame.ts";
-import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
+import { authenticate, AuthenticationError } from "../../client/sasl.ts";
+import type { SendRequest } from "../../client/send-request.ts";
+import type { ConnectionSecurity } from "../../client/connection.ts";
+import { type Api, APIS } from "../../protocol/apis.ts";
+import { codecFor } from "../../protocol/codec/codec.ts";
+import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
+import { FrameDecoder } from "../../protocol/frame.ts";
+import { decodeResponseHeader, encodeRequestFrame } from "../../protocol/header.ts";
 
 export interface Address {
   readonly host: string;
