@@ -1,4 +1,4 @@
-// The client's side of SASL, for the supervisor, the audit, the console and the CLI.
+// The client's side of SASL.
 import { createHash, createHmac, pbkdf2, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { APIS } from "../protocol/apis.ts";
@@ -67,7 +67,12 @@ export function saltPassword(
 }
 
 async function handshake(send: SendRequest, mechanism: string): Promise<void> {
-  const { errorCode, mechanisms } = await send(APIS.saslHandshake, 1, { mechanism });
+  // After version 0, the broker would expect tokens outside of SaslAuthenticate requests.
+  const { errorCode, mechanisms } = await send(
+    APIS.saslHandshake,
+    { first: 1, last: 1 },
+    { mechanism },
+  );
   if (errorCode === 0) return;
   throw new AuthenticationError(
     errorName(errorCode) === "UNSUPPORTED_SASL_MECHANISM"

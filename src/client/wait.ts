@@ -4,6 +4,8 @@ import { ClusterError } from "./errors.ts";
 export const DEFAULT_TIMEOUT_MS = 30_000;
 /** The pause between attempts grows with the time waited, so short waits are quick and long ones cheap. */
 const [MIN_POLL_MS, MAX_POLL_MS] = [4, 50];
+/** How long the first attempt of `firstSuccess` has before the others start. */
+const FIRST_ATTEMPT_MS = 500;
 
 const clock = new SystemClock();
 
@@ -79,4 +81,27 @@ export function sleep(delayMs: number, signal: AbortSignal): Promise<void> {
     const timer = clock.after(delayMs, end);
     signal.addEventListener("abort", end);
   });
+}
+
+/**
+ * Makes the first attempt, and all others if it fails or is slow. Resolves with the first success.
+ * If all fail, rejects with CLOSED and the first few reasons.
+ */
+export async function firstSuccess<T>(
+  timers: Clock,
+  attempts: readonly (() => Promise<T>)[],
+): Promise<T> {
+  const preferred = attempts[0]?.() ?? Promise.reject(new Error("No broker is known."));
+  const isSlowOrFailed = new Promise<void>((resolve) => {
+    const timer = timers.after(FIRST_ATTEMPT_MS, resolve);
+    void preferred.catch(() => resolve()).finally(() => timer.cancel());
+  });
+  try {
+    const others = attempts.slice(1).map((attempt) => isSlowOrFailed.then(attempt));
+    return await Promise.any([preferred, ...others]);
+  } catch (error) {
+    const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
+    const reasons = errors.map((each) => (each instanceof Error ? each.message : String(each)));
+    throw new ClusterError("CLOSED", ["Cannot reach a broker.", ...reasons.slice(0, 3)].join(" "));
+  }
 }

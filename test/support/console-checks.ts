@@ -1,7 +1,9 @@
 // What the console must show of any cluster. The tests run these against Holdfast and against Apache Kafka.
 import kafkajs, { type Kafka } from "kafkajs";
 import { expect, onTestFinished } from "vitest";
-import { TcpClient } from "../../src/client/connection.ts";
+import { parseAddress } from "../../src/cli/doctor/command.ts";
+import { type Broker, ClusterClient } from "../../src/client/cluster-client.ts";
+import { Deadline } from "../../src/client/wait.ts";
 import { APIS } from "../../src/protocol/apis.ts";
 import { type ConsoleClient, isComplete, valuesOf } from "./console-client.ts";
 import { disconnectConsumer } from "./kafkajs-log.ts";
@@ -159,7 +161,6 @@ export async function checkReconcilingGroup(api: ConsoleClient): Promise<void> {
   await createTopic(api, topic, 2);
   const join = (memberId: string) =>
     retryUntilSuccess(async () => {
-      const coordinator = await connectToCoordinator(api, group);
       const subscription = { subscribedTopicNames: [topic], serverAssignor: "range" };
       const request = {
         groupId: group,
@@ -169,9 +170,9 @@ export async function checkReconcilingGroup(api: ConsoleClient): Promise<void> {
         topicPartitions: [],
         ...subscription,
       };
-      const response = await coordinator
-        .request(APIS.consumerGroupHeartbeat, 1, request)
-        .finally(() => coordinator.close());
+      const response = await withCoordinator(api, group, ({ send }) =>
+        send(APIS.consumerGroupHeartbeat, 1, request),
+      );
       expect(response.errorCode).toBe(0);
       return response;
     });
@@ -217,24 +218,26 @@ async function commitFirstRecords(
   groupId: string,
   name: string,
 ): Promise<void> {
-  const coordinator = await connectToCoordinator(api, groupId);
   const partitions = [0, 1].map((partitionIndex) => ({
     partitionIndex,
     committedOffset: 1,
     committedMetadata: null,
   }));
-  const { topics } = await coordinator
-    .request(APIS.offsetCommit, 8, { groupId, topics: [{ name, partitions }] })
-    .finally(() => coordinator.close());
+  const { topics } = await withCoordinator(api, groupId, ({ send }) =>
+    send(APIS.offsetCommit, 8, { groupId, topics: [{ name, partitions }] }),
+  );
   expect(topics[0]?.partitions).toMatchObject([{ errorCode: 0 }, { errorCode: 0 }]);
 }
 
-async function connectToCoordinator(api: ConsoleClient, groupId: string): Promise<TcpClient> {
-  const [bootstrap] = (await api.call("session", {})).bootstrapServers;
-  const any = await TcpClient.open(Number(bootstrap!.split(":")[1]));
-  const found = await any
-    .request(APIS.findCoordinator, 3, { key: groupId, coordinatorKeys: [] })
-    .finally(() => any.close());
-  expect(found.errorCode).toBe(0);
-  return TcpClient.open(found.port);
+async function withCoordinator<T>(
+  api: ConsoleClient,
+  key: string,
+  attempt: (broker: Broker) => Promise<T>,
+): Promise<T> {
+  const bootstrapServers = (await api.call("session", {})).bootstrapServers.map(parseAddress);
+  const client = new ClusterClient({ bootstrapServers, clientId: "test", timeoutMs: Infinity });
+  const deadline = new Deadline(new AbortController().signal);
+  return client
+    .withCoordinator(deadline, { type: "group", key }, attempt)
+    .finally(() => client.close());
 }

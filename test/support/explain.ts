@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { readTopic } from "../../src/cli/explain/live-topic.ts";
-import { TcpClient } from "../../src/client/connection.ts";
+import { connectTo } from "./connect.ts";
 import { expectedText } from "../../src/lab/matrix/cell-text.ts";
 import {
   type DurabilityConfig,
@@ -65,7 +65,7 @@ function topicNameOf({
 
 async function createTopics(port: number, configs: readonly DurabilityConfig[]): Promise<void> {
   const byName = new Map(configs.map((config) => [topicNameOf(config), config]));
-  const client = await TcpClient.open(port);
+  const client = await connectTo(port);
   const { topics } = await client.request(APIS.createTopics, 7, {
     timeoutMs: TIMEOUT_MS,
     validateOnly: false,
@@ -88,7 +88,7 @@ async function createTopics(port: number, configs: readonly DurabilityConfig[]):
 
 async function disableElr(port: number): Promise<void> {
   const feature = "eligible.leader.replicas.version";
-  const client = await TcpClient.open(port);
+  const client = await connectTo(port);
   const response = await client.request(APIS.updateFeatures, 1, {
     timeoutMs: TIMEOUT_MS,
     validateOnly: false,

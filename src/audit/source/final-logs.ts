@@ -8,11 +8,12 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../protocol/messages/02
 import { LogCopy } from "./log-copy.ts";
 import { LedgerReader } from "./reader.ts";
 import type { FinalLog, PartitionState } from "./source.ts";
-import { type Api, APIS } from "../../protocol/apis.ts";
-import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
+import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
-import { TcpClient } from "../../client/connection.ts";
-import type { AuditJob, BrokerAddress } from "./job.ts";
+import { ConnectionError } from "../../client/connection-error.ts";
+import { Connection } from "../../client/connection.ts";
+import type { SendRequest } from "../../client/send-request.ts";
+import type { AuditJob } from "./job.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:
 //
@@ -27,6 +28,9 @@ import type { AuditJob, BrokerAddress } from "./job.ts";
 const [MIN_REQUEST_MS, MAX_REQUEST_MS] = [2_000, 5_000];
 const RETRY_MS = 50;
 const FETCH_BYTES = 2 * 1024 * 1024;
+/** Older versions would not check the leader epoch (ListOffsets) or the topic id (Fetch). */
+const LIST_OFFSETS_VERSIONS = { first: 4, last: 5 };
+const FETCH_VERSIONS = { first: 13, last: 13 };
 const CONSUMER_REPLICA_ID = -1;
 /** Max partitions that the problems name one by one. */
 const MAX_PROBLEMS = 10;
@@ -56,7 +60,7 @@ export async function copyFinalLogs(
         );
       }
     }
-    copier.disconnect();
+    await copier.disconnect();
     if (problems.length === 0 || clock.nowMs() >= deadlineMs) {
       return { logs, problems: withAdvice(problems, job.timeoutMs) };
     }
@@ -71,7 +75,8 @@ class NotFinalError extends Error {}
 /** Copies logs from their leaders, over one connection per broker. */
 class Copier {
   readonly #job: AuditJob;
-  readonly #connections = new Map<number, BrokerConnection>();
+  /** After one request to a broker has failed or timed out, the others fail at once. */
+  readonly #connections = new Map<number, Promise<Connection>>();
   /** The log end offset that each partition had when it was first seen in a leader epoch. */
   readonly #endOffsets = new Map<string, number>();
 
@@ -103,8 +108,8 @@ class Copier {
   }
 
   /** Closes the connections, and forgets which brokers have not responded. */
-  disconnect(): void {
-    for (const connection of this.#connections.values()) connection.close();
+  async disconnect(): Promise<void> {
+    for (const opening of this.#connections.values()) (await opening.catch(() => null))?.close();
     this.#connections.clear();
   }
 
@@ -125,7 +130,7 @@ class Copier {
 
   async #listOffset(state: PartitionState, timestamp: bigint, replicaId: number): Promise<number> {
     const { topic: name, partition: partitionIndex, leaderEpoch: currentLeaderEpoch } = state;
-    const response = await this.#leaderOf(state).request(APIS.listOffsets, 5, {
+    const response = await this.#senderTo(state)(APIS.listOffsets, LIST_OFFSETS_VERSIONS, {
       replicaId,
       isolationLevel: 0,
       topics: [{ name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp }] }],
@@ -139,7 +144,7 @@ class Copier {
     const partitions = [
       { partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes: FETCH_BYTES },
     ];
-    const response = await this.#leaderOf(state).request(APIS.fetch, 13, {
+    const response = await this.#senderTo(state)(APIS.fetch, FETCH_VERSIONS, {
       // With this replica id, the leader never refers to a follower.
       replicaId: DEBUGGING_REPLICA_ID,
       maxWaitMs: 0,
@@ -151,50 +156,29 @@ class Copier {
     return checked(state, response.responses[0]?.partitions[0]);
   }
 
-  #leaderOf({ leader }: PartitionState): BrokerConnection {
+  /** Returns the function that sends requests to a partition's leader. It rejects with NotFinalError. */
+  #senderTo({ leader }: PartitionState): SendRequest {
     if (leader === null) throw new NotFinalError("it has no leader");
-    const address = this.#job.brokers.find(({ nodeId }) => nodeId === leader);
+    return async (api, versions, body) => {
+      const opening = this.#connections.get(leader) ?? this.#connect(leader);
+      this.#connections.set(leader, opening);
+      try {
+        return await (await opening).send(api, versions, body);
+      } catch (cause) {
+        if (!(cause instanceof ConnectionError)) throw cause;
+        const { kind, reason } = cause.failure;
+        const problem =
+          kind === "unsupported" ? `cannot serve ${api.name} (${reason})` : "does not respond";
+        throw new NotFinalError(`its leader, node ${leader}, ${problem}`, { cause });
+      }
+    };
+  }
+
+  #connect(nodeId: number): Promise<Connection> {
+    const broker = this.#job.brokers.find((each) => each.nodeId === nodeId);
+    const { security, ...address } = must(broker, "a leader is a broker");
     const timeoutMs = Math.max(MIN_REQUEST_MS, Math.min(this.#job.timeoutMs, MAX_REQUEST_MS));
-    const connection =
-      this.#connections.get(leader) ??
-      new BrokerConnection(must(address, "a leader is a broker"), timeoutMs);
-    this.#connections.set(leader, connection);
-    return connection;
-  }
-}
-
-/** A connection on which every request fails at once after one has failed or timed out. */
-class BrokerConnection {
-  readonly #nodeId: number;
-  readonly #timeoutMs: number;
-  readonly #closed = new AbortController();
-  readonly #client: Promise<TcpClient>;
-
-  /** Starts to connect. Send a request in the same tick. */
-  constructor({ nodeId, ...endpoint }: BrokerAddress, timeoutMs: number) {
-    this.#timeoutMs = timeoutMs;
-    this.#nodeId = nodeId;
-    const { signal } = this.#closed;
-    this.#client = TcpClient.connect({ ...endpoint, clientId: SUPERVISOR_CLIENT_ID, signal });
-  }
-
-  async request<Req extends Message, Res extends Message>(
-    api: Api<Req, Res>,
-    version: number,
-    body: Encodable<Req>,
-  ): Promise<Infer<Res>> {
-    const timer = clock.after(this.#timeoutMs, () => this.close());
-    try {
-      return await (await this.#client).request(api, version, body);
-    } catch (cause) {
-      throw new NotFinalError(`its leader, node ${this.#nodeId}, does not respond`, { cause });
-    } finally {
-      timer.cancel();
-    }
-  }
-
-  close(): void {
-    this.#closed.abort();
+    return Connection.open(address, { clientId: SUPERVISOR_CLIENT_ID, security, timeoutMs });
   }
 }
 

@@ -1,7 +1,7 @@
 import type { AuditOptions } from "../api/types.ts";
 import type { LedgerManifest } from "./reader.ts";
 import type { AuditSource } from "./source.ts";
-import type { ConnectionSecurity } from "../../client/connection.ts";
+import type { ConnectionSecurity } from "../../client/socket.ts";
 
 /** The address of a broker's client port, and the credentials for it. */
 export interface BrokerAddress {

@@ -10,7 +10,7 @@ import {
   type ConnectionFlags,
   connectionSecurityOf,
 } from "../doctor/connection-options.ts";
-import type { Address } from "../doctor/probe.ts";
+import type { Address } from "../../client/address.ts";
 
 interface ConsoleOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];

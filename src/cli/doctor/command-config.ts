@@ -2,7 +2,7 @@
 import { ClusterError } from "../../client/errors.ts";
 import { SASL_MECHANISMS } from "../../cluster/api/security-names.ts";
 import type { SaslLogin } from "../../client/sasl.ts";
-import type { ConnectionSecurity } from "../../client/connection.ts";
+import type { ConnectionSecurity } from "../../client/socket.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { parseJaasConfig } from "../../server/config/jaas.ts";

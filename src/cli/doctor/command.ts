@@ -1,4 +1,5 @@
 import { Command, InvalidArgumentError } from "commander";
+import { type Address, addressText } from "../../client/address.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { printResult, sections, table, withProgress } from "../common/output.ts";
@@ -7,14 +8,8 @@ import {
   type ConnectionFlags,
   connectionSecurityOf,
 } from "./connection-options.ts";
-import { addressText, type Check, checkAdvertised, checkBootstrap } from "./diagnosis.ts";
-import {
-  type Address,
-  type AdvertisedBroker,
-  probe,
-  type ProbeOptions,
-  type ProbeResult,
-} from "./probe.ts";
+import { type Check, checkAdvertised, checkBootstrap } from "./diagnosis.ts";
+import { type AdvertisedBroker, probe, type ProbeOptions, type ProbeResult } from "./probe.ts";
 import {
   checkUnprotectedPort,
   type UnprotectedPort,

@@ -1,5 +1,5 @@
 import { Option } from "commander";
-import type { ConnectionSecurity } from "../../client/connection.ts";
+import type { ConnectionSecurity } from "../../client/socket.ts";
 
 /** The options with which `doctor`, `explain` and `console` reach a secured cluster. */
 export interface ConnectionFlags {

@@ -1,5 +1,6 @@
 // The decisions of `holdfast doctor`: turns what a probe found into a finding and a remedy.
-import type { Address, AdvertisedBroker, ProbeFailure, ProbeResult } from "./probe.ts";
+import { type Address, addressText } from "../../client/address.ts";
+import type { AdvertisedBroker, ProbeFailure, ProbeResult } from "./probe.ts";
 
 /** The result of checking one address. */
 export interface Check {
@@ -105,11 +106,6 @@ export function checkAdvertised(
     "ok",
     "Reaches a broker of this cluster, which does not reveal its id or its other ports",
   );
-}
-
-/** Formats an address as `host:port`, with an IPv6 address in brackets. */
-export function addressText({ host, port }: Address): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 function checker(broker: number | null, address: Address) {

@@ -1,8 +1,9 @@
 // Finds the ports of a cluster that accept connections without credentials.
 import { parseHostAndPort, WILDCARD_HOSTS } from "../../server/config/listeners.ts";
 import { splitList } from "../../server/config/types.ts";
-import { addressText, type Check, isLoopback } from "./diagnosis.ts";
-import type { Address, AdvertisedBroker, ProbeResult } from "./probe.ts";
+import { type Address, addressText } from "../../client/address.ts";
+import { type Check, isLoopback } from "./diagnosis.ts";
+import type { AdvertisedBroker, ProbeResult } from "./probe.ts";
 
 /** A port that has no authentication according to a broker's config. */
 export interface UnprotectedPort extends Address {

@@ -15,7 +15,7 @@ import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts
 import type { Profile } from "../../server/config/profiles.ts";
 import type { Cluster } from "../client/cluster.ts";
 import { startCluster } from "../client/start-cluster.ts";
-import { TcpClient } from "../../client/connection.ts";
+import { Connection } from "../../client/connection.ts";
 
 /** The broker session timeout: short, but longer than scheduling delays on a busy machine. */
 export const SESSION_MS = 6_000;
@@ -233,11 +233,13 @@ export class LabCluster {
   ): Promise<Infer<Res> | null> {
     if (!this.#isRunning(nodeId)) return null;
     const { hostname: host, port } = new URL(`kafka://${this.kit.node(nodeId).address}`);
-    const signal = AbortSignal.timeout(REQUEST_MS);
-    let client: TcpClient | undefined;
+    let client: Connection | undefined;
     try {
-      client = await TcpClient.connect({ host, port: Number(port), clientId: "lab", signal });
-      return await client.request(api, version, body);
+      client = await Connection.open(
+        { host, port: Number(port) },
+        { clientId: "lab", timeoutMs: REQUEST_MS },
+      );
+      return await client.send(api, version, body);
     } catch {
       return null;
     } finally {

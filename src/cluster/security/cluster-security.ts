@@ -11,7 +11,7 @@ import type {
 } from "../api/security.ts";
 import type { Config } from "../api/types.ts";
 import type { AccessToken, TokenIssuer } from "../control/token-endpoint.ts";
-import type { ConnectionSecurity } from "../../client/connection.ts";
+import type { ConnectionSecurity } from "../../client/socket.ts";
 import { protocolOf, publicConfigOf, secretConfigOf } from "./broker-config.ts";
 import { createAuthority, issueCertificate } from "./certificates.ts";
 import { type SecurityFiles, securityFilesOf } from "./files.ts";

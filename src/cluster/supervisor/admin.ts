@@ -6,7 +6,7 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/to
 import type { PartitionView } from "../../server/process/parent.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../api/types.ts";
-import { TcpClient } from "../../client/connection.ts";
+import { ClusterClient } from "../../client/cluster-client.ts";
 import type { SupervisedNode } from "./node.ts";
 import { nameOf, type PartitionId, type Snapshot } from "./snapshot.ts";
 import { type Deadline, Pending } from "../../client/wait.ts";
@@ -215,20 +215,15 @@ export class Admin {
       MIN_REQUEST_MS,
       Math.min(this.#deadline.remainingMs, MAX_REQUEST_MS),
     );
-    const signal = AbortSignal.timeout(timeoutMs);
-    let client: TcpClient | undefined;
+    const { security, ...address } = broker.endpoint;
+    const client = new ClusterClient({ clientId: SUPERVISOR_CLIENT_ID, security, timeoutMs });
     try {
-      client = await TcpClient.connect({
-        ...broker.endpoint,
-        clientId: SUPERVISOR_CLIENT_ID,
-        signal,
-      });
-      return await client.request(api, version, body);
+      return await client.senderTo(address)(api, version, body);
     } catch (error) {
-      const reason = !signal.aborted && error instanceof Error ? error.message : "timed out";
-      return new Pending(`Node ${broker.id} did not respond to ${api.name} (${reason}).`);
+      if (!(error instanceof ClusterError && error.code === "TIMEOUT")) throw error;
+      return new Pending(`Node ${broker.id} did not respond. ${error.message}`);
     } finally {
-      client?.close();
+      client.close();
     }
   }
 }

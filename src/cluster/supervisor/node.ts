@@ -15,7 +15,7 @@ import { PAGE_CACHE_PREFIX } from "../../storage/disk/page-cache-records.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { CertificateKind } from "../api/security.ts";
 import type { NodeInfo, NodeState } from "../api/types.ts";
-import type { ConnectionSecurity } from "../../client/connection.ts";
+import type { ConnectionSecurity } from "../../client/socket.ts";
 import { checkHasNoForeignFiles, removeEntries } from "./data-directory.ts";
 import {
   type ClusterLayout,

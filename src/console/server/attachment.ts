@@ -3,10 +3,11 @@ import { type Clock, delay } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../client/send-request.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
-import type { ConnectionSecurity } from "../../client/connection.ts";
+import type { ConnectionSecurity } from "../../client/socket.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { PartitionSummary } from "../api/types.ts";
-import { type Address, KafkaClient } from "../../client/cluster-client.ts";
+import type { Address } from "../../client/address.ts";
+import { ClusterClient } from "../../client/cluster-client.ts";
 import { CHANGE_TIMEOUT_MS } from "./kafka/topics.ts";
 import { Monitor } from "./monitor/monitor.ts";
 import { ClusterReader } from "./monitor/reader.ts";
@@ -31,7 +32,7 @@ export class Attachment {
   readonly target: Target;
   readonly monitor: Monitor;
   readonly reader: ClusterReader;
-  readonly #clients: Readonly<Record<"read" | "change", KafkaClient>>;
+  readonly #clients: Readonly<Record<"read" | "change", ClusterClient>>;
 
   constructor(clock: Clock, target: Target) {
     const { bootstrapServers, security, supervisor } = target;
@@ -39,22 +40,22 @@ export class Attachment {
     this.target = target;
     this.#clients = {
       // In a test cluster, reading must not use up a request fault or count as the application's in an audit.
-      read: new KafkaClient(clock, {
+      read: new ClusterClient({
+        clock,
         clientId: supervisor === undefined ? CLIENT_ID : SUPERVISOR_CLIENT_ID,
         security,
         timeoutMs: READ_TIMEOUT_MS,
+        bootstrapServers,
+        directAddresses: new Map(supervisor?.nodes.map(({ id, address }) => [id, address])),
       }),
-      change: new KafkaClient(clock, {
+      change: new ClusterClient({
+        clock,
         clientId: CLIENT_ID,
         security,
         timeoutMs: CHANGE_TIMEOUT_MS + READ_TIMEOUT_MS,
       }),
     };
-    const directAddresses = new Map(supervisor?.nodes.map(({ id, address }) => [id, address]));
-    this.reader = new ClusterReader(clock, this.#clients.read, {
-      bootstrapServers,
-      directAddresses,
-    });
+    this.reader = new ClusterReader(clock, this.#clients.read);
     this.monitor = new Monitor({
       clock,
       read: () => this.reader.read(),
@@ -64,7 +65,7 @@ export class Attachment {
 
   /** Returns the function that sends requests to a broker, or null if the broker's address is unknown. */
   senderTo(nodeId: number | null, purpose: "read" | "change"): SendRequest | null {
-    const address = nodeId === null ? undefined : this.reader.addressOf(nodeId);
+    const address = nodeId === null ? undefined : this.#clients.read.addressOf(nodeId);
     return address === undefined ? null : this.#clients[purpose].senderTo(address);
   }
 
@@ -75,7 +76,7 @@ export class Attachment {
     // The broker of the latest sample may have been killed since, and a change cannot be retried.
     await (purpose === "change" ? this.monitor.fresh() : this.monitor.latest());
     this.checkConnected();
-    const { nodeId, address } = must(this.reader.preferredBroker, "a broker has responded");
+    const { nodeId, address } = must(this.#clients.read.preferredBroker, "a broker has responded");
     return { nodeId, send: this.#clients[purpose].senderTo(address) };
   }
 

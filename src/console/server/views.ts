@@ -11,7 +11,7 @@ import type {
   Sampled,
 } from "../api/types.ts";
 import type { Attachment } from "./attachment.ts";
-import { textOf } from "../../client/cluster-client.ts";
+import { addressText } from "../../client/address.ts";
 import { nullIfFailed } from "./kafka/errors.ts";
 import { readReplicaOffsets } from "./kafka/offsets.ts";
 import { MAX_EVENTS } from "./monitor/history.ts";
@@ -118,7 +118,7 @@ function sampled<T>({ monitor }: Attachment, view: T): Sampled<T> {
 /** For a test cluster, these are the addresses that its clients use, which may not be the console's. */
 function bootstrapServersOf({ target }: Attachment): readonly string[] {
   const advertised = target.supervisor?.nodes.flatMap(({ info }) => info.advertisedAddress ?? []);
-  return advertised ?? target.bootstrapServers.map(textOf);
+  return advertised ?? target.bootstrapServers.map(addressText);
 }
 
 function overviewOf(cluster: Attachment, sample: Sample): Overview {

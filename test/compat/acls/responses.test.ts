@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
-import { TcpClient } from "../../../src/client/connection.ts";
+import type { Connection } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import { createBroker } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
@@ -113,15 +114,15 @@ async function runOnKafka(folder: string): Promise<Transcript> {
 }
 
 async function run(adminPort: number, userPort: number): Promise<Transcript> {
-  const admin = await TcpClient.open(adminPort);
+  const admin = await connectTo(adminPort);
   const toolOutput = await runTool(admin, adminPort);
-  const clients = new Map<string, TcpClient>();
+  const clients = new Map<string, Connection>();
   for (const [user, rights] of Object.entries(USERS)) {
     await grant(
       admin,
       ...rights.map((right) => ({ ...allow(user, right, "own"), resourcePatternType: 4 })),
     );
-    clients.set(user, await logIn(await TcpClient.open(userPort), user));
+    clients.set(user, await logIn(await connectTo(userPort), user));
   }
   const requests = new Requests();
   const outcomes = [];
@@ -169,7 +170,7 @@ function outcomeOf(struct: unknown, requests: Requests, outer = ""): string[] {
   });
 }
 
-async function runTool(admin: TcpClient, port: number): Promise<string[][]> {
+async function runTool(admin: Connection, port: number): Promise<string[][]> {
   const tools = new KafkaTools({ bootstrap: `127.0.0.1:${port}` });
   const acls = "--allow-principal User:tool --topic app- --resource-pattern-type prefixed";
   const steps = [

@@ -1,9 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Uuid } from "../../../src/base/ids.ts";
-import { TcpClient } from "../../../src/client/connection.ts";
+import type { Connection } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
+import { ConnectionError } from "../../../src/client/connection-error.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../../src/protocol/codec/schema.ts";
-import { errorName, ProtocolError } from "../../../src/protocol/errors/kafka-error.ts";
+import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 
 /** The outcome of a request to which the broker reacts by closing the connection. */
 export const CLOSED = "closed";
@@ -20,7 +22,7 @@ export class Probe {
   /** The outcome of each case, by its name. */
   readonly outcomes = new Map<string, string>();
   readonly #port: number;
-  #client: TcpClient | null = null;
+  #client: Connection | null = null;
 
   constructor(port: number) {
     this.#port = port;
@@ -37,11 +39,11 @@ export class Probe {
     version: number,
     body: Encodable<Req>,
   ): Promise<Infer<Res> | typeof CLOSED> {
-    this.#client ??= await TcpClient.open(this.#port);
+    this.#client ??= await connectTo(this.#port);
     try {
       return await this.#client.request(api, version, body);
     } catch (error) {
-      if (error instanceof ProtocolError) throw error;
+      if (!(error instanceof ConnectionError && error.failure.kind === "closed")) throw error;
       this.close();
       return CLOSED;
     }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { TcpClient } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { type QuotaEntity, quotaEntityKey } from "../../../src/server/metadata/image.ts";
@@ -159,7 +159,7 @@ async function alter({ port }: Broker, entity: QuotaEntity, values: Values, vali
     value: value ?? 0,
     remove: value === null,
   }));
-  const connection = await TcpClient.open(port);
+  const connection = await connectTo(port);
   const { entries } = await connection
     .request(APIS.alterClientQuotas, 1, { entries: [{ entity, ops }], validateOnly })
     .finally(() => connection.close());
@@ -172,7 +172,7 @@ async function describeQuotas({ port }: Broker, filter: readonly Component[], st
     matchType,
     match,
   }));
-  const connection = await TcpClient.open(port);
+  const connection = await connectTo(port);
   const { errorCode, errorMessage, entries } = await connection
     .request(APIS.describeClientQuotas, 1, { components, strict })
     .finally(() => connection.close());

@@ -1,4 +1,4 @@
-import { TcpClient } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import type { Cluster, ClusterNode } from "../../../src/index.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../../src/protocol/codec/schema.ts";
@@ -12,7 +12,7 @@ export async function request<Req extends Message, Res extends Message>(
   version: number,
   body: Encodable<Req>,
 ): Promise<Infer<Res>> {
-  const client = await TcpClient.open(portOf(node));
+  const client = await connectTo(portOf(node));
   return client.request(api, version, body).finally(() => client.close());
 }
 

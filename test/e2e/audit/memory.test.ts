@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { TcpClient } from "../../../src/client/connection.ts";
+import type { Connection } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
@@ -34,7 +35,7 @@ test.runIf(RECORDS > 0)(
       probability: RETRY_PROBABILITY,
     });
     // A stock client would take several times as long as the broker and the audit together.
-    const client = await TcpClient.open(portOf(cluster.node(1)));
+    const client = await connectTo(portOf(cluster.node(1)));
     let stored = 0;
     for (let first = 0; first < RECORDS; first += BATCH_RECORDS) {
       stored = (await produce(client, first)) + BATCH_RECORDS;
@@ -56,7 +57,7 @@ test.runIf(RECORDS > 0)(
 );
 
 /** Sends a batch of unique records until it is acknowledged, and returns its base offset. */
-async function produce(client: TcpClient, first: number): Promise<number> {
+async function produce(client: Connection, first: number): Promise<number> {
   const records = buildBatch({
     timestampMs: Date.now(),
     records: Array.from({ length: BATCH_RECORDS }, (_, index) => ({
@@ -74,7 +75,7 @@ async function produce(client: TcpClient, first: number): Promise<number> {
 }
 
 /** Fetches once, and returns the next offset to fetch. */
-async function fetchFrom(client: TcpClient, fetchOffset: number): Promise<number> {
+async function fetchFrom(client: Connection, fetchOffset: number): Promise<number> {
   const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1024 * 1024 }];
   const { responses } = await client.request(APIS.fetch, 11, {
     maxWaitMs: WAIT.timeoutMs,

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { freePorts } from "../../support/ports.ts";
 import type { Fault } from "../kill/cluster-rounds.ts";
-import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import { connectTo } from "../../support/connect.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { outputOf } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
@@ -21,7 +21,7 @@ export function docker(...args: readonly string[]): Promise<string> {
  */
 export async function untilServing(port: number): Promise<void> {
   await until(async () => {
-    const client = await TcpClient.open(port).catch(() => null);
+    const client = await connectTo(port).catch(() => null);
     try {
       return client !== null && (await client.request(APIS.apiVersions, 0, {})).errorCode === 0;
     } catch {

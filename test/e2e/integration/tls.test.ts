@@ -10,7 +10,7 @@ import {
   createAuthority,
   issueCertificate,
 } from "../../../src/cluster/security/certificates.ts";
-import { TcpClient } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import type { Config } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { BROKER_RESOURCE } from "../../../src/server/metadata/image.ts";
@@ -62,7 +62,7 @@ test("reloads a keystore through dynamic configs, rejects a bad or missing one, 
     };
     const first = await writeKeystore(join(folder, "keystore.pem"));
     const broker = await startBroker(folder, config);
-    const admin = await TcpClient.open(broker.port);
+    const admin = await connectTo(broker.port);
     const alter = async (name: string, value: string, validateOnly = false) => {
       const resources = [{ ...THE_BROKER, configs: [{ name, value, configOperation: 0 }] }];
       const { responses } = await admin.request(APIS.incrementalAlterConfigs, 1, {

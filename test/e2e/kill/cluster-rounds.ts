@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { APIS } from "../../../src/protocol/apis.ts";
-import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import { connectTo } from "../../support/connect.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 import { activeControllerOf } from "./active-controller.ts";
@@ -214,7 +214,7 @@ export async function fetchPartitions(
 ) {
   for (const nodeId of nodeIds) {
     try {
-      const client = await TcpClient.open(nodes.portOf(nodeId));
+      const client = await connectTo(nodes.portOf(nodeId));
       try {
         const { topics } = await client.request(APIS.metadata, 12, {
           topics: null,

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { APIS } from "../../../src/protocol/apis.ts";
-import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import type { Connection } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import { retryUntilSuccess } from "../../support/until.ts";
 import type { Servers } from "./servers.ts";
 
@@ -77,7 +78,7 @@ export class OffsetCommitter {
   }
 
   async #run(): Promise<void> {
-    let client: TcpClient | null = null;
+    let client: Connection | null = null;
     while (!this.#isOver) {
       try {
         client ??= await this.#coordinator();
@@ -97,7 +98,7 @@ export class OffsetCommitter {
     client?.close();
   }
 
-  async #commit(client: TcpClient, committedOffset: number): Promise<boolean> {
+  async #commit(client: Connection, committedOffset: number): Promise<boolean> {
     const { topics } = await client.request(APIS.offsetCommit, 8, {
       ...{ groupId: GROUP, generationIdOrMemberEpoch: -1, memberId: "", groupInstanceId: null },
       topics: [
@@ -116,16 +117,16 @@ export class OffsetCommitter {
   }
 
   /** Connects to the group's coordinator. Returns null if no node currently knows it. */
-  async #coordinator(): Promise<TcpClient | null> {
+  async #coordinator(): Promise<Connection | null> {
     for (const nodeId of this.#nodes.runningIds) {
-      const client = await TcpClient.open(this.#nodes.portOf(nodeId)).catch(() => null);
+      const client = await connectTo(this.#nodes.portOf(nodeId)).catch(() => null);
       if (client === null) continue;
       try {
         const { coordinators } = await client.request(APIS.findCoordinator, 4, {
           ...{ keyType: GROUP_TYPE, coordinatorKeys: [GROUP] },
         });
         const [found] = coordinators;
-        if (found?.errorCode === 0) return await TcpClient.open(found.port);
+        if (found?.errorCode === 0) return await connectTo(found.port);
       } catch {
         // The node is being killed.
       } finally {

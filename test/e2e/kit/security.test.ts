@@ -9,7 +9,7 @@ import kafkajs, { type KafkaConfig } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Check } from "../../../src/cli/doctor/diagnosis.ts";
 import { propertiesText } from "../../../src/cluster/api/client-config.ts";
-import { TcpClient } from "../../../src/client/connection.ts";
+import { Connection } from "../../../src/client/connection.ts";
 import {
   type Acl,
   type Cluster,
@@ -97,16 +97,17 @@ describe("a cluster with TLS, SCRAM and ACLs", () => {
   test("an expired session loses its connection, and those of other users do not", async () => {
     const [shop, guest] = await Promise.all(
       cluster.credentials.users.map(({ name: username, password }) =>
-        TcpClient.connect({
-          host: "127.0.0.1",
-          port: portOf(cluster.node(1)),
-          clientId: "test",
-          signal: AbortSignal.timeout(START_TIMEOUT_MS),
-          security: {
-            tls: { ca: cluster.credentials.ca! },
-            sasl: { mechanism: "scram-sha-512", username, password },
+        Connection.open(
+          { host: "127.0.0.1", port: portOf(cluster.node(1)) },
+          {
+            clientId: "test",
+            timeoutMs: START_TIMEOUT_MS,
+            security: {
+              tls: { ca: cluster.credentials.ca! },
+              sasl: { mechanism: "scram-sha-512", username, password },
+            },
           },
-        }),
+        ),
       ),
     );
     expect((await cli("cluster expire-sessions --user guest")).stdout).toBe("Sessions expired: 1");

@@ -5,7 +5,8 @@ import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import type { Encodable, Infer, Message } from "../../../src/protocol/codec/schema.ts";
 import { portOf } from "../../support/clusters.ts";
-import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import type { Connection } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 
 /** The outcome of a metadata change as the client sees it. */
@@ -125,7 +126,7 @@ function kafkaErrorOf(failure: unknown): string | null {
 export class WireAdmin implements TopicAdmin {
   readonly #ports: readonly number[];
   #next: number;
-  #client: TcpClient | null = null;
+  #client: Connection | null = null;
 
   constructor(cluster: Cluster, first: number) {
     this.#ports = cluster.nodes.map(portOf);
@@ -184,7 +185,7 @@ export class WireAdmin implements TopicAdmin {
     for (;;) {
       let error: string;
       try {
-        this.#client ??= await TcpClient.open(this.#ports[this.#next % this.#ports.length]!);
+        this.#client ??= await connectTo(this.#ports[this.#next % this.#ports.length]!);
         const result = pick(await this.#client.request(api, version, body))!;
         error = errorName(result.errorCode);
         if (error === "NONE") return { kind: "done", topicId: result.topicId ?? null };

@@ -1,7 +1,7 @@
 import type { Cluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { portOf } from "../../support/clusters.ts";
-import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import { connectTo } from "../../support/connect.ts";
 import { until } from "../../support/until.ts";
 import { WireAdmin } from "./admins.ts";
 import type { Changes, TopicHistory } from "./changes.ts";
@@ -69,7 +69,7 @@ function* violationsOf(
 }
 
 async function served(cluster: Cluster, nodeId: number): Promise<Served> {
-  const client = await TcpClient.open(portOf(cluster.node(nodeId)));
+  const client = await connectTo(portOf(cluster.node(nodeId)));
   try {
     const { topics: all } = await client.request(APIS.metadata, 12, {
       topics: null,

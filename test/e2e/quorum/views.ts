@@ -1,5 +1,6 @@
 import { APIS } from "../../../src/protocol/apis.ts";
-import { TcpClient } from "../../unit/server/support/tcp-client.ts";
+import type { Connection } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 
 /** Sends DescribeQuorum to the node on `port` and returns the leader, voters and observers. */
 export async function describeQuorum(port: number) {
@@ -39,8 +40,8 @@ export async function fetchLeaders(port: number): Promise<Map<string, number>> {
   );
 }
 
-async function withClient<T>(port: number, use: (client: TcpClient) => Promise<T>): Promise<T> {
-  const client = await TcpClient.open(port);
+async function withClient<T>(port: number, use: (client: Connection) => Promise<T>): Promise<T> {
+  const client = await connectTo(port);
   try {
     return await use(client);
   } finally {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import kafkajs, { type Admin } from "kafkajs";
 import { beforeEach, expect, test } from "vitest";
-import { TcpClient } from "../../../src/client/connection.ts";
+import { connectTo } from "../../support/connect.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
@@ -111,7 +111,7 @@ async function produceUntilFull(cluster: Cluster, nodeIds: readonly number[]): P
 
 /** kafkajs cannot do this: it first requests the latest offset, which a new leader may not know. */
 async function deleteCommittedRecords(cluster: Cluster): Promise<void> {
-  const client = await TcpClient.open(portOf(await cluster.leaderOf(TOPIC)));
+  const client = await connectTo(portOf(await cluster.leaderOf(TOPIC)));
   try {
     const partitions = [{ partitionIndex: 0, offset: -1 }];
     const body = { topics: [{ name: TOPIC, partitions }], timeoutMs: 30_000 };

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { ANY_ACL } from "../../../src/cluster/security/acls.ts";
-import type { TcpClient } from "../../../src/client/connection.ts";
+import type { Connection } from "../../../src/client/connection.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { STANDARD_AUTHORIZER } from "../../../src/server/config/keys-authorizer.ts";
@@ -15,7 +15,7 @@ import {
 import type { CreateAclsRequest } from "../../../src/protocol/messages/30-create-acls.ts";
 
 /** A real or a simulated connection. */
-export type Client = Pick<TcpClient, "request">;
+export type Client = Pick<Connection, "request">;
 
 type Creation = CreateAclsRequest["creations"][number];
 

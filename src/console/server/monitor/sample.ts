@@ -11,7 +11,7 @@ import type {
   Quorum,
   TopicSummary,
 } from "../../api/types.ts";
-import { textOf } from "../../../client/cluster-client.ts";
+import { addressText } from "../../../client/address.ts";
 import type { Group } from "../kafka/groups.ts";
 import { type SampledGroup, sampleGroup } from "./lag.ts";
 import type { Reading } from "./reader.ts";
@@ -218,7 +218,7 @@ function nodesOf(
       const { address = null, rack = null } =
         listed === undefined
           ? (previous.nodes.find((node) => node.id === id) ?? {})
-          : { address: textOf(listed), rack: listed.rack };
+          : { address: addressText(listed), rack: listed.rack };
       return {
         id,
         roles: (["broker", "controller"] as const).filter((role) => ids[role].has(id)),

@@ -1,9 +1,8 @@
-// The ways in which the monitor avoids waiting for a broker that is paused or cut off.
+// How the monitor avoids waiting for a broker that is paused or cut off.
 import type { Clock } from "../../../base/clock.ts";
-import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
 
-/** How long a sample waits for one read, and how long the preferred broker has before others are tried. */
+/** How long a sample waits for one read. */
 export const PATIENCE_MS = 1000;
 
 /**
@@ -36,28 +35,5 @@ export class Poll<T> {
     this.#isReading = false;
     this.hasFailed = value === null;
     this.value = value ?? this.value;
-  }
-}
-
-/**
- * Makes the first attempt, and all others if it fails or is slow. Resolves with the first success.
- * If all fail, rejects with CLOSED and the first few reasons.
- */
-export async function firstSuccess<T>(
-  clock: Clock,
-  attempts: readonly (() => Promise<T>)[],
-): Promise<T> {
-  const preferred = attempts[0]?.() ?? Promise.reject(new Error("No broker is known."));
-  const isSlowOrFailed = new Promise<void>((resolve) => {
-    const timer = clock.after(PATIENCE_MS / 2, resolve);
-    void preferred.catch(() => resolve()).finally(() => timer.cancel());
-  });
-  try {
-    const others = attempts.slice(1).map((attempt) => isSlowOrFailed.then(attempt));
-    return await Promise.any([preferred, ...others]);
-  } catch (error) {
-    const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
-    const reasons = errors.map((each) => (each instanceof Error ? each.message : String(each)));
-    throw new ClusterError("CLOSED", ["Cannot reach a broker.", ...reasons.slice(0, 3)].join(" "));
   }
 }

@@ -7,7 +7,7 @@ import { MAX_POINTS } from "../../../../src/console/server/monitor/history.ts";
 import { IDLE_MS, Monitor } from "../../../../src/console/server/monitor/monitor.ts";
 import type { BrokerReading, Reading } from "../../../../src/console/server/monitor/reader.ts";
 import { EMPTY_SAMPLE, nextSample } from "../../../../src/console/server/monitor/sample.ts";
-import { firstSuccess, PATIENCE_MS, Poll } from "../../../../src/console/server/monitor/waits.ts";
+import { PATIENCE_MS, Poll } from "../../../../src/console/server/monitor/waits.ts";
 import type { MetadataResponse } from "../../../../src/protocol/messages/03-metadata.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
@@ -187,15 +187,5 @@ describe("a broker that does not respond", () => {
     respond("late");
     await clock.runUntilIdle();
     expect(poll.value).toBe("late");
-  });
-
-  test("is replaced by another, which gets no request otherwise", async () => {
-    const clock = new ManualClock();
-    let otherCount = 0;
-    const other = () => Promise.resolve(`other ${++otherCount}`);
-    expect(await firstSuccess(clock, [() => Promise.resolve("first"), other])).toBe("first");
-    const result = firstSuccess(clock, [never, other]);
-    await clock.advance(PATIENCE_MS);
-    expect([await result, otherCount]).toEqual(["other 1", 1]);
   });
 });

@@ -16,13 +16,14 @@ import { resolveConfig } from "../../../../src/server/config/config.ts";
 import { nodePorts } from "../../../../src/server/process/node-ports.ts";
 import { metricsPage } from "../../../support/metrics-page.ts";
 import { until } from "../../../support/until.ts";
-import { TcpClient } from "../support/tcp-client.ts";
+import type { Connection } from "../../../../src/client/connection.ts";
+import { connectTo } from "../../../support/connect.ts";
 
 let directory: string;
 let broker: Broker;
 let admin: AdminHttp;
 let adminPort: number;
-let client: TcpClient;
+let client: Connection;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "holdfast-admin-"));
@@ -42,7 +43,7 @@ beforeAll(async () => {
   adminPort = await admin.listen({ host: "127.0.0.1", port: 0 });
   expect(await get("/readyz")).toMatchObject({ status: 503 });
   await broker.start();
-  client = await TcpClient.open(broker.listeners[0]!.port);
+  client = await connectTo(broker.listeners[0]!.port);
 });
 
 afterAll(async () => {

@@ -3,12 +3,12 @@
 //
 // Usage: npx tsx test/unit/server/admin/kafka-configs/capture.mts [PORT]
 import { writeFileSync } from "node:fs";
-import { connect } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
-import { decodeResponseHeader, encodeRequestFrame } from "../../../../../src/protocol/header.ts";
+import { ConnectionError } from "../../../../../src/client/connection-error.ts";
+import type { Api } from "../../../../../src/protocol/apis.ts";
 import type { Encodable, Message } from "../../../../../src/protocol/codec/schema.ts";
+import { connectTo } from "../../../../support/connect.ts";
 import { CASES, type Case } from "./cases.ts";
 import { RECORDED_APIS, type RecordedResponse } from "./record.ts";
 
@@ -28,38 +28,19 @@ writeFileSync(
   gzipSync(`${lines.replaceAll(logDirs, "/data/kafka")}\n`),
 );
 
+/** Sends one request on a new connection. Resolves to null if the broker closes it without responding. */
 async function send({ api, version, request }: Case): Promise<unknown> {
-  const { request: message, response } = RECORDED_APIS[api];
-  const frame = await exchange(
-    Buffer.concat(
-      encodeRequestFrame(
-        { ...RECORDED_APIS[api], request: message as Message },
-        version,
-        { correlationId: 1, clientId: "capture" },
-        request as Encodable<Message>,
-      ),
-    ),
-  );
-  if (frame === null) return null;
-  const { bodyOffset } = decodeResponseHeader(frame, RECORDED_APIS[api], version);
-  return codecFor(response as Message, version).decode(frame, bodyOffset);
-}
-
-/**
- * Sends one request on a new connection. Resolves to null if the broker closes it without
- * responding.
- */
-function exchange(bytes: Buffer): Promise<Buffer | null> {
-  return new Promise((resolve, reject) => {
-    const socket = connect(PORT, "127.0.0.1", () => socket.write(bytes));
-    let received = Buffer.alloc(0);
-    socket.on("data", (chunk) => {
-      received = Buffer.concat([received, chunk]);
-      if (received.length < 4 || received.length < 4 + received.readInt32BE(0)) return;
-      socket.destroy();
-      resolve(received.subarray(4));
-    });
-    socket.on("close", () => resolve(null));
-    socket.on("error", reject);
-  });
+  const connection = await connectTo(PORT);
+  try {
+    return await connection.request(
+      RECORDED_APIS[api] as Api,
+      version,
+      request as Encodable<Message>,
+    );
+  } catch (error) {
+    if (error instanceof ConnectionError && error.failure.kind === "closed") return null;
+    throw error;
+  } finally {
+    connection.close();
+  }
 }

@@ -1,0 +1,68 @@
+import { once } from "node:events";
+import { isIP, Socket } from "node:net";
+import { connect as connectTls, type ConnectionOptions } from "node:tls";
+import { type Clock, schedulePeerTimeout, SystemClock } from "../base/clock.ts";
+import type { Address } from "./address.ts";
+import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
+import type { SaslLogin } from "./sasl.ts";
+
+/** How a client secures its connections. With neither property, they are PLAINTEXT. */
+export interface ConnectionSecurity {
+  readonly tls?: Pick<
+    ConnectionOptions,
+    "ca" | "cert" | "key" | "rejectUnauthorized" | "checkServerIdentity"
+  >;
+  readonly sasl?: SaslLogin;
+}
+
+export interface SocketOptions {
+  readonly security?: ConnectionSecurity;
+  /** The time limit for connecting, including DNS and TLS, and then for each response. */
+  readonly timeoutMs: number;
+  /** Closes the socket when it aborts. */
+  readonly signal?: AbortSignal;
+  readonly clock?: Clock;
+}
+
+/** Resolves the host, connects, and completes the TLS handshake. Rejects with ConnectionError. */
+export async function openSocket(address: Address, options: SocketOptions): Promise<Socket> {
+  const { host, port } = address;
+  const { security: { tls } = {}, timeoutMs, signal, clock = new SystemClock() } = options;
+  const waiting = new AbortController();
+  const timer = schedulePeerTimeout(clock, timeoutMs, () => waiting.abort());
+  // An error without a listener would crash the process. The caller sees only the close that follows.
+  let socket = new Socket().on("error", () => undefined);
+  const abort = (): void => void socket.destroy(new Error("the client closed the connection"));
+  signal?.addEventListener("abort", abort);
+  socket.once("close", () => signal?.removeEventListener("abort", abort));
+  let stage: ConnectionFailure["stage"] = isIP(host) === 0 ? "resolve" : "connect";
+  socket.once("lookup", (error: Error | null) => (stage = error ? "resolve" : "connect"));
+  try {
+    signal?.throwIfAborted();
+    await once(socket.connect({ host, port }).setNoDelay(), "connect", waiting);
+    if (tls === undefined) return socket;
+    stage = "tls";
+    socket = connectTls({ socket, host, servername: isIP(host) === 0 ? host : "", ...tls });
+    socket.on("error", () => undefined);
+    await once(socket, "secureConnect", waiting);
+    return socket;
+  } catch (cause) {
+    socket.destroy();
+    const failure = waiting.signal.aborted
+      ? timeoutOf(timeoutMs)
+      : ({ kind: "failed", reason: reasonOf(cause) } as const);
+    throw new ConnectionError(address, { stage, ...failure }, cause);
+  } finally {
+    timer.cancel();
+  }
+}
+
+export function timeoutOf(timeoutMs: number): Pick<ConnectionFailure, "kind" | "reason"> {
+  return { kind: "timeout", reason: `no response within ${timeoutMs} ms` };
+}
+
+/** Returns an error's code, such as ECONNREFUSED, or else its message. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return "code" in error ? String(error.code) : error.message;
+}
