@@ -1,22 +1,15 @@
 import { loadCodec } from "../protocol/records/compression.ts";
 import type { AuditSource } from "./source/source.ts";
-import { findAbandoned } from "./checks/abandoned.ts";
-import { findAbortedReads } from "./checks/aborted-read.ts";
+import { CHECKS } from "./checks/all.ts";
 import { findCaveats, listBlindSpots } from "./checks/caveats.ts";
-import { findDuplicated } from "./checks/duplicated.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings } from "./checks/findings.ts";
-import { findHangingTransactions } from "./checks/hanging-transaction.ts";
 import { readHistories } from "./evidence/histories.ts";
-import { findLost } from "./checks/lost.ts";
 import { passedOffsetsOf } from "./checks/passed-offsets.ts";
-import { findReadThenLost } from "./checks/read-then-lost.ts";
-import { findReordered } from "./checks/reordered.ts";
 import { sortHistories } from "./evidence/retries.ts";
 import { findRisks } from "./checks/risks.ts";
-import { findSkipped } from "./checks/skipped.ts";
 import type { AuditOptions, AuditReport, Timeline } from "./api/types.ts";
-import { findUnprocessed, ProcessedOffsets } from "./checks/unprocessed.ts";
+import { ProcessedOffsets } from "./checks/processed-offsets.ts";
 
 /**
  * Compares what the brokers saw with what their logs hold in the end. It blocks the event loop while
@@ -68,10 +61,8 @@ function auditProducers(
   const topicsWithEqualPayloads = new Set<string>();
   for (const pass of readHistories(evidence, identities, suspectsPerPass)) {
     const histories = sortHistories(evidence, pass, uniqueCounts);
-    findLost(evidence, histories, findings);
-    findAbandoned(evidence, histories.single, findings);
-    findDuplicated(evidence, histories.single, findings);
-    findReordered(evidence, histories.single, pass.neighbors, findings);
+    const suspects = { histories, neighbors: pass.neighbors };
+    for (const { onSuspects } of Object.values(CHECKS)) onSuspects?.(evidence, suspects, findings);
     for (const { topic } of histories.repeated) topicsWithEqualPayloads.add(topic);
   }
   return topicsWithEqualPayloads;
@@ -83,19 +74,18 @@ function auditConsumers(
   processed: ProcessedOffsets | null,
   findings: Findings,
 ): Set<string> {
+  const checks = Object.values(CHECKS);
   const uncheckedGroups = new Set<string>();
   for (const log of evidence.logs.all) {
-    findReadThenLost(evidence, log, findings);
-    findAbortedReads(evidence, log, findings);
-    findHangingTransactions(evidence, log, findings);
+    for (const { onPartition } of checks) onPartition?.(evidence, log, findings);
     for (const progress of evidence.consumers.progressOn(log, evidence.transactions)) {
       const passed = passedOffsetsOf(evidence, progress);
       if (passed === null) {
         uncheckedGroups.add(progress.group);
         continue;
       }
-      findSkipped(evidence, progress, passed, findings);
-      if (processed !== null) findUnprocessed(evidence, progress, passed, processed, findings);
+      for (const { onGroup } of checks)
+        onGroup?.(evidence, { progress, passed, processed }, findings);
     }
   }
   return uncheckedGroups;

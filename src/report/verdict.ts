@@ -1,4 +1,4 @@
-import type { AuditReport, Finding, FindingKind } from "../audit/api/types.ts";
+import { type AuditReport, type Finding, FINDING_TITLES } from "../audit/api/types.ts";
 import type { RunDetails } from "./run-details.ts";
 import { countOf } from "./text.ts";
 
@@ -17,19 +17,6 @@ export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix">
   readonly title: string;
   readonly findings: readonly Finding[];
 }
-
-/** For each kind of finding, what it counts and what happened to those records. */
-const TITLES: Readonly<Record<FindingKind, readonly [noun: string, fate: string]>> = {
-  lost: ["acknowledged record", "lost"],
-  "read-then-lost": ["record", "lost after delivery to a consumer"],
-  unprocessed: ["record", "committed but never processed"],
-  skipped: ["record", "skipped by a consumer group"],
-  abandoned: ["record", "abandoned by a producer"],
-  duplicated: ["record", "duplicated"],
-  reordered: ["record", "stored out of order"],
-  "aborted-read": ["aborted record", "delivered to a consumer"],
-  "hanging-transaction": ["record", "in a hanging transaction"],
-};
 
 export function verdictOf(report: AuditReport, run?: RunDetails): Verdict {
   const failures = run?.failures ?? [];
@@ -70,7 +57,7 @@ export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): [T,
 /** For example "12 acknowledged records lost, 3 records duplicated". */
 export function titlesOf(findings: readonly Finding[]): string {
   const titles = groupBy(findings, ({ kind }) => kind).map((group) => {
-    const [noun, fate] = TITLES[group[0].kind];
+    const { noun, fate } = FINDING_TITLES[group[0].kind];
     const total = group.reduce((sum, { count }) => sum + count, 0);
     return `${countOf(total, noun)} ${fate}`;
   });

@@ -2,21 +2,27 @@ import type { FaultKind } from "../../scenarios/faults.ts";
 
 // The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it.
 
-/** The kinds of finding, in the order in which a report lists them. */
-export const FINDING_KINDS = [
-  "lost",
-  "read-then-lost",
-  "unprocessed",
-  "skipped",
-  "abandoned",
-  "duplicated",
-  "reordered",
-  "aborted-read",
-  "hanging-transaction",
-] as const;
+/**
+ * The kinds of finding, in the order in which a report lists them. Each has the words of its title: what it
+ * counts and what happened to those records, as in "12 acknowledged records lost".
+ */
+export const FINDING_TITLES = {
+  lost: { noun: "acknowledged record", fate: "lost" },
+  "read-then-lost": { noun: "record", fate: "lost after delivery to a consumer" },
+  unprocessed: { noun: "record", fate: "committed but never processed" },
+  skipped: { noun: "record", fate: "skipped by a consumer group" },
+  abandoned: { noun: "record", fate: "abandoned by a producer" },
+  duplicated: { noun: "record", fate: "duplicated" },
+  reordered: { noun: "record", fate: "stored out of order" },
+  "aborted-read": { noun: "aborted record", fate: "delivered to a consumer" },
+  "hanging-transaction": { noun: "record", fate: "in a hanging transaction" },
+};
 
 /** The kind of a finding, such as a lost record. docs/guide/audit.md defines each kind. */
-export type FindingKind = (typeof FINDING_KINDS)[number];
+export type FindingKind = keyof typeof FINDING_TITLES;
+
+// The keys of an object literal are the ones that its type lists.
+export const FINDING_KINDS = Object.keys(FINDING_TITLES) as readonly FindingKind[];
 
 /** The options of an audit. */
 export interface AuditOptions {

@@ -5,8 +5,8 @@ import {
   isRetriable,
   wasNeverStored,
 } from "./failure-cause.ts";
+import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
-import type { RecordHistory } from "../evidence/histories.ts";
 import type { Send } from "../evidence/sends.ts";
 import { agree, changeCode, records } from "./text.ts";
 
@@ -16,12 +16,12 @@ const DELIVERY_TIMEOUT_MS = 120_000;
 /** Finds the records that failed, were never stored, and were not sent again although others were. */
 export function findAbandoned(
   evidence: Evidence,
-  histories: readonly RecordHistory[],
+  { histories }: SuspectPass,
   findings: Findings,
 ): void {
   // The missing events may include the retry.
   if (evidence.source.hasMissingEvents) return;
-  for (const { attempts, copies, key } of histories) {
+  for (const { attempts, copies, key } of histories.single) {
     const sends = attempts.map(({ send }) => send);
     const last = sends.at(-1);
     if (last === undefined || copies.length > 0 || !isGivenUp(evidence, last)) continue;

@@ -1,5 +1,6 @@
 import type { Evidence } from "../evidence/evidence.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { Send } from "../evidence/sends.ts";
@@ -8,10 +9,10 @@ import { ACKS_ALL, agree, changeCode, IDEMPOTENCE, records, setConfigs } from ".
 /** Finds the records that a retry stored again. It reports every copy but the first. */
 export function findDuplicated(
   evidence: Evidence,
-  histories: readonly RecordHistory[],
+  { histories }: SuspectPass,
   findings: Findings,
 ): void {
-  for (const history of histories) {
+  for (const history of histories.single) {
     if (history.copies.length < 2) continue;
     const [original, ...duplicates] = committedCopiesOf(history);
     // Copies beyond the number of attempts are older than this cluster.

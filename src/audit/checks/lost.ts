@@ -1,16 +1,17 @@
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { faultBehindFailure, wasNeverStored } from "./failure-cause.ts";
+import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Tally } from "./findings.ts";
 import type { Attempt, RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { explainLoss } from "./loss-cause.ts";
-import { type SortedHistories, wasHeldByPause } from "../evidence/retries.ts";
+import { wasHeldByPause } from "../evidence/retries.ts";
 import type { Send } from "../evidence/sends.ts";
 import { ACKS_ALL, agree, changeCode, FSYNC, records, setConfigs } from "./text.ts";
 
 /** Finds the records that were acknowledged, or received under acks=0, and are not in the log. */
-export function findLost(evidence: Evidence, histories: SortedHistories, findings: Findings): void {
+export function findLost(evidence: Evidence, { histories }: SuspectPass, findings: Findings): void {
   const tallies = new Map<Send, Tally>();
   const report = ({ send, index }: Attempt, key: string | null): void => {
     const log = evidence.logs.of(send);

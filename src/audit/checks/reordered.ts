@@ -1,6 +1,7 @@
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
@@ -22,14 +23,13 @@ interface Landing {
  */
 export function findReordered(
   evidence: Evidence,
-  histories: readonly RecordHistory[],
-  neighbors: readonly Send[],
+  { histories, neighbors }: SuspectPass,
   findings: Findings,
 ): void {
   // A record that seems to be sent later may be the retry of a missing event.
   if (evidence.source.hasMissingEvents) return;
   const landings = [
-    ...histories.flatMap(landingOf),
+    ...histories.single.flatMap(landingOf),
     ...neighbors.flatMap((send) => {
       const log = evidence.logs.of(send);
       const isStored = log?.slotAt(send.baseOffset) === "committed";

@@ -1,9 +1,9 @@
 import type { FaultKind } from "../../scenarios/faults.ts";
 import { type Commit, commitPast, type GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { GroupCommits } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { explainLoss } from "./loss-cause.ts";
-import type { OffsetSet } from "../evidence/offset-set.ts";
 import { changeCode, quote, records, setConfigs } from "./text.ts";
 import type { OffsetRange } from "../api/types.ts";
 
@@ -19,8 +19,7 @@ const REPOSITIONING_FAULTS: readonly FaultKind[] = [
 /** Finds the records among `passed` that no member of the group fetched. */
 export function findSkipped(
   evidence: Evidence,
-  progress: GroupProgress,
-  passed: OffsetSet,
+  { progress, passed }: GroupCommits,
   findings: Findings,
 ): void {
   // The missing events may include the fetch.

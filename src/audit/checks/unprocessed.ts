@@ -1,11 +1,10 @@
 import type { FaultKind } from "../../scenarios/faults.ts";
-import { getOrCreate } from "../evidence/collections.ts";
 import { commitPast, type GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { GroupCommits } from "./check.ts";
 import type { Findings } from "./findings.ts";
-import { OffsetSet } from "../evidence/offset-set.ts";
 import { quote, records } from "./text.ts";
-import type { Advice, ProcessedOffset } from "../api/types.ts";
+import type { Advice } from "../api/types.ts";
 
 /** The faults that make a consumer drop the records that it has fetched but not yet processed. */
 const INTERRUPTING_FAULTS: readonly FaultKind[] = ["application-crash", "rebalance"];
@@ -17,60 +16,13 @@ const COMMIT_AFTER_PROCESSING: Advice = {
   configs: [{ scope: "consumer", name: "enable.auto.commit", value: "false" }],
 };
 
-/** The offsets that the application has processed. */
-export class ProcessedOffsets {
-  /** By topic, group (undefined for every group) and partition. */
-  readonly #topics = new Map<string, Map<string | undefined, Map<number, OffsetSet>>>();
-  /** The lists in `#topics` that have been compared with a group's commits. */
-  readonly #compared = new Set<Map<number, OffsetSet>>();
-
-  constructor(processed: readonly ProcessedOffset[]) {
-    for (const { topic, group, partition, offset } of processed) {
-      const groups = getOrCreate(
-        this.#topics,
-        topic,
-        () => new Map<string | undefined, Map<number, OffsetSet>>(),
-      );
-      const partitions = getOrCreate(groups, group, () => new Map<number, OffsetSet>());
-      getOrCreate(partitions, partition, () => new OffsetSet()).add(Number(offset));
-    }
-  }
-
-  /** Returns what a group has processed, or null if the list is only about other topics or groups. */
-  of({ log, group }: GroupProgress): OffsetSet | null {
-    const groups = this.#topics.get(log.topic);
-    const lists = [groups?.get(group), groups?.get(undefined)].filter((each) => each !== undefined);
-    if (lists.length === 0 && this.#topics.size > 0) return null;
-    const offsets = new OffsetSet();
-    for (const partitions of lists) {
-      this.#compared.add(partitions);
-      offsets.addAll(partitions.get(log.partition)?.ranges() ?? []);
-    }
-    return offsets;
-  }
-
-  /** Returns a caveat for each topic and group that `of` has not matched, as with a misspelled name. */
-  caveats(): string[] {
-    return [...this.#topics].flatMap(([topic, groups]) =>
-      [...groups]
-        .filter(([, partitions]) => !this.#compared.has(partitions))
-        .map(([group]) => {
-          const committer = group === undefined ? "any group" : `group ${quote(group)}`;
-          return `The processed offsets of topic ${quote(topic)} were not checked: the audit found no offset commit by ${committer} to compare them with. Check the names.`;
-        }),
-    );
-  }
-}
-
 /** Finds the records among `passed` that a group fetched and the application did not process. */
 export function findUnprocessed(
   { cluster }: Evidence,
-  progress: GroupProgress,
-  passed: OffsetSet,
-  allProcessed: ProcessedOffsets,
+  { progress, passed, processed: allProcessed }: GroupCommits,
   findings: Findings,
 ): void {
-  const processed = allProcessed.of(progress);
+  const processed = allProcessed?.of(progress) ?? null;
   if (processed === null) return;
   const { log, group, fetched, clientId } = progress;
   const gaps = passed

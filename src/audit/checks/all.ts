@@ -1,0 +1,24 @@
+import type { FindingKind } from "../api/types.ts";
+import { findAbandoned } from "./abandoned.ts";
+import { findAbortedReads } from "./aborted-read.ts";
+import type { Check } from "./check.ts";
+import { findDuplicated } from "./duplicated.ts";
+import { findHangingTransactions } from "./hanging-transaction.ts";
+import { findLost } from "./lost.ts";
+import { findReadThenLost } from "./read-then-lost.ts";
+import { findReordered } from "./reordered.ts";
+import { findSkipped } from "./skipped.ts";
+import { findUnprocessed } from "./unprocessed.ts";
+
+/** The check for each kind of finding. A kind without one does not compile. */
+export const CHECKS: Readonly<Record<FindingKind, Check>> = {
+  lost: { onSuspects: findLost },
+  "read-then-lost": { onPartition: findReadThenLost },
+  unprocessed: { onGroup: findUnprocessed },
+  skipped: { onGroup: findSkipped },
+  abandoned: { onSuspects: findAbandoned },
+  duplicated: { onSuspects: findDuplicated },
+  reordered: { onSuspects: findReordered },
+  "aborted-read": { onPartition: findAbortedReads },
+  "hanging-transaction": { onPartition: findHangingTransactions },
+};
