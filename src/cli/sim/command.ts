@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { parseNumber } from "../common/arguments.ts";
 
 /** The options of `holdfast sim`, as given on the command line. */
 export interface SimOptions {
@@ -7,6 +8,8 @@ export interface SimOptions {
   readonly jobs?: string;
   readonly seed?: string;
   readonly seeds?: string;
+  /** The time after which no further seed starts, in seconds. */
+  readonly maxSeconds?: number;
   readonly replay?: string;
   readonly verbose?: boolean;
   readonly json?: boolean;
@@ -37,6 +40,7 @@ export function simCommand(): Command {
     .option("--jobs <count>", "Number of parallel processes (default: number of CPUs)")
     .option("--seed <seed>", "Run one seed")
     .option("--seeds <range>", "Run seeds 1 to N, or FROM-TO")
+    .option("--max-seconds <seconds>", "Start no further seed after this time", parseNumber)
     .option("--replay <seed>", "Run one seed and print every event")
     .option("--verbose", "Print every event of every seed")
     .option("--json", "Print the report as JSON")

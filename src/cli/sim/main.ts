@@ -45,6 +45,7 @@ async function simulate(options: SimOptions): Promise<void> {
   const hasPassed = await runSeeds(options.workload, seeds, {
     isOnce: options.once === true,
     jobCount,
+    budgetMs: (options.maxSeconds ?? Infinity) * 1000,
     isVerbose,
     isJson: options.json === true,
     command: LAUNCHER.command,

@@ -18,6 +18,8 @@ export interface CommandOptions {
   readonly isOnce: boolean;
   /** The number of worker processes that run seeds in parallel. */
   readonly jobCount: number;
+  /** The wall-clock time after which no further seed starts. */
+  readonly budgetMs: number;
 }
 
 /** The fields that the results of all workloads share. */
@@ -103,7 +105,7 @@ export async function runSeeds(
   seeds: readonly number[],
   options: CommandOptions,
 ): Promise<boolean> {
-  const { isOnce, isJson, isVerbose, jobCount } = options;
+  const { isOnce, isJson, isVerbose, jobCount, budgetMs } = options;
   const clock = new SystemClock();
   const startMs = clock.nowMs();
   const outcomes: SeedOutcome[] = [];
@@ -115,9 +117,10 @@ export async function runSeeds(
       execArgv: [...process.execArgv, `--stack-trace-limit=${Error.stackTraceLimit}`],
     },
   );
-  const runs = seeds.map((seed) => processes.run({ seed }));
-  // The loop reports only the first failure. The others must not become unhandled rejections.
-  void Promise.allSettled(runs);
+  const runs = startSeeds(seeds, (seed) => processes.run({ seed }), {
+    jobCount,
+    hasTimeLeft: () => clock.nowMs() - startMs < budgetMs,
+  });
   try {
     for (const running of runs) {
       showProgress(`${outcomes.length} of ${seeds.length} seeds done`);
@@ -131,14 +134,45 @@ export async function runSeeds(
   const seconds = (clock.nowMs() - startMs) / 1000;
   const failedCount = outcomes.filter(({ problems }) => problems.length > 0).length;
   if (isJson) {
-    const summary = { workload: workloadName, seeds: seeds.length, seconds, failed: failedCount };
+    const summary = {
+      workload: workloadName,
+      seeds: outcomes.length,
+      seconds,
+      failed: failedCount,
+    };
     print(JSON.stringify({ summary, seeds: outcomes }, null, 1));
   } else {
     for (const line of summaryOf(outcomes, seconds * (isOnce ? 1 : 0.5))) print(line);
     const howOften = isOnce ? "" : " twice";
-    print(`${seeds.length} seeds${howOften} in ${seconds.toFixed(1)} s, ${failedCount} failed`);
+    print(`${outcomes.length} seeds${howOften} in ${seconds.toFixed(1)} s, ${failedCount} failed`);
   }
   return failedCount === 0;
+}
+
+/**
+ * Starts the first `jobCount` seeds, and another one whenever a seed finishes and time is left.
+ * Returns the runs in seed order. The array grows before a run resolves, so a loop that awaits each
+ * run visits all of them.
+ */
+export function startSeeds<Outcome>(
+  seeds: readonly number[],
+  run: (seed: number) => Promise<Outcome>,
+  { jobCount, hasTimeLeft }: { readonly jobCount: number; readonly hasTimeLeft: () => boolean },
+): readonly Promise<Outcome>[] {
+  const runs: Promise<Outcome>[] = [];
+  const startNext = (): void => {
+    const seed = seeds[runs.length];
+    if (seed === undefined) return;
+    const running = run(seed).then((outcome) => {
+      if (hasTimeLeft()) startNext();
+      return outcome;
+    });
+    // The caller reports only the first failure. The others must not become unhandled rejections.
+    void Promise.allSettled([running]);
+    runs.push(running);
+  };
+  while (runs.length < Math.min(jobCount, seeds.length)) startNext();
+  return runs;
 }
 
 /**
