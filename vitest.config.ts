@@ -1,14 +1,17 @@
 import { availableParallelism } from "node:os";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-/** The file to which .ci/run wants the test counts written. */
+/** The file from which the tier runner (test/tiers) reads the results. */
 const report = process.env["HOLDFAST_TEST_REPORT"];
 
 const BUILD = "test/support/build.ts";
 const STOCK_CLIENTS = "test/support/stock-clients.ts";
 const CHROMIUM = "test/support/chromium.ts";
 const SMOKE = "test/e2e/integration/smoke.test.ts";
+const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
 const MINUTE_MS = 60_000;
+/** The number of concurrent tests in a file, each with its own cluster. */
+const CONCURRENT_CLUSTERS = 2;
 
 /**
  * A project for one folder of test/, named after its last path segment. Timeouts only stop tests
@@ -49,7 +52,7 @@ export default defineConfig({
       project("e2e/integration", { name: "smoke", include: [SMOKE], globalSetup: [BUILD] }),
       project("e2e/integration", { globalSetup: [BUILD] }),
       project("e2e/kit", { globalSetup: [BUILD] }),
-      project("e2e/package", { globalSetup: [BUILD] }),
+      project("e2e/package", { maxConcurrency: CONCURRENT_CLUSTERS, globalSetup: [BUILD] }),
       project("e2e/monitoring", {
         ...SERIAL,
         globalSetup: [BUILD, "test/e2e/monitoring/install.ts"],
@@ -58,7 +61,18 @@ export default defineConfig({
       project("e2e/console-pages", { ...SERIAL, globalSetup: [BUILD, CHROMIUM] }),
       project("e2e/ext4", { ...SERIAL, globalSetup: [BUILD] }),
       project("e2e/hostile", { ...SERIAL, globalSetup: [BUILD] }),
-      project("e2e/audit", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
+      project("e2e/audit", {
+        ...SERIAL,
+        exclude: [AUDIT_MEMORY],
+        maxConcurrency: CONCURRENT_CLUSTERS,
+        globalSetup: [BUILD, STOCK_CLIENTS],
+      }),
+      project("e2e/audit", {
+        ...SERIAL,
+        name: "audit-memory",
+        include: [AUDIT_MEMORY],
+        globalSetup: [BUILD],
+      }),
       project("e2e/kill", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
       project("e2e/console-kafka", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
       project("e2e/quorum", { ...SERIAL, globalSetup: [BUILD] }),

@@ -1,4 +1,4 @@
-// npm run generate:api: writes docs/reference/api.md from the doc comments of the public API.
+// npm run generate: writes docs/reference/api.md from the doc comments of the public API.
 // With --check it writes nothing, and fails if the page is out of date.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { Application } from "typedoc";
 const PAGE = "docs/reference/api.md";
 const HEADER = `# API reference
 
-<!-- Generated from the doc comments by \`npm run generate:api\`. Do not edit. -->
+<!-- Generated from the doc comments by \`npm run generate\`. Do not edit. -->
 
 Everything that \`holdfast\` exports. For an introduction, see [the testing guide](../guide/testing.md).
 
@@ -23,7 +23,7 @@ const page = `${HEADER}${markdown.replaceAll(REDUNDANT_SECTION, "").trimEnd()}\n
 if (!process.argv.includes("--check")) {
   writeFileSync(PAGE, page);
 } else if (readFileSync(PAGE, "utf8") !== page) {
-  console.error(`${PAGE} is out of date. Run: npm run generate:api`);
+  console.error(`${PAGE} is out of date. Run: npm run generate`);
   process.exitCode = 1;
 }
 

@@ -4,9 +4,6 @@ on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: "0 2 * * *"
-  workflow_dispatch:
 
 permissions:
   contents: read
@@ -28,21 +25,17 @@ jobs:
       - run: npm ci
       - run: npm test
 
-  # .ci/run for each change; the nightly tier on the schedule or on demand.
-  suites:
+  commit:
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
+      - uses: ./.github/actions/toolchains
         with:
-          fetch-depth: 2 # The rolling upgrade test builds the previous commit.
-      - uses: actions/setup-node@v4
+          names: '["chromium","docker","go","kafka"]'
+      - run: .ci/run
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
         with:
-          node-version: "20"
-          cache: npm
-      - name: Install the system packages that the suites can only install as root
-        run: sudo apt-get update && sudo apt-get install -y kcat librdkafka-dev
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: npm run test:nightly
+          name: commit
+          path: test-results

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# npm run test:e2e:newest-node: runs the integration suite, including its brokers, on a newer Node than the installed one.
+# Runs the integration suite, including its brokers, on a newer Node than the installed one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 PATH=$(bash test/e2e/install-newest-node.sh):$PATH

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { compatibilityPage, PAGE_FILE } from "../support/compatibility/page.ts";
 import { type FileResult, readResults, staleFiles } from "../support/compatibility/results.ts";
 
-const HINT = "Run `npm run generate:compatibility`";
+const HINT = "Run `npm run generate`";
 const FILE = "test/compat/aiokafka.test.ts";
 
 const results = readResults();

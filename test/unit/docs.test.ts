@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { apiByKey } from "../../src/protocol/apis.ts";
@@ -78,6 +78,17 @@ function repositoryPathsOf(page: string): string[] {
     .map((path) => path.replace(/[^/]*[*{<…].*$/, ""));
 }
 
+/** The names of the npm scripts that a file runs, or tells its reader to run. */
+function scriptsIn(file: string): string[] {
+  const mentions = readFileSync(file, "utf8").matchAll(/\bnpm run (?:--?\w+ )*(\w[\w:-]*\w)/g);
+  return [...mentions].map((match) => match[1]!);
+}
+
+function scriptsOf(packageFile: string): string[] {
+  const { scripts = {} } = JSON.parse(readFileSync(packageFile, "utf8")) as { scripts?: object };
+  return Object.keys(scripts);
+}
+
 describe("documents", () => {
   test("every relative link points to an existing file and heading", () => {
     const links = pages.flatMap((page) => relativeLinksOf(page).map((link) => ({ page, link })));
@@ -89,6 +100,22 @@ describe("documents", () => {
     const paths = pages.flatMap((page) => repositoryPathsOf(page).map((path) => ({ page, path })));
     expect(paths.length).toBeGreaterThan(20);
     expect(paths.filter(({ path }) => !existsSync(path))).toEqual([]);
+  });
+
+  test("every npm script that a file mentions exists", () => {
+    const files = [...readdirSync("."), ...[".github", ...FOLDERS].flatMap(filesIn)].filter(
+      (path) => statSync(path).isFile() && !/\.(gz|png)$/.test(path),
+    );
+    const mentions = files.flatMap((file) => scriptsIn(file).map((script) => ({ file, script })));
+    expect(mentions.length).toBeGreaterThan(20);
+    // The examples and the guides also speak of the scripts of the example projects and of the reader's.
+    const examples = files.filter((path) => /^examples\/.*package\.json$/.test(path));
+    const own = scriptsOf("package.json");
+    const all = [...own, ...examples.flatMap(scriptsOf), "my-service"];
+    const unknown = mentions.filter(
+      ({ file, script }) => !(/^(examples|docs\/guide)\//.test(file) ? all : own).includes(script),
+    );
+    expect(unknown).toEqual([]);
   });
 
   test("no page, script or source file refers to a location outside the repository", () => {

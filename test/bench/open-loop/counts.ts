@@ -19,7 +19,7 @@ type StopCounter = () => Promise<Record<string, number>>;
 const TOPIC = "counts";
 const LISTED_SYSTEM_CALLS = 8;
 
-const options = new Command("npm run bench:counts --")
+const options = new Command("node --import tsx test/bench/open-loop/counts.ts")
   .description("Count what a batch costs three Holdfast nodes together, at a fixed request shape")
   .option("--checkout <folder>", "a built checkout", THIS_CHECKOUT)
   .option("--partitions <n>", "partitions of the topic", Number, 100)

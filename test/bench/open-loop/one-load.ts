@@ -4,7 +4,7 @@ import { startHoldfast, THIS_CHECKOUT } from "./clusters.ts";
 import { type Load, measure, type Timing } from "./load.ts";
 import { buildClient } from "./tools.ts";
 
-const command = new Command("npm run bench:load --")
+const command = new Command("node --import tsx test/bench/open-loop/one-load.ts")
   .description("Start three Holdfast nodes, run one open-loop load, and print the result")
   .argument("[node-flags...]", "flags for the nodes' Node.js, such as: -- --cpu-prof")
   .option("--checkout <folder>", "a built checkout", THIS_CHECKOUT)

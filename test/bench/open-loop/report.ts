@@ -1,5 +1,5 @@
 // Prints the results of main.ts as Markdown tables, and plots the curve.
-// Usage: npm run bench:report -- RESULTS_FILE [SVG_FILE]
+// Usage: node --import tsx test/bench/open-loop/report.ts RESULTS_FILE [SVG_FILE]
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -22,7 +22,9 @@ type Metric = keyof typeof METRICS;
 
 const [resultsFile, svgFile] = process.argv.slice(2);
 if (resultsFile === undefined)
-  throw new Error("Usage: npm run bench:report -- RESULTS_FILE [SVG_FILE]");
+  throw new Error(
+    "Usage: node --import tsx test/bench/open-loop/report.ts RESULTS_FILE [SVG_FILE]",
+  );
 const rows = readFileSync(resultsFile, "utf8")
   .split("\n")
   .filter((line) => line.includes('"open-loop"'))

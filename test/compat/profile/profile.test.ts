@@ -59,25 +59,26 @@ test("with the kafka profile, acks=all writes time out until a killed controller
   expect(behavior.losesCommittedRecords).toBe(false);
 });
 
-describe.runIf(process.env["HOLDFAST_COMPARE_FAILOVER"] === "1")(
-  "the kafka profile and Kafka",
-  () => {
-    let kafka: ReadonlyMap<FaultName, Observations>;
-    let holdfast: ReadonlyMap<FaultName, Observations>;
+const isCompared = process.env["HOLDFAST_COMPARE_FAILOVER"] === "1";
+if (!isCompared)
+  console.warn("Skipping the comparison with Kafka: set HOLDFAST_COMPARE_FAILOVER=1");
 
-    beforeAll(async () => {
-      kafka = await withTemporaryFolder(async (folder) =>
-        observeAll(await startKafka(folder), FAULT_NAMES),
-      );
-      holdfast = await observeAll(await startHoldfast("kafka"), FAULT_NAMES);
-      for (const fault of FAULT_NAMES) {
-        console.log(`${fault}, Kafka: ${JSON.stringify(kafka.get(fault))}`);
-        console.log(`${fault}, Holdfast: ${JSON.stringify(holdfast.get(fault))}`);
-      }
-    });
+describe.runIf(isCompared)("the kafka profile and Kafka", () => {
+  let kafka: ReadonlyMap<FaultName, Observations>;
+  let holdfast: ReadonlyMap<FaultName, Observations>;
 
-    test.each(FAULT_NAMES)("show the same errors and the same class of loss: %s", (fault) => {
-      expect(behaviorOf(holdfast, fault)).toEqual(behaviorOf(kafka, fault));
-    });
-  },
-);
+  beforeAll(async () => {
+    kafka = await withTemporaryFolder(async (folder) =>
+      observeAll(await startKafka(folder), FAULT_NAMES),
+    );
+    holdfast = await observeAll(await startHoldfast("kafka"), FAULT_NAMES);
+    for (const fault of FAULT_NAMES) {
+      console.log(`${fault}, Kafka: ${JSON.stringify(kafka.get(fault))}`);
+      console.log(`${fault}, Holdfast: ${JSON.stringify(holdfast.get(fault))}`);
+    }
+  });
+
+  test.each(FAULT_NAMES)("show the same errors and the same class of loss: %s", (fault) => {
+    expect(behaviorOf(holdfast, fault)).toEqual(behaviorOf(kafka, fault));
+  });
+});

@@ -33,17 +33,13 @@ const MODES: readonly (readonly [string, SecurityOptions, Feature])[] = [
   ["OAUTHBEARER over TLS", { tls: true, sasl: "oauthbearer", users }, "sasl"],
 ];
 
-/** With HOLDFAST_SECURITY_SAMPLE=SEED, only two of the modes run. */
-const SAMPLE = process.env["HOLDFAST_SECURITY_SAMPLE"];
-const modes = MODES.filter((_, index) => SAMPLE === undefined || index % 3 === Number(SAMPLE) % 3);
-
 let clients: SecuredClient[];
 let cluster: Cluster;
 
 beforeAll(() => void (clients = startClients()));
 afterAll(() => Promise.all(clients.map(async (client) => client.exit?.())));
 
-describe.each(modes)("%s", (_mode, security, feature) => {
+describe.each(MODES)("%s", (_mode, security, feature) => {
   beforeAll(async () => {
     cluster = await startCluster({
       security,

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect } from "vitest";
+import { expect, test } from "vitest";
 import type { AuditReport, Cluster } from "../../../src/index.ts";
 import {
   IDEMPOTENT,
@@ -10,7 +10,6 @@ import {
   TOPIC,
   waitForProgress,
 } from "./clients.ts";
-import { sampledTest } from "./sample.ts";
 import {
   expectNoFindings,
   expectSameLosses,
@@ -24,7 +23,7 @@ import {
   WAIT,
 } from "./support.ts";
 
-sampledTest("an audit during traffic and faults has no finding", async () => {
+test.concurrent("an audit during traffic and faults has no finding", async () => {
   await using cluster = await startDurableCluster();
   await using producer = librdkafkaProducer(cluster, IDEMPOTENT);
   await using consumer = librdkafkaConsumer(cluster, "billing");
@@ -48,7 +47,7 @@ sampledTest("an audit during traffic and faults has no finding", async () => {
   for (const { totals } of reports) expect(totals.stored).toBeLessThan(last.totals.stored);
 });
 
-sampledTest("an audit needs a leader for each partition, but not all nodes", async () => {
+test.concurrent("an audit needs a leader for each partition, but not all nodes", async () => {
   await using cluster = await startLossyCluster();
   await using producer = kafkajsProducer(cluster, { acks: 1, idempotent: false });
   const traffic = () => waitForProgress([producer], 40);
@@ -75,34 +74,31 @@ sampledTest("an audit needs a leader for each partition, but not all nodes", asy
   await expectCompleteAudit();
 });
 
-sampledTest(
-  "a truncated, corrupt or missing ledger makes the audit incomplete, and causes no finding",
-  async () => {
-    await using cluster = await startDurableCluster();
-    await using producer = librdkafkaProducer(cluster, IDEMPOTENT);
-    await using consumer = librdkafkaConsumer(cluster, "billing");
-    await waitForProgress([producer, consumer]);
-    await injectHarmlessFaults(cluster, () => waitForProgress([producer, consumer]));
-    await Promise.all([producer.finish(), consumer.finish()]);
+test.concurrent("a truncated, corrupt or missing ledger makes the audit incomplete, and causes no finding", async () => {
+  await using cluster = await startDurableCluster();
+  await using producer = librdkafkaProducer(cluster, IDEMPOTENT);
+  await using consumer = librdkafkaConsumer(cluster, "billing");
+  await waitForProgress([producer, consumer]);
+  await injectHarmlessFaults(cluster, () => waitForProgress([producer, consumer]));
+  await Promise.all([producer.finish(), consumer.finish()]);
 
-    // The first ledgers have the failed requests, and the last ones have commits that follow fetches.
-    const files = eventFilesOf(cluster);
-    expect(files.length).toBeGreaterThan(2);
-    for (const [index, path] of files.entries()) {
-      const original = readFileSync(path);
-      const middle = original.length >> 1;
-      const faults = [
-        () => writeFileSync(path, original.subarray(0, middle)),
-        () => writeFileSync(path, original.with(middle, original[middle]! ^ 1)),
-        () => rmSync(path),
-      ];
-      faults[index % faults.length]!();
-      expectIncomplete(await cluster.audit(WAIT), path);
-      writeFileSync(path, original);
-    }
-    expectNoFindings(await cluster.audit(WAIT));
-  },
-);
+  // The first ledgers have the failed requests, and the last ones have commits that follow fetches.
+  const files = eventFilesOf(cluster);
+  expect(files.length).toBeGreaterThan(2);
+  for (const [index, path] of files.entries()) {
+    const original = readFileSync(path);
+    const middle = original.length >> 1;
+    const faults = [
+      () => writeFileSync(path, original.subarray(0, middle)),
+      () => writeFileSync(path, original.with(middle, original[middle]! ^ 1)),
+      () => rmSync(path),
+    ];
+    faults[index % faults.length]!();
+    expectIncomplete(await cluster.audit(WAIT), path);
+    writeFileSync(path, original);
+  }
+  expectNoFindings(await cluster.audit(WAIT));
+});
 
 function expectIncomplete(report: AuditReport, reason: string): void {
   expect(report.incomplete).toContainEqual(expect.stringContaining(reason));

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect } from "vitest";
+import { expect, test } from "vitest";
 import {
   CONNECT_TOPICS,
   createConnector,
@@ -9,7 +9,6 @@ import {
 import { freePorts } from "../../support/ports.ts";
 import { until } from "../../support/until.ts";
 import { TOPIC } from "./clients.ts";
-import { sampledTest } from "./sample.ts";
 import {
   duplicateValues,
   expectSameDuplicates,
@@ -20,7 +19,7 @@ import {
   withAdmin,
 } from "./support.ts";
 
-sampledTest("under faults, the audit of Kafka Connect finds only the real duplicates", async () => {
+test("under faults, the audit of Kafka Connect finds only the real duplicates", async () => {
   await using cluster = await startDurableCluster();
   const [input, output] = [join(cluster.dataDir, "input"), join(cluster.dataDir, "output")];
   const [port] = await freePorts(1);

@@ -1,4 +1,4 @@
-import { describe, expect } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Cluster, Config } from "../../../src/index.ts";
 import {
   CLIENT_ID,
@@ -9,7 +9,6 @@ import {
   TOPIC,
   waitForProgress,
 } from "./clients.ts";
-import { sampledTest } from "./sample.ts";
 import {
   duplicateValues,
   expectSameDuplicates,
@@ -94,7 +93,7 @@ describe.each([
   ["Java", javaProducer],
 ])("the audit agrees with the record of a %s producer", (library, startProducer) => {
   for (const { name, acks, topicConfig, causes, inject } of RUNS) {
-    sampledTest(`after ${name}`, async () => {
+    test.concurrent(`after ${name}`, async () => {
       await using cluster = await startLossyCluster(topicConfig);
       await using producer = startProducer(cluster, { acks, idempotent: false });
       const traffic = () => waitForProgress([producer], 40);

@@ -15,8 +15,7 @@ import { portOf } from "../../support/clusters.ts";
 import { TOPIC } from "./clients.ts";
 import { WAIT } from "./support.ts";
 
-/** The test runs only if this is set. The nightly tier sets it to 10 million. */
-const RECORDS = Number(process.env["HOLDFAST_AUDIT_RECORDS"] ?? 0);
+const RECORDS = Number(process.env["HOLDFAST_AUDIT_RECORDS"] ?? 10_000_000);
 const BATCH_RECORDS = 500;
 const VALUE_BYTES = 100;
 /** At full volume, the audit needs several passes for the histories of this many duplicates. */
@@ -24,37 +23,34 @@ const RETRY_PROBABILITY = 0.02;
 const MAX_RSS_MIB = 512;
 const SAMPLE_INTERVAL_MS = 10;
 
-test.runIf(RECORDS > 0)(
-  `an audit of ${RECORDS} records, 2% of them duplicated, stays under ${MAX_RSS_MIB} MiB`,
-  async () => {
-    await using cluster = await startCluster({ nodes: 1, topics: { [TOPIC]: {} }, ...WAIT });
-    await cluster.injectRequestFault({
-      api: "Produce",
-      action: "error-after-effect",
-      error: "REQUEST_TIMED_OUT",
-      probability: RETRY_PROBABILITY,
-    });
-    // A stock client would take several times as long as the broker and the audit together.
-    const client = await connectTo(portOf(cluster.node(1)));
-    let stored = 0;
-    for (let first = 0; first < RECORDS; first += BATCH_RECORDS) {
-      stored = (await produce(client, first)) + BATCH_RECORDS;
-    }
-    for (let offset = 0; offset < stored;) offset = await fetchFrom(client, offset);
-    client.close();
+test(`an audit of ${RECORDS} records, 2% of them duplicated, stays under ${MAX_RSS_MIB} MiB`, async () => {
+  await using cluster = await startCluster({ nodes: 1, topics: { [TOPIC]: {} }, ...WAIT });
+  await cluster.injectRequestFault({
+    api: "Produce",
+    action: "error-after-effect",
+    error: "REQUEST_TIMED_OUT",
+    probability: RETRY_PROBABILITY,
+  });
+  // A stock client would take several times as long as the broker and the audit together.
+  const client = await connectTo(portOf(cluster.node(1)));
+  let stored = 0;
+  for (let first = 0; first < RECORDS; first += BATCH_RECORDS) {
+    stored = (await produce(client, first)) + BATCH_RECORDS;
+  }
+  for (let offset = 0; offset < stored;) offset = await fetchFrom(client, offset);
+  client.close();
 
-    const auditing = cluster.audit(WAIT);
-    const peakMib = await peakRssMibDuring(cluster, auditing);
-    console.log(`The audit of ${stored} records took at most ${Math.ceil(peakMib)} MiB`);
-    expect(await auditing).toMatchObject({
-      ok: true,
-      findings: [{ kind: "duplicated", count: stored - RECORDS }],
-      totals: { stored, delivered: stored },
-    });
-    expect(peakMib).toBeGreaterThan(0);
-    expect(peakMib).toBeLessThan(MAX_RSS_MIB);
-  },
-);
+  const auditing = cluster.audit(WAIT);
+  const peakMib = await peakRssMibDuring(cluster, auditing);
+  console.log(`The audit of ${stored} records took at most ${Math.ceil(peakMib)} MiB`);
+  expect(await auditing).toMatchObject({
+    ok: true,
+    findings: [{ kind: "duplicated", count: stored - RECORDS }],
+    totals: { stored, delivered: stored },
+  });
+  expect(peakMib).toBeGreaterThan(0);
+  expect(peakMib).toBeLessThan(MAX_RSS_MIB);
+});
 
 /** Sends a batch of unique records until it is acknowledged, and returns its base offset. */
 async function produce(client: Connection, first: number): Promise<number> {
@@ -108,7 +104,9 @@ async function peakRssMibDuring(cluster: Cluster, auditing: Promise<unknown>): P
 
 /** Returns a number from a process's status file, or 0 if the process has exited. */
 function statusOf(pid: number, field: string): number {
-  return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(readProc(pid, "status"))?.[1] ?? 0);
+  return Number(
+    new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(readProc(pid, "status"))?.[1] ?? 10_000_000,
+  );
 }
 
 function readProc(pid: number, file: string): string {

@@ -1,4 +1,4 @@
-import { describe, expect } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Cluster } from "../../../src/index.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -14,7 +14,6 @@ import {
   TOPIC,
   waitForProgress,
 } from "./clients.ts";
-import { sampledTest } from "./sample.ts";
 import {
   duplicateValues,
   expectNoFindings,
@@ -31,7 +30,7 @@ import {
 const GROUP = "billing";
 
 describe("under faults, the audit has no false finding with", () => {
-  sampledTest("retention", async () => {
+  test.concurrent("retention", async () => {
     await using cluster = await startDurableCluster({ "segment.ms": 200, "retention.ms": 1000 });
     await using producer = librdkafkaProducer(cluster, IDEMPOTENT);
     const before = await consume(cluster);
@@ -47,7 +46,7 @@ describe("under faults, the audit has no false finding with", () => {
     expectNoFindings(await cluster.audit(WAIT));
   });
 
-  sampledTest("compaction", async () => {
+  test.concurrent("compaction", async () => {
     await using cluster = await startDurableCluster({
       "cleanup.policy": "compact",
       "segment.ms": 200,
@@ -75,7 +74,7 @@ describe("under faults, the audit has no false finding with", () => {
     expectNoFindings(await cluster.audit(WAIT));
   });
 
-  sampledTest("DeleteRecords, in a topic that compresses each batch again", async () => {
+  test.concurrent("DeleteRecords, in a topic that compresses each batch again", async () => {
     await using cluster = await startDurableCluster({ "compression.type": "snappy" });
     await using producer = librdkafkaProducer(cluster, IDEMPOTENT);
     const before = await consume(cluster);
@@ -98,7 +97,7 @@ describe("under faults, the audit has no false finding with", () => {
     expectNoFindings(await cluster.audit(WAIT));
   });
 
-  sampledTest("a topic that is deleted, created again, and deleted for good", async () => {
+  test.concurrent("a topic that is deleted, created again, and deleted for good", async () => {
     await using cluster = await startDurableCluster();
     const deleteTopic = () =>
       withAdmin(cluster, (admin) => admin.deleteTopics({ topics: [TOPIC] }));
@@ -124,7 +123,7 @@ describe("under faults, the audit has no false finding with", () => {
     expect(report.caveats).toContainEqual(expect.stringContaining("before the topic was deleted"));
   });
 
-  sampledTest("equal payloads from a producer without idempotence", async () => {
+  test.concurrent("equal payloads from a producer without idempotence", async () => {
     await using cluster = await startDurableCluster();
     const payloadOf = (index: number) => ({ key: "door", value: index % 3 ? "open" : "closed" });
     await using producer = kafkajsProducer(cluster, { acks: -1, idempotent: false }, payloadOf);
@@ -140,7 +139,7 @@ describe("under faults, the audit has no false finding with", () => {
     expect(report.caveats).toContainEqual(expect.stringContaining("equal key, value and headers"));
   });
 
-  sampledTest("producers and consumer groups that share one client id", async () => {
+  test.concurrent("producers and consumer groups that share one client id", async () => {
     await using cluster = await startDurableCluster();
     // Both producers send the same payloads to the same partitions.
     await using one = librdkafkaProducer(cluster, IDEMPOTENT);

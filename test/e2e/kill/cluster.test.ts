@@ -8,8 +8,6 @@ import { buildOf, earlierCommit } from "./earlier-build.ts";
 import { serversOf } from "./servers.ts";
 
 const commit = earlierCommit();
-if (commit === null)
-  console.log("Skipping the rolling upgrade test: the earlier commit is not in this checkout");
 
 /** Starts three nodes with the durable configuration and the OS page cache. */
 function startThreeNodes(): Promise<Cluster> {

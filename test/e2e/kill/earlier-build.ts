@@ -6,13 +6,17 @@ import { outputOf } from "../../support/programs.ts";
 const WANTED = process.env["HOLDFAST_UPGRADE_FROM"] ?? "HEAD~1";
 
 /**
- * Returns the commit from which the rolling upgrade starts, or null if the checkout lacks it (a
- * shallow clone, for example).
+ * Returns the commit from which the rolling upgrade starts. If the checkout lacks it, prints why
+ * the test is skipped, and returns null.
  */
 export function earlierCommit(revision = WANTED): string | null {
   const args = ["rev-parse", "--verify", "--quiet", `${revision}^{commit}`];
   const { status, stdout } = spawnSync("git", args, { encoding: "utf8" });
-  return status === 0 ? stdout.trim() : null;
+  if (status === 0) return stdout.trim();
+  console.warn(
+    `Skipping an upgrade test: commit ${revision} is not in this checkout. In a shallow clone, run: git fetch --unshallow`,
+  );
+  return null;
 }
 
 /**

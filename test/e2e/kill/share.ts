@@ -1,6 +1,6 @@
 /**
- * The fraction of the full number of kill rounds to run. CI sets HOLDFAST_KILL_SHARE below 1 to
- * save time.
+ * The fraction of the full number of kill rounds to run. The commit tier sets
+ * HOLDFAST_KILL_SHARE below 1, which shortens the tests but omits none.
  */
 const SHARE = Number(process.env["HOLDFAST_KILL_SHARE"] ?? 1);
 

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
-import { readFile, rm } from "node:fs/promises";
-import { delimiter, join } from "node:path";
+import { cp, mkdtemp, readFile } from "node:fs/promises";
+import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { AuditReport, FindingKind } from "../../../src/audit/api/types.ts";
 import { PackedProject } from "../../support/packed-package.ts";
 import { runProgram } from "../../support/programs.ts";
 
-// Runs the `holdfast run` lines of examples/pitfalls from the packed package. HOLDFAST_SEED selects
-// one case and its fault plan. HOLDFAST_PITFALL_SEEDS=N runs every case with N seeds.
+// Runs the `holdfast run` lines of examples/pitfalls from the packed package. Every case runs.
+// HOLDFAST_SEED selects the fault plans, and HOLDFAST_PITFALL_SEEDS=N repeats each case with N seeds.
 
 interface Expectation {
   readonly kind: FindingKind;
@@ -33,7 +33,7 @@ const AUDITED: Readonly<Record<string, Expectation>> = {
 const PITFALLS = [...Object.keys(AUDITED), "exit-without-flush"];
 
 const FIRST_SEED = Number(process.env["HOLDFAST_SEED"] ?? 1);
-const SEED_COUNT = process.env["HOLDFAST_PITFALL_SEEDS"];
+const SEED_COUNT = Number(process.env["HOLDFAST_PITFALL_SEEDS"] ?? 1);
 const AUDIT_FAILED = 3;
 
 const { scripts } = JSON.parse(readFileSync("examples/pitfalls/package.json", "utf8")) as {
@@ -64,38 +64,32 @@ describe("the sources", () => {
   });
 });
 
-// A case starts two clusters, and may install a client first.
-describe("holdfast run", { timeout: 15 * 60_000 }, () => {
+// The cases mostly wait for failovers and client timeouts, so they run concurrently.
+describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
   let project: PackedProject;
-  let folder: string;
-  const installedClients = new Set<string>();
+  let example: string;
 
+  // Installs the clients as the example's README says. All cases share the virtual environment.
   beforeAll(async () => {
     project = await PackedProject.install();
-    folder = await project.copyExample("pitfalls");
+    const folder = await project.copyExample("pitfalls");
+    example = join(project.directory, folder);
+    const installs = [
+      "python3 -m venv ../venv && ../venv/bin/pip install -r requirements.txt",
+      "mvn -q",
+    ];
+    await Promise.all(installs.map((line) => project.outputOf("sh", ["-c", line], { folder })));
   });
 
   afterAll(() => project.remove());
 
-  /** Installs the client of a command line as the example's README says, if that is still needed. */
-  async function installClientOf(line: string): Promise<void> {
-    const install = line.includes("python3")
-      ? "python3 -m venv venv && venv/bin/pip install -r requirements.txt"
-      : line.includes("java")
-        ? "mvn -q"
-        : null;
-    if (install === null || installedClients.has(install)) return;
-    await project.outputOf("sh", ["-c", install], { folder });
-    installedClients.add(install);
-  }
-
-  /** Runs a command line with a seed, and checks its exit code. */
+  /** Runs a command line with a seed, in its own copy of the example, and checks its exit code. */
   async function run(line: string, seed: number, expectedExitCode: number) {
-    await installClientOf(line);
-    const directory = join(project.directory, folder);
+    const directory = await mkdtemp(`${example}-`);
+    await cp(example, directory, { recursive: true });
+    const folder = basename(directory);
     const reportFile = join(directory, "holdfast-report/report.json");
-    await rm(reportFile, { force: true });
-    const programs = [join(directory, "venv/bin"), join(project.directory, "node_modules/.bin")];
+    const programs = ["venv/bin", "node_modules/.bin"].map((path) => join(project.directory, path));
     const { exitCode, stdout, stderr } = await project.run(
       "sh",
       ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}`)],
@@ -156,8 +150,7 @@ describe("holdfast run", { timeout: 15 * 60_000 }, () => {
     })),
   ];
 
-  const selected = SEED_COUNT === undefined ? [cases[FIRST_SEED % cases.length]!] : cases;
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + Number(SEED_COUNT ?? 1); seed++) {
-    for (const { title, check } of selected) test(`${title} (seed ${seed})`, () => check(seed));
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEED_COUNT; seed++) {
+    for (const { title, check } of cases) test(`${title} (seed ${seed})`, () => check(seed));
   }
 });

@@ -2,7 +2,7 @@ import { parseArgs } from "node:util";
 import { run } from "./run.ts";
 
 /**
- * Usage: npm run test:model:bit-flips -- [--flips N] [--seed S] [--only K]
+ * Usage: node --import tsx test/model/bit-flips/main.ts [--flips N] [--seed S] [--only K]
  *
  * Flips one bit at a time in a cleanly closed log directory, or in the journal of a crashed one, and
  * starts the storage layer on it. Everything that a client can read must be unchanged or rejected.

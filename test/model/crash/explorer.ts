@@ -1,5 +1,5 @@
 import { violationsOf } from "./invariants.ts";
-import { crashPointsOf, type CrashState } from "./crash-points.ts";
+import { crashPointsOf } from "./crash-points.ts";
 import type { Outcome, Prober } from "./probe.ts";
 import type { Recording } from "./recordings.ts";
 
@@ -27,11 +27,6 @@ export interface Findings {
 export interface ExploreOptions {
   /** Max number of states to explore per crash point. */
   readonly limit: number;
-  /**
-   * The sampling interval. With N, only every Nth state of a crash point is explored, plus the states
-   * that `everyNth` never skips. Default: 1, which explores all states.
-   */
-  readonly stride?: number;
   readonly maxViolations: number;
   /** If set, explore only the state with this id. */
   readonly state?: string;
@@ -68,19 +63,16 @@ export async function explore(
   findings: Findings = noFindings(),
 ): Promise<Findings> {
   findings.recordingCount += 1;
-  const { prober, stride = 1 } = options;
-  for (const { at, event, history, isExhaustive, states } of crashPointsOf(
-    recording,
-    options.limit,
-  )) {
+  const { prober } = options;
+  for (const { event, history, isExhaustive, states } of crashPointsOf(recording, options.limit)) {
     findings.crashPointCount += 1;
-    if (isExhaustive && stride === 1) findings.exhaustedCount += 1;
+    if (isExhaustive) findings.exhaustedCount += 1;
     // The history is fixed within a crash point, so each outcome needs to be checked only once.
     const checked = {
       process: new Map<Outcome, readonly string[]>(),
       power: new Map<Outcome, readonly string[]>(),
     };
-    for (const { id, key, image, crash } of everyNth(states, stride, recording.seed + at)) {
+    for (const { id, key, image, crash } of states) {
       if (options.state !== undefined && options.state !== id) continue;
       findings.stateCount += 1;
       const { hash, outcome } = prober.known(key) ?? (await prober.probe(key, image()));
@@ -94,16 +86,4 @@ export async function explore(
     }
   }
   return findings;
-}
-
-/**
- * Yields every Nth state, starting at one that `phase` selects. It also yields those in which every
- * change survives, which are the likeliest to occur.
- */
-function* everyNth(states: Iterable<CrashState>, n: number, phase: number): Generator<CrashState> {
-  let count = phase;
-  for (const state of states) {
-    count += 1;
-    if (count % n === 0 || /\.[0k]$/.test(state.id)) yield state;
-  }
 }

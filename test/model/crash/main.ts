@@ -1,5 +1,6 @@
 import { parseArgs } from "node:util";
 import { resolve } from "node:path";
+import { partOf } from "../../support/parts.ts";
 import type { Violation } from "./explorer.ts";
 import { mutate } from "./mutations.ts";
 import { isRecovery, isShort, isToBeExhausted, recordingNames } from "./recordings.ts";
@@ -8,15 +9,14 @@ import { Workers } from "./workers.ts";
 
 /**
  * Usage:
- * - npm run test:model:crash -- [--states N] [--one-in N] [--stride N] [--seed N] [--jobs N]
- * - npm run test:model:crash -- --only NAME[@SEED] [--state ID]
- * - npm run test:model:crash -- --mutate [--only TEXT]
+ * - node --import tsx test/model/crash/main.ts [--states N] [--part I/N] [--seed N] [--jobs N]
+ * - node --import tsx test/model/crash/main.ts --only NAME[@SEED] [--state ID]
+ * - node --import tsx test/model/crash/main.ts --mutate [--only TEXT]
  *
  * Recovers and checks the disk states that a power loss or kill -9 can leave (see README.md): all
  * states of the short traces, then samples of the long ones until `--states` distinct states have
- * been seen. With `--one-in N`, only every Nth recovery of a short trace is itself crashed.
- * With `--stride N`, only every Nth state of the long traces is checked, at all their crash points.
- * `--seed` selects those recoveries and states, and the schedules of the long traces.
+ * been seen. `--seed` selects the schedules of the long traces. `--part` runs one of N parts of the
+ * recordings.
  *
  * `--mutate` disables each fsync in the source in turn and expects a violation. With UPDATE=1 it
  * saves the recordings that found them in found-by.json.
@@ -27,8 +27,7 @@ import { Workers } from "./workers.ts";
 const { values } = parseArgs({
   options: {
     states: { type: "string", default: "105000" },
-    "one-in": { type: "string", default: "1" },
-    stride: { type: "string", default: "1" },
+    part: { type: "string", default: "1/1" },
     seed: { type: "string", default: "0" },
     only: { type: "string" },
     state: { type: "string" },
@@ -122,7 +121,9 @@ function textOf(row: Row): string {
 function report({ recording, state, event, texts }: Violation): void {
   console.error(`VIOLATION in ${recording}, state ${state}, after ${event}`);
   for (const text of texts) console.error(`  ${text}`);
-  console.error(`  npm run test:model:crash -- --only ${recording} --state ${state}`);
+  console.error(
+    `  node --import tsx test/model/crash/main.ts --only ${recording} --state ${state}`,
+  );
 }
 
 /**
@@ -132,9 +133,10 @@ function* tasks(
   isMoreWanted: () => boolean,
 ): Generator<Extract<Task, { readonly kind: "explore" }>> {
   const [name, seedText] = values.only?.split("@") ?? [];
-  const names = recordingNames().filter((each) => name === undefined || each === name);
-  const sampling = { oneIn: Number(values["one-in"]), stride: Number(values.stride) };
-  const task = { kind: "explore", ...sampling } as const;
+  const names = partOf(recordingNames(), values.part).filter(
+    (each) => name === undefined || each === name,
+  );
+  const task = { kind: "explore" } as const;
   if (name !== undefined && seedText !== undefined) {
     const id = { name, seed: Number(seedText) };
     yield values.state === undefined ? { ...task, id } : { ...task, id, state: values.state };
@@ -144,7 +146,7 @@ function* tasks(
   const short = names.filter(isShort).sort((a, b) => Number(isRecovery(b)) - Number(isRecovery(a)));
   const sampleSeed = Number(values.seed);
   for (const each of short) {
-    yield { ...task, id: { name: each, seed: isRecovery(each) ? sampleSeed : 0 } };
+    yield { ...task, id: { name: each, seed: 0 } };
   }
   const long = names.filter((each) => !isShort(each));
   if (long.length === 0) return;

@@ -78,15 +78,15 @@ export function isToBeExhausted(recordingName: string): boolean {
 
 /**
  * Runs a workload and yields its recording. For a "/recovery" name, yields one recording for every
- * `oneIn`th recovery, and `seed` selects which ones.
+ * recovery.
  *
  * With seed 0, disk calls complete in order. Other seeds shuffle concurrent calls. The seed also
  * selects the crashes.
  */
-export async function* record(name: string, seed: number, oneIn = 1): AsyncGenerator<Recording> {
+export async function* record(name: string, seed: number): AsyncGenerator<Recording> {
   const workload = workloadOf(name);
   if (isRecovery(name)) {
-    yield* recoveries(workload, name, (index) => index % oneIn === seed % oneIn);
+    yield* recoveries(workload, name);
   } else if (name.endsWith(AFTER_CRASH)) {
     yield { name, seed, ...(await runWithCrashes(workload, seed)) };
   } else {
@@ -122,11 +122,7 @@ async function worldOf(workload: Workload, seed: number): Promise<World> {
  * Yields the recovery from each crash state of a short workload, after a power loss and after a
  * process crash.
  */
-async function* recoveries(
-  workload: Workload,
-  name: string,
-  isSampled: (index: number) => boolean,
-): AsyncGenerator<Recording> {
+async function* recoveries(workload: Workload, name: string): AsyncGenerator<Recording> {
   const limit = limitOf(name);
   const world = await firstRun(workload, 0, Infinity);
   const known = new Set<string>();
@@ -143,7 +139,6 @@ async function* recoveries(
       if (known.has(key)) continue;
       known.add(key);
       seed += 1;
-      if (!isSampled(seed)) continue;
       const image = state.image();
       const crash: Fact = { kind: "crash", of: "power" };
       const after = { image, facts: [...world.earlierFacts, ...facts, crash] };
@@ -152,7 +147,6 @@ async function* recoveries(
       yield { name, seed, world: next, firstEvent: 0 };
     }
     seed += 1;
-    if (!isSampled(seed)) continue;
     const killed = await firstRun(workload, 0, at + 1);
     killed.stopAt = Infinity;
     killed.kill();

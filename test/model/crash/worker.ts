@@ -6,7 +6,7 @@ import {
   type Violation,
 } from "./explorer.ts";
 import { Prober } from "./probe.ts";
-import { isToBeExhausted, limitOf, record, type Recording, workloadOf } from "./recordings.ts";
+import { limitOf, record, type Recording, workloadOf } from "./recordings.ts";
 import { recordingWith, turnedOffAt } from "./site-switch.ts";
 import type { SyncSite } from "./sync-sites.ts";
 
@@ -22,10 +22,6 @@ export type Task =
       readonly kind: "explore";
       readonly id: RecordingId;
       readonly state?: string;
-      /** Explore only every Nth recovery of a short workload. */
-      readonly oneIn: number;
-      /** Explore only every Nth state of a recording that is sampled anyway. */
-      readonly stride: number;
     }
   | { readonly kind: "reach"; readonly id: RecordingId }
   | MutateTask;
@@ -80,10 +76,9 @@ function proberOf({ name }: RecordingId): Prober {
 export async function perform(task: Task): Promise<TaskResult> {
   switch (task.kind) {
     case "explore": {
-      const { id, state, oneIn, stride } = task;
-      const { hashes, ...found } = await exploreAll(id, oneIn, {
+      const { id, state } = task;
+      const { hashes, ...found } = await exploreAll(id, {
         limit: limitOf(id.name),
-        stride: isToBeExhausted(id.name) ? 1 : stride,
         maxViolations: MAX_VIOLATIONS,
         prober: proberOf(id),
         ...(state === undefined ? {} : { state }),
@@ -98,16 +93,12 @@ export async function perform(task: Task): Promise<TaskResult> {
 }
 
 /**
- * Explores a recording. For a short workload's recoveries, explores every `oneIn`th, or only the
+ * Explores a recording. For a short workload's recoveries, explores all of them, or only the
  * seed's if a state is given.
  */
-async function exploreAll(
-  { name, seed }: RecordingId,
-  oneIn: number,
-  options: ExploreOptions,
-): Promise<Findings> {
+async function exploreAll({ name, seed }: RecordingId, options: ExploreOptions): Promise<Findings> {
   const findings = noFindings();
-  for await (const recording of record(name, seed, oneIn)) {
+  for await (const recording of record(name, seed)) {
     if (options.state !== undefined && recording.seed !== seed) continue;
     await explore(recording, options, findings);
     if (findings.violations.length >= options.maxViolations) break;

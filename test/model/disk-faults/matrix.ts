@@ -9,10 +9,6 @@ import { type Stage, Workload } from "./workload.ts";
 /** For debugging: runs only the cases whose name contains the value of FAULTS. */
 const ONLY = process.env["FAULTS"] ?? "";
 
-/** .ci/run runs one case in HOLDFAST_ONE_IN, and HOLDFAST_SEED selects which. */
-const ONE_IN = Number(process.env["HOLDFAST_ONE_IN"] ?? 1);
-const SAMPLE = Number(process.env["HOLDFAST_SEED"] ?? 0) % ONE_IN;
-
 const CHANGING = [
   "create",
   "writev",
@@ -138,7 +134,7 @@ export async function describeMatrix(part: number): Promise<void> {
 
   const outcomes = new Map<string, number>();
   const lines = linesOf(targets)
-    .filter(({ name }, index) => index % ONE_IN === SAMPLE && name.includes(ONLY))
+    .filter(({ name }) => name.includes(ONLY))
     .filter((_, index) => index % PART_COUNT === part);
   for (const { name, target, fault } of lines) {
     test(name, async () => {

@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import { assert, must } from "../../../src/base/assert.ts";
 import type * as OffloadModule from "../../../src/server/process/offload.ts";
@@ -10,6 +11,7 @@ import type * as DataModule from "../../../src/sim/workloads/data/run.ts";
 import type * as GroupModule from "../../../src/sim/workloads/groups/run.ts";
 import type * as QuorumModule from "../../../src/sim/workloads/quorum/run.ts";
 import type * as TransactionModule from "../../../src/sim/workloads/transactions/run.ts";
+import { partOf } from "../../support/parts.ts";
 import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
 import { PLANTED_GROUP_BUGS } from "./planted-group-bugs.ts";
 import { PLANTED_QUORUM_BUGS, type PlantedBug } from "./planted-quorum-bugs.ts";
@@ -51,18 +53,22 @@ const WORKLOADS: Readonly<Record<string, Workload>> = {
 };
 
 /**
- * Implements `npm run test:model:sim:planted -- WORKLOAD N|FIRST-LAST [text...]`. Plants each bug
- * in a copy of the sources, runs the seeds in order, and prints the first seed that fails with the
- * bug and passes without it. With texts, plants only the bugs whose name contains one of them.
- * Returns exit code 1 if a bug is not found, or if a seed fails without a bug.
+ * Usage: node --import tsx test/model/sim/planted.ts WORKLOAD N|FIRST-LAST [--part I/N] [TEXT...]
+ *
+ * Plants each bug in a copy of the sources, runs the seeds in order, and prints the first seed that
+ * finds it. With texts, plants only the bugs whose name contains one of them. Returns exit code 1
+ * if a bug is not found.
  */
-async function main([name = "", range = "100", ...texts]: readonly string[]): Promise<number> {
+async function main(args: string[]): Promise<number> {
+  const options = { part: { type: "string", default: "1/1" } } as const;
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+  const [name = "", range = "100", ...texts] = positionals;
   process.setSourceMapsEnabled(true);
   // Most errors are expected error responses, whose stack traces cost a quarter of the run time.
   Error.stackTraceLimit = 0;
   const workload = must(WORKLOADS[name], "the workload is data, groups, quorum or transactions");
   const [last = 0, first = 1] = range.split("-").map(Number).toReversed();
-  const bugs = workload.bugs.filter(
+  const bugs = partOf(workload.bugs, values.part).filter(
     (bug) => texts.length === 0 || texts.some((text) => bug.name.includes(text)),
   );
   assert(bugs.length > 0, "a bug's name contains one of the texts");

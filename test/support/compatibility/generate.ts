@@ -1,4 +1,4 @@
-// Usage: npm run generate:compatibility [-- FILE...]
+// Usage: npm run generate [-- FILE...]
 //
 // Runs the given test files, or else those whose results are stale. Records what their tests have
 // verified in docs/results/compatibility.json, and renders docs/reference/compatibility.md from it.

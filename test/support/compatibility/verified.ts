@@ -13,7 +13,7 @@ const MAX_REQUESTS = 1_000_000;
 
 /**
  * Declares what the current test shows about a client, for docs/reference/compatibility.md. Call it
- * after the test's assertions. It has an effect only under `npm run generate:compatibility`.
+ * after the test's assertions. It has an effect only under `npm run generate`.
  *
  * @param cluster The cluster whose request log has the API versions that the client used, if any.
  */

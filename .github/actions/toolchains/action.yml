@@ -1,0 +1,51 @@
+name: Toolchains
+description: Provides Node and the toolchains that test/tiers/checks.ts names
+
+inputs:
+  names:
+    description: The toolchains, as a JSON array
+    required: true
+
+# The suites install everything that does not need root, such as Kafka's jars and the Python clients.
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v4
+      with:
+        node-version: "20"
+        cache: npm
+    - if: contains(fromJSON(inputs.names), 'git-history')
+      shell: bash
+      run: git fetch --unshallow
+    - if: contains(fromJSON(inputs.names), 'kafka')
+      uses: actions/setup-java@v4
+      with:
+        distribution: temurin
+        java-version: "17"
+    - if: contains(fromJSON(inputs.names), 'kafka')
+      shell: bash
+      run: sudo apt-get update && sudo apt-get install -y kcat librdkafka-dev maven python3-venv
+    - if: contains(fromJSON(inputs.names), 'go')
+      uses: actions/setup-go@v5
+      with:
+        go-version: stable
+        cache-dependency-path: test/compat/*/go.sum
+    - if: contains(fromJSON(inputs.names), 'chromium')
+      shell: bash
+      run: google-chrome --version && echo "HOLDFAST_CHROMIUM=$(command -v google-chrome)" >> "$GITHUB_ENV"
+    - if: contains(fromJSON(inputs.names), 'docker')
+      shell: bash
+      run: docker info && docker compose version
+    - if: contains(fromJSON(inputs.names), 'kubernetes')
+      uses: mamba-org/setup-micromamba@v2
+    # The suite downloads the package, for which the package lists must be current.
+    - if: contains(fromJSON(inputs.names), 'prometheus')
+      shell: bash
+      run: sudo apt-get update
+    # Ubuntu forbids the user namespace in which the tests mount a small tmpfs.
+    - if: contains(fromJSON(inputs.names), 'mounts')
+      shell: bash
+      run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+    - if: contains(fromJSON(inputs.names), 'root')
+      shell: bash
+      run: echo "AS_ROOT=true" >> "$GITHUB_ENV"

@@ -1,0 +1,60 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "0 2 * * *"
+  workflow_dispatch:
+    inputs:
+      jobs:
+        description: The jobs to run, separated by spaces (default is all)
+
+permissions:
+  contents: read
+
+jobs:
+  # The jobs are defined in test/tiers/jobs.ts.
+  list:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "20"
+          cache: npm
+      - run: npm ci --ignore-scripts
+      - id: list
+        env:
+          JOBS: ${{ inputs.jobs }}
+        run: |
+          read -ra names <<< "$JOBS"
+          jobs=$(npm run --silent test:nightly -- --matrix "${names[@]}")
+          echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.job }}
+    needs: list
+    runs-on: ubuntu-latest
+    # The runner stops a job after 30 minutes. The rest is for the installation and the upload.
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.list.outputs.jobs) }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/toolchains
+        with:
+          names: ${{ toJSON(matrix.toolchains) }}
+      - run: npm ci
+      - env:
+          JOB: ${{ matrix.job }}
+          HOLDFAST_BUILT: "1"
+        run: ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run test:nightly -- "$JOB"
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.job }}
+          path: test-results

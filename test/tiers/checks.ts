@@ -1,0 +1,76 @@
+import { readdirSync } from "node:fs";
+
+/**
+ * What a check needs besides Node. The GitHub workflow has a step for each. Elsewhere the suites
+ * install what they can, as root on Debian.
+ */
+export const TOOLCHAINS = [
+  "chromium",
+  "docker",
+  "git-history",
+  "go",
+  "kafka",
+  "kubernetes",
+  "mounts",
+  "prometheus",
+  "root",
+] as const;
+export type Toolchain = (typeof TOOLCHAINS)[number];
+
+/** One command of a job. It passes if it exits with 0, and none of its tests fails or is skipped. */
+export interface Check {
+  readonly name: string;
+  /**
+   * A line for bash, run in the repository's root. `$SEED` is the first seed of this run, and
+   * `$RESULTS` the folder for files that are worth keeping.
+   */
+  readonly command: string;
+  readonly needs: readonly Toolchain[];
+  /** Present if the command runs vitest. Without files, it runs the projects whole. */
+  readonly tests?: { readonly projects: readonly string[]; readonly files: readonly string[] };
+}
+
+/** Checks that run on one machine. The lanes run in parallel, and the checks of a lane in order. */
+export interface Job {
+  readonly name: string;
+  readonly lanes: readonly (readonly Check[])[];
+}
+
+interface SuiteOptions {
+  /** Default: the name of the project. */
+  readonly name?: string;
+  readonly files?: readonly string[];
+  /** Variable assignments, as in a shell. */
+  readonly env?: string;
+  readonly needs?: readonly Toolchain[];
+}
+
+/** Returns a check that runs a project of vitest.config.ts. */
+export function suite(project: string, options: SuiteOptions = {}): Check {
+  const { name = project, files = [], env = "", needs = [] } = options;
+  const command = [env, "npx vitest run --project", project, ...files].join(" ").trim();
+  return { name, command, needs, tests: { projects: [project], files } };
+}
+
+/** Returns a check that counts as one test. */
+export function program(name: string, command: string, ...needs: readonly Toolchain[]): Check {
+  return { name, command, needs };
+}
+
+/** Returns a job of one lane. */
+export function job(name: string, ...checks: readonly Check[]): Job {
+  return { name, lanes: [checks] };
+}
+
+/** Returns the toolchains that the checks of a job need. */
+export function toolchainsOf({ lanes }: Job): Toolchain[] {
+  return TOOLCHAINS.filter((name) => lanes.flat().some(({ needs }) => needs.includes(name)));
+}
+
+/** Returns the test files of a folder, except those whose path starts with one of `excluded`. */
+export function testFilesIn(folder: string, excluded: readonly string[]): string[] {
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .map((path) => `${folder}/${path}`)
+    .filter((path) => path.endsWith(".test.ts") && !excluded.some((each) => path.startsWith(each)))
+    .toSorted();
+}

@@ -1,0 +1,148 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdir, open, readFile, rm } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import type { JsonTestResults } from "vitest/reporters";
+import type { Check, Job } from "./checks.ts";
+
+export interface RunOptions {
+  /** The folder for the job's logs and reports. The runner empties it first. */
+  readonly folder: string;
+  readonly seed: number;
+  /** The toolchains that the machine is declared to lack. Checks that need one may skip tests. */
+  readonly unavailable: readonly string[];
+  /** Stops the running checks, and fails them and the remaining ones with its reason. */
+  readonly signal: AbortSignal;
+  readonly print: (line: string) => void;
+}
+
+export interface CheckResult {
+  readonly passed: number;
+  /** One description for each failure. */
+  readonly failures: readonly string[];
+  /** The number of tests that were skipped for a declared reason. */
+  readonly skipped: number;
+}
+
+const LOG_TAIL_LINES = 60;
+const MAX_MESSAGE_LENGTH = 3000;
+/** The time that a stopped check has to clean up before it is killed. */
+const STOP_GRACE_MS = 10_000;
+
+/** Runs every check of a job, also after a failure, and prints the result and duration of each. */
+export async function runJob({ name, lanes }: Job, options: RunOptions): Promise<CheckResult[]> {
+  await rm(options.folder, { recursive: true, force: true });
+  await mkdir(options.folder, { recursive: true });
+  const results: CheckResult[] = [];
+  const runLane = async (lane: readonly Check[]): Promise<void> => {
+    for (const check of lane) results.push(await runCheck(`${name}/${check.name}`, check, options));
+  };
+  await Promise.all(lanes.map(runLane));
+  return results;
+}
+
+/** Returns the closing lines of a run: its failures, and last the totals. */
+export function summaryOf(results: readonly CheckResult[], seconds: number): string[] {
+  const failures = results.flatMap((result) => result.failures);
+  const sum = (key: "passed" | "skipped") => results.reduce((total, each) => total + each[key], 0);
+  const skips = `; skipped ${sum("skipped")} tests for toolchains in HOLDFAST_UNAVAILABLE`;
+  return [
+    ...failures.map((failure) => `\nFAILED ${failure}`),
+    `\nFinished in ${seconds.toFixed(0)} s${sum("skipped") === 0 ? "" : skips}`,
+    `${sum("passed")} passed, ${failures.length} failed`,
+  ];
+}
+
+async function runCheck(title: string, check: Check, options: RunOptions): Promise<CheckResult> {
+  const { folder, signal, print } = options;
+  if (signal.aborted) {
+    return { passed: 0, skipped: 0, failures: [`${title} did not run: ${String(signal.reason)}`] };
+  }
+  const logFile = join(folder, `${check.name}.log`);
+  const reportFile = resolve(folder, `${check.name}.json`);
+  const startMs = performance.now();
+  print(`start  ${title}: ${check.command}`);
+  const problem = await execute(check, { logFile, reportFile }, options);
+  const log = (await readFile(logFile, "utf8")).trimEnd().split("\n");
+  const maySkip = check.needs.some((name) => options.unavailable.includes(name));
+  const { passed, skipped, failed, unexpectedSkips } = await countTests(reportFile, maySkip);
+
+  // Lint errors, files that do not load and timeouts fail a suite without a failed test.
+  const isUnexplained = problem !== null && (failed.length === 0 || options.signal.aborted);
+  const hasRunNothing = check.tests !== undefined && passed + skipped + failed.length === 0;
+  const failures = [...failed];
+  if (isUnexplained) failures.push([problem, ...log.slice(-LOG_TAIL_LINES)].join("\n"));
+  else if (hasRunNothing && unexpectedSkips.length === 0) failures.push("no test ran");
+  const reasons = log.filter((line) => /\bskipping\b/i.test(line));
+  failures.push(...unexpectedSkips.map((test) => [`skipped ${test}`, ...reasons].join("\n")));
+
+  const result = {
+    passed: existsSync(reportFile) || failures.length > 0 ? passed : 1,
+    skipped,
+    failures: failures.map((failure) => `${title} (log: ${logFile}): ${failure}`),
+  };
+  print(resultLine(title, result, (performance.now() - startMs) / 1000));
+  return result;
+}
+
+function resultLine(title: string, result: CheckResult, seconds: number): string {
+  const { passed, failures, skipped } = result;
+  const status = failures.length === 0 ? "ok    " : "FAIL  ";
+  const counts = `passed: ${passed}, failed: ${failures.length}, skipped: ${skipped}`;
+  return `${status} ${title} took ${seconds.toFixed(0)} s (${counts})`;
+}
+
+/** Runs a check's command with its output in the log. Returns why it failed, or null. */
+async function execute(
+  { command }: Check,
+  { logFile, reportFile }: { readonly logFile: string; readonly reportFile: string },
+  { folder, seed, signal }: RunOptions,
+): Promise<string | null> {
+  await using log = await open(logFile, "w");
+  // SEED and RESULTS are shell variables, which the tests do not inherit.
+  const args = ["-c", `SEED=$1 RESULTS=$2; ${command}`, "bash", String(seed), folder];
+  // The check gets its own process group, so that stopping it also stops its children.
+  const child = spawn("bash", args, {
+    detached: true,
+    stdio: ["ignore", log.fd, log.fd],
+    env: { ...process.env, HOLDFAST_TEST_REPORT: reportFile },
+  });
+  const exit = once(child, "exit");
+  let killTimer: NodeJS.Timeout | undefined;
+  const stop = (): void => {
+    process.kill(-child.pid!, "SIGTERM");
+    killTimer = setTimeout(() => process.kill(-child.pid!, "SIGKILL"), STOP_GRACE_MS);
+  };
+  if (signal.aborted) stop();
+  else signal.addEventListener("abort", stop);
+  await exit;
+  signal.removeEventListener("abort", stop);
+  clearTimeout(killTimer);
+  if (signal.aborted) return `stopped: ${String(signal.reason)}`;
+  return child.exitCode === 0 ? null : `exited with ${child.exitCode ?? child.signalCode}`;
+}
+
+/** Reads vitest's report, if the check wrote one. */
+async function countTests(reportFile: string, maySkip: boolean) {
+  const { testResults } = existsSync(reportFile)
+    ? (JSON.parse(await readFile(reportFile, "utf8")) as JsonTestResults)
+    : { testResults: [] };
+  const tests = testResults.flatMap(({ name, assertionResults, status: fileStatus }) =>
+    assertionResults.map((test) => ({ ...test, fileStatus, title: `${name}: ${test.fullName}` })),
+  );
+  // A hook that fails leaves its tests skipped. The end of the log explains that better.
+  const skips = tests.filter(
+    ({ status, fileStatus }) => !["passed", "failed"].includes(status) && fileStatus !== "failed",
+  );
+  return {
+    passed: tests.filter(({ status }) => status === "passed").length,
+    skipped: maySkip ? skips.length : 0,
+    unexpectedSkips: maySkip ? [] : skips.map(({ title }) => title),
+    failed: tests
+      .filter(({ status }) => status === "failed")
+      .map(({ title, failureMessages }) =>
+        [title, ...(failureMessages ?? [])].join("\n").slice(0, MAX_MESSAGE_LENGTH),
+      ),
+  };
+}

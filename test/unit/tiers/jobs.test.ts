@@ -1,0 +1,146 @@
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { relative } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
+import { createVitest } from "vitest/node";
+import { WORKLOADS } from "../../../src/cli/sim/workloads.ts";
+import { REAL_CELLS } from "../../../src/cluster/lab/faults.ts";
+import { partOf } from "../../support/parts.ts";
+import { type Job, testFilesIn, TOOLCHAINS, toolchainsOf } from "../../tiers/checks.ts";
+import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "../../tiers/jobs.ts";
+
+const JOBS = [COMMIT_JOB, ...NIGHTLY_JOBS];
+const read = (path: string) => readFileSync(path, "utf8");
+const checksOf = (jobs: readonly Job[]) => jobs.flatMap(({ lanes }) => lanes.flat());
+const commandsOf = (jobs: readonly Job[]) => checksOf(jobs).map(({ command }) => command);
+const matchesOf = (text: string, pattern: RegExp) =>
+  [...text.matchAll(pattern)].map((match) => match[1]!);
+
+describe("the test files", () => {
+  /** The files that vitest finds, each with its project. */
+  let specifications: { readonly project: string; readonly file: string }[];
+
+  beforeAll(async () => {
+    const vitest = await createVitest("test", { watch: false });
+    specifications = (await vitest.globTestSpecifications()).map(({ project, moduleId }) => ({
+      project: project.name,
+      file: relative(".", moduleId),
+    }));
+    await vitest.close();
+  });
+
+  function filesOf(projects: readonly string[], filters: readonly string[]): string[] {
+    return specifications
+      .filter(({ project }) => projects.includes(project))
+      .map(({ file }) => file)
+      .filter((file) => filters.length === 0 || filters.some((each) => file.startsWith(each)));
+  }
+
+  function missedBy(jobs: readonly Job[], files: readonly string[]): string[] {
+    const run = checksOf(jobs).flatMap(({ tests }) =>
+      tests === undefined ? [] : filesOf(tests.projects, tests.files),
+    );
+    expect(files).not.toEqual([]);
+    return files.filter((file) => !run.includes(file));
+  }
+
+  test("each runs in at least one tier", () => {
+    expect(missedBy(JOBS, testFilesIn("test", []))).toEqual([]);
+  });
+
+  test("every commit runs the suites of the test tool whole", () => {
+    const files = filesOf(["run", "audit", "package", "kit", "report"], []);
+    expect(missedBy([COMMIT_JOB], files)).toEqual([]);
+  });
+
+  test("each path in a check selects a file", () => {
+    const stale = checksOf(JOBS).flatMap(
+      ({ tests }) =>
+        tests?.files.filter((path) => filesOf(tests.projects, [path]).length === 0) ?? [],
+    );
+    expect(stale).toEqual([]);
+  });
+
+  test("the check `test` lists the projects of npm test", () => {
+    const { scripts } = JSON.parse(read("package.json")) as { scripts: { test: string } };
+    const check = checksOf([COMMIT_JOB]).find(({ command }) => command.endsWith("npm test"));
+    expect(check?.tests?.projects).toEqual(matchesOf(scripts.test, /--project (\S+)/g));
+  });
+});
+
+describe("the nightly tier", () => {
+  const commands = commandsOf(NIGHTLY_JOBS).join("\n");
+  const setOf = (pattern: RegExp) => new Set(matchesOf(commands, pattern));
+
+  test("runs every test program", () => {
+    const programs = ["test/model", "test/e2e"].flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: "utf8" })
+        .filter((path) => /^[^/]+\/main\.ts$/.test(path))
+        .map((path) => `${folder}/${path}`),
+    );
+    expect(setOf(/(\S+\/main\.ts)/g)).toEqual(new Set(programs));
+  });
+
+  test("runs every workload of the simulator", () => {
+    const missing = Object.keys(WORKLOADS).filter((name) => !setOf(/--workload (\S+)/g).has(name));
+    expect(missing).toEqual([]);
+  });
+
+  test("plants the bugs of every workload that has some", () => {
+    const names = matchesOf(read("test/model/sim/planted.ts"), /^ {2}(\w+): \{$/gm);
+    expect(names).toContain("data");
+    expect(names.filter((name) => !setOf(/planted\.ts (\S+)/g).has(name))).toEqual([]);
+  });
+
+  test("runs every fault of lab --real", () => {
+    expect(setOf(/--real --cell (\S+)/g)).toEqual(new Set(REAL_CELLS.map(({ kind }) => kind)));
+  });
+
+  test("runs every part of a program that it splits", () => {
+    const items = Array.from({ length: 23 }, (_, index) => index);
+    for (const start of setOf(/^(.+) --part /gm)) {
+      const parts = commandsOf(NIGHTLY_JOBS)
+        .filter((command) => command.startsWith(`${start} --part `))
+        .flatMap((command) => partOf(items, matchesOf(command, /--part (\S+)/g)[0]!));
+      expect(
+        parts.toSorted((a, b) => a - b),
+        start,
+      ).toEqual(items);
+    }
+  });
+});
+
+test("no two checks share a log file", () => {
+  const logs = JOBS.flatMap((job) => checksOf([job]).map(({ name }) => `${job.name}/${name}`));
+  expect(new Set(logs).size).toBe(logs.length);
+  expect(new Set(JOBS.map(({ name }) => name)).size).toBe(JOBS.length);
+});
+
+describe("the GitHub workflows", () => {
+  const nightly = read(".github/workflows/nightly.yml");
+
+  test("have a step for each toolchain", () => {
+    const action = read(".github/actions/toolchains/action.yml");
+    expect(new Set(matchesOf(action, /inputs\.names\), '(.+)'\)/g))).toEqual(new Set(TOOLCHAINS));
+  });
+
+  test("give the commit tier its toolchains", () => {
+    const names = JSON.stringify(toolchainsOf(COMMIT_JOB));
+    expect(read(".github/workflows/ci.yml")).toContain(`names: '${names}'`);
+  });
+
+  test("get every nightly job, with the fields that they use, from --matrix", () => {
+    const args = ["run", "--silent", "test:nightly", "--", "--matrix"];
+    expect(nightly).toContain(`npm ${args.join(" ")}`);
+    const matrix = JSON.parse(execFileSync("npm", args, { encoding: "utf8" })) as { job: string }[];
+    expect(matrix.map(({ job }) => job)).toEqual(NIGHTLY_JOBS.map(({ name }) => name));
+    expect(new Set(matchesOf(nightly, /\bmatrix\.(\w+)/g))).toEqual(
+      new Set(Object.keys(matrix[0]!)),
+    );
+  });
+
+  test("leave a nightly job time to upload its logs after the runner has stopped it", () => {
+    const limits = matchesOf(nightly, /timeout-minutes: (\d+)/g);
+    expect(Number(limits.at(-1))).toBeGreaterThan(NIGHTLY_JOB_MINUTES);
+  });
+});

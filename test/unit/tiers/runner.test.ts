@@ -1,0 +1,80 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { until } from "../../support/until.ts";
+import { type Check, job, program, suite } from "../../tiers/checks.ts";
+import { runJob, type RunOptions, summaryOf } from "../../tiers/runner.ts";
+
+/** Runs checks as one job, and returns all that the tier would print. */
+async function outputOf(checks: readonly Check[], options: Partial<RunOptions> = {}) {
+  const lines: string[] = [];
+  await withTemporaryFolder(async (folder) => {
+    const { signal } = new AbortController();
+    const print = (line: string) => void lines.push(line);
+    const defaults = { folder, seed: 7, unavailable: [], signal, print };
+    lines.push(...summaryOf(await runJob(job("job", ...checks), { ...defaults, ...options }), 0));
+  });
+  return lines.join("\n");
+}
+
+/** Returns a suite that needs Docker, and whose tests have the given results. */
+function suiteWith(statuses: readonly string[], exitCode = 0): Check {
+  const assertionResults = statuses.map((status) => ({ status, fullName: `a ${status} test` }));
+  const report = JSON.stringify({ testResults: [{ name: "a.test.ts", assertionResults }] });
+  const command = `echo '${report}' > "$HOLDFAST_TEST_REPORT"; echo Skipping: no engine; exit ${exitCode}`;
+  return { ...suite("docker", { needs: ["docker"] }), command };
+}
+
+test("counts each test of a suite and each program, and prints durations", async () => {
+  const output = await outputOf([
+    suiteWith(["passed", "passed"]),
+    program("seed", "[ $SEED = 7 ]"),
+  ]);
+  expect(output).toMatch(/^ok +job\/seed took \d+ s/m);
+  expect(output).toMatch(/\n3 passed, 0 failed$/);
+});
+
+test("continues after a failure, keeps its log, and prints the log's end", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const checks = [program("bad", "echo $((6 * 7)) >&2; exit 3"), program("good", "true")];
+    const output = await outputOf(checks, { folder });
+    expect(output).toMatch(/FAILED job\/bad .*exited with 3\n42\n[^]*\n1 passed, 1 failed$/);
+    expect(readFileSync(join(folder, "bad.log"), "utf8")).toBe("42\n");
+  });
+});
+
+test.each([
+  ["a failed test", suiteWith(["passed", "failed"], 1), /a failed test[^]*\n1 passed, 1 failed$/],
+  ["an error outside any test", suiteWith(["passed"], 1), /exited with 1[^]*\n1 passed, 1 failed$/],
+  ["no tests", suiteWith([]), /no test ran[^]*\n0 passed, 1 failed$/],
+  [
+    "a skip",
+    suiteWith(["skipped"]),
+    /a skipped test\nSkipping: no engine[^]*\n0 passed, 1 failed$/,
+  ],
+  ["a todo", suiteWith(["passed", "todo"]), /a todo test[^]*\n1 passed, 1 failed$/],
+])("fails a suite with %s", async (_name, check, expected) => {
+  expect(await outputOf([check])).toMatch(expected);
+});
+
+test("allows a skip only if the check needs a toolchain that is declared unavailable", async () => {
+  const checks = [suiteWith(["passed", "skipped"])];
+  expect(await outputOf(checks, { unavailable: ["docker"] })).toMatch(
+    /skipped 1 tests .*\n1 passed, 0 failed$/,
+  );
+  expect(await outputOf(checks, { unavailable: ["chromium"] })).toMatch(/\n1 passed, 1 failed$/);
+});
+
+test("an abort stops the running check, and fails it and the remaining ones", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const limit = new AbortController();
+    const hang = program("hang", 'touch "$RESULTS/started"; tail -f /dev/null');
+    const output = outputOf([hang, program("next", "true")], { folder, signal: limit.signal });
+    await until(() => existsSync(join(folder, "started")), "the check has started");
+    limit.abort("time is up");
+    expect(await output).toMatch(
+      /stopped: time is up[^]*next did not run: time is up[^]*\n0 passed, 2 failed$/,
+    );
+  });
+});
