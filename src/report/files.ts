@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import type { AuditReport } from "../audit/api/types.ts";
 import { renderHtml } from "./html.ts";
 import { renderJunit } from "./junit.ts";
-import type { RunDetails } from "./run-details.ts";
+import type { RunDetails } from "./reporter.ts";
 
 /**
  * Writes report.json, junit.xml and report.html, and returns their paths. Creates the directory if

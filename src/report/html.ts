@@ -1,7 +1,7 @@
 import type { Advice, AuditReport, Finding, Risk, Timeline } from "../audit/api/types.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { renderPage } from "./page.ts";
-import type { RunDetails } from "./run-details.ts";
+import type { RunDetails } from "./reporter.ts";
 import {
   countOf,
   describeFault,

@@ -1,5 +1,5 @@
 import { type AuditReport, FINDING_KINDS, type FindingKind } from "../audit/api/types.ts";
-import type { RunDetails } from "./run-details.ts";
+import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
 import { groupFindings, titlesOf } from "./verdict.ts";

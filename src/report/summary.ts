@@ -1,5 +1,5 @@
 import type { AuditReport, Finding, Risk } from "../audit/api/types.ts";
-import type { RunDetails } from "./run-details.ts";
+import type { RunDetails } from "./reporter.ts";
 import {
   countOf,
   describeFault,

@@ -1,5 +1,5 @@
 import { type AuditReport, type Finding, FINDING_TITLES } from "../audit/api/types.ts";
-import type { RunDetails } from "./run-details.ts";
+import type { RunDetails } from "./reporter.ts";
 import { countOf } from "./text.ts";
 
 /** The overall result of an audit and of its run. */

@@ -5,7 +5,7 @@ import { SCENARIO_SETS, selectScenarios } from "../../scenarios/rounds.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
 import { failOnOption, processedOption } from "../common/audit.ts";
 import { addSecurityOptions } from "../common/security.ts";
-import type { RunOptions } from "./run.ts";
+import type { RunOptions } from "../../run/run.ts";
 
 const FAULT_NAMES = [...SCENARIO_SETS.keys(), ...SCENARIO_NAMES].join(", ");
 const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
@@ -46,7 +46,7 @@ export function runCommand(): Command {
     )
     .option("--json", "Print the report as JSON; the command's stdout goes to stderr");
   return addSecurityOptions(runner).action(async (command: string[], options: RunOptions) => {
-    const { run } = await import("./run.ts");
+    const { run } = await import("../../run/run.ts");
     process.exitCode = await run(command, options);
   });
 }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { AuditReport } from "../../../src/audit/api/types.ts";
-import type { RunDetails } from "../../../src/report/run-details.ts";
+import type { RunDetails } from "../../../src/report/reporter.ts";
 import { killProcessesIn } from "../../support/child-processes.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";

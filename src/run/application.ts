@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
-import { delay, SystemClock } from "../../base/clock.ts";
-import { Watchdog } from "../../cluster/supervisor/watchdog.ts";
+import { delay, SystemClock } from "../base/clock.ts";
+import { Watchdog } from "../cluster/supervisor/watchdog.ts";
 
 /** How long the processes may take to exit after a signal, as with `docker stop`. */
 const STOP_TIMEOUT_MS = 10_000;

@@ -1,34 +1,34 @@
 import { writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { SystemClock } from "../../base/clock.ts";
-import { ignore } from "../../base/ignore.ts";
-import { randomBelow, SystemRandom } from "../../base/random.ts";
-import { sleep } from "../../client/wait.ts";
-import { propertiesText } from "../../cluster/api/client-config.ts";
-import { ClusterError, errorBodyOf } from "../../client/errors.ts";
-import type { ClusterSpec, RequestMatch } from "../../cluster/api/types.ts";
-import type { Cluster } from "../../cluster/client/cluster.ts";
-import type { AuditReport, FindingKind, ProcessedOffset } from "../../audit/api/types.ts";
-import { startTarget } from "../../cluster/client/start-cluster.ts";
-import { createDirectories, writeReports } from "../../report/files.ts";
-import { formatSummary } from "../../report/summary.ts";
-import { printable } from "../../report/text.ts";
-import { SCENARIOS } from "../../scenarios/built-in.ts";
-import { PlanPlayer } from "../../scenarios/player.ts";
-import { roundsOf, type Scenarios } from "../../scenarios/rounds.ts";
-import type { Target } from "../../scenarios/target.ts";
-import type { ScenarioResult } from "../../scenarios/types.ts";
-import { hasColor, readProcessedFile } from "../common/audit.ts";
-import { EXIT_CODES } from "../common/exit-codes.ts";
-import { printDiagnostic, printResult, shellQuoted, withProgress } from "../common/output.ts";
+import { SystemClock } from "../base/clock.ts";
+import { ignore } from "../base/ignore.ts";
+import { randomBelow, SystemRandom } from "../base/random.ts";
+import { sleep } from "../client/wait.ts";
+import { propertiesText } from "../cluster/api/client-config.ts";
+import { ClusterError, errorBodyOf } from "../client/errors.ts";
+import type { ClusterSpec, RequestMatch } from "../cluster/api/types.ts";
+import type { Cluster } from "../cluster/client/cluster.ts";
+import type { AuditReport, FindingKind, ProcessedOffset } from "../audit/api/types.ts";
+import { startTarget } from "../cluster/client/start-cluster.ts";
+import { createDirectories, writeReports } from "../report/files.ts";
+import { formatSummary } from "../report/summary.ts";
+import { printable } from "../report/text.ts";
+import { SCENARIOS } from "../scenarios/built-in.ts";
+import { PlanPlayer } from "../scenarios/player.ts";
+import { roundsOf, type Scenarios } from "../scenarios/rounds.ts";
+import type { Target } from "../scenarios/target.ts";
+import type { ScenarioResult } from "../scenarios/types.ts";
+import { hasColor, readProcessedFile } from "../cli/common/audit.ts";
+import { EXIT_CODES } from "../cli/common/exit-codes.ts";
+import { printDiagnostic, printResult, shellQuoted, withProgress } from "../cli/common/output.ts";
 import {
   environmentOf,
   type SecurityFlags,
   securityOf,
   withFilePaths,
-} from "../common/security.ts";
+} from "../cli/common/security.ts";
 import { Application, type ApplicationExit, exitCodeOfSignal } from "./application.ts";
-import { Interruption } from "./interruption.ts";
+import { Interruption } from "../cli/run/interruption.ts";
 
 /** How long a service runs on the healthy cluster before it is stopped, so that its retries can finish. */
 const SETTLE_MS = 2_000;
