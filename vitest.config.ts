@@ -52,6 +52,7 @@ export default defineConfig({
       project("e2e/integration", { name: "smoke", include: [SMOKE], globalSetup: [BUILD] }),
       project("e2e/integration", { globalSetup: [BUILD] }),
       project("e2e/kit", { globalSetup: [BUILD] }),
+      project("e2e/run", { globalSetup: [BUILD] }),
       project("e2e/package", { maxConcurrency: CONCURRENT_CLUSTERS, globalSetup: [BUILD] }),
       project("e2e/monitoring", {
         ...SERIAL,

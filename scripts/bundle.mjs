@@ -11,7 +11,7 @@ import { setFlagsFromString } from "node:v8";
 import { build } from "esbuild";
 import { CODE_CACHE, compileProgram, SCRIPT } from "../bin/program.js";
 import { bundleConsole } from "./bundle-console.mjs";
-import { EMBEDDED_BROKER, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
+import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 import { thirdPartyNotices } from "./third-party-notices.mjs";
 
 /** The programs other than the broker, by their names in dist/bin. */
@@ -102,7 +102,7 @@ async function bundleLibrary() {
     ...common,
     entryPoints: [
       ...LIBRARY_ENTRIES.map((name) => ({ in: `src/${name}.ts`, out: name })),
-      { in: EMBEDDED_BROKER, out: "embedded-broker" },
+      ...Array.from(LAZY_MODULES, ([source, out]) => ({ in: source, out })),
     ],
     outdir: "dist/lib",
     outExtension: { ".js": ".cjs" },
@@ -124,9 +124,16 @@ function linkEntries(plugin) {
   plugin.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, resolveDir }) => {
     if (kind === "entry-point") return null;
     const source = resolve(resolveDir, path);
-    if (source === EMBEDDED_BROKER) return { path: resolve("scripts/load-embedded-broker.cjs") };
+    if (LAZY_MODULES.has(source)) return { path: LAZY_MODULES.get(source), namespace: "lazy" };
     return entries.has(source) ? { path: path.replace(/ts$/, "cjs"), external: true } : null;
   });
+  // Load a lazy bundle with Node's own loader. Under jest, the entry point's `require` would load it into
+  // the test's sandbox, where Node's errors and buffers fail `instanceof`, and timers and modules may be mocked.
+  plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
+    contents: `const { runInThisContext } = require("node:vm");
+      const { createRequire } = runInThisContext("process").getBuiltinModule("node:module");
+      module.exports = createRequire(__filename)("./${path}.cjs");`,
+  }));
 }
 
 /** Ignores the source maps of `ret`, a dependency of fastify, because they refer to unpublished files. */

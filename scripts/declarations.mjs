@@ -5,7 +5,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
-import { EMBEDDED_BROKER, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
+import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 
 // An `import` would first scan the 9 MB of the compiler for its exports.
 const ts = createRequire(import.meta.url)("typescript");
@@ -38,8 +38,8 @@ function createProgram(rootNames) {
     emitDeclarationOnly: true,
     stripInternal: true,
   };
-  // No public type comes from the broker's implementation, so hide it rather than parse all of it.
-  const fileExists = (path) => resolve(path) !== EMBEDDED_BROKER && ts.sys.fileExists(path);
+  // No public type comes from the broker's or the runner's implementation, so hide them rather than parse them.
+  const fileExists = (path) => !LAZY_MODULES.has(resolve(path)) && ts.sys.fileExists(path);
   return ts.createProgram(rootNames, options, { ...ts.createCompilerHost(options), fileExists });
 }
 

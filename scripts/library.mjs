@@ -11,8 +11,11 @@ export const LIBRARY_ENTRIES = [
   "runners/vitest",
 ];
 
-/** The module that src/index.ts imports lazily. It becomes dist/lib/embedded-broker.cjs. */
-export const EMBEDDED_BROKER = resolve("src/server/process/embedded.ts");
+/** The modules that src/index.ts imports lazily, each with the NAME of its bundle dist/lib/NAME.cjs. */
+export const LAZY_MODULES = new Map([
+  [resolve("src/server/process/embedded.ts"), "embedded-broker"],
+  [resolve("src/run/run.ts"), "run"],
+]);
 
 /**
  * The ES module entry points, each with its text. They only re-export the CommonJS ones, so that

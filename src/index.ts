@@ -1,3 +1,5 @@
+import type { RunReport } from "./report/reporter.ts";
+import type { RunOptions } from "./run/options.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-types.ts";
 
 export type { Logger } from "./base/logger.ts";
@@ -36,6 +38,7 @@ export type {
   Timeline,
 } from "./audit/api/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
+export type { Reporter, RunDetails, RunPhase } from "./report/reporter.ts";
 export type * from "./scenarios/disk-faults.ts";
 export type { ScenarioName } from "./scenarios/built-in.ts";
 export type { Capability, ClusterFault, FaultKind, NodeSelector } from "./scenarios/faults.ts";
@@ -52,7 +55,24 @@ export type {
 } from "./scenarios/plan.ts";
 export type { HeldRequest, TopicCondition, TriggerApi } from "./scenarios/target.ts";
 export type * from "./scenarios/types.ts";
-export type { BrokerOptions, EmbeddedBroker };
+export type { BrokerOptions, EmbeddedBroker, RunOptions, RunReport };
+
+/**
+ * Starts a cluster, runs a command against it under faults, and resolves with the report, as
+ * `holdfast run` does. It prints nothing and handles no signal: pass `reporters` and `signal`.
+ *
+ * Findings, and a command or scenario that fails, are in the report, whose `ok` is then false. It rejects
+ * with {@link ClusterError} if an option is invalid or the cluster fails. No process outlives it.
+ *
+ * @example
+ * const report = await run({ command: ["node", "producer.js"], faults: ["leader-crash"] });
+ * expect(report.findings).toEqual([]);
+ */
+export async function run(options: RunOptions): Promise<RunReport> {
+  // Imported lazily, so that a test that only starts a cluster never loads the runner.
+  const runner = await import("./run/run.ts");
+  return runner.run(options);
+}
 
 /**
  * Starts a single broker in this process and resolves once it is serving clients. Rejects with an

@@ -3,6 +3,7 @@
 import { auditCluster } from "./audit.ts";
 import type { AuditJob } from "./source/job.ts";
 import { openAuditSource } from "./source/open.ts";
+import { saveEvidence } from "./source/saved.ts";
 
 process.on("disconnect", () => process.exit(0));
 // The supervisor is our own program, so its message needs no validation. If the audit fails, the
@@ -10,6 +11,10 @@ process.on("disconnect", () => process.exit(0));
 process.once("message", (job) => void run(job as AuditJob));
 
 async function run(job: AuditJob): Promise<void> {
-  const report = await auditCluster(await openAuditSource(job), job.options);
-  process.send?.(report, () => process.exit(0));
+  const { options, evidence } = job;
+  const source = await openAuditSource(job);
+  const report = await auditCluster(source, options);
+  const problem = evidence === undefined ? null : saveEvidence({ source, options }, evidence);
+  const caveats = problem === null ? report.caveats : [...report.caveats, problem];
+  process.send?.({ ...report, caveats }, () => process.exit(0));
 }

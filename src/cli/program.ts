@@ -5,7 +5,7 @@ import { auditCommand } from "./cluster/audit.ts";
 import { clusterCommand } from "./cluster/command.ts";
 import { consoleCommand } from "./console/command.ts";
 import { doctorCommand } from "./doctor/command.ts";
-import { runCommand } from "./run/command.ts";
+import { replayCommand, runCommand } from "./run/command.ts";
 import { explainCommand } from "./explain/command.ts";
 import { labCommand } from "./lab/command.ts";
 import { launchSimulator } from "./sim/launch.ts";
@@ -39,6 +39,7 @@ export function holdfastProgram(): Command {
       .addCommand(simCommand().action(() => launchSimulator(PACKAGE_URL, process.argv.slice(3))))
       .addCommand(doctorCommand())
       .addCommand(runCommand())
+      .addCommand(replayCommand())
       .addCommand(labCommand(PACKAGE_URL))
       .addCommand(explainCommand())
       .addCommand(consoleCommand())

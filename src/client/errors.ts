@@ -28,6 +28,8 @@ export interface ClusterErrorBody {
   readonly message: string;
 }
 
+const BRAND = Symbol.for("holdfast.ClusterError");
+
 /** The error with which every cluster operation rejects. Its message names the cause and the remedy. */
 export class ClusterError extends Error {
   override readonly name = "ClusterError";
@@ -37,6 +39,18 @@ export class ClusterError extends Error {
     super(message, options);
     this.code = code;
   }
+
+  /**
+   * Also recognizes the errors of `run`, whose lazily loaded bundle has its own copy of this class.
+   * @internal
+   */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return typeof value === "object" && value !== null && BRAND in value;
+  }
+
+  static {
+    Object.defineProperty(this.prototype, BRAND, { value: true });
+  }
 }
 
 /** Converts any error to JSON. One that is not a ClusterError is a bug, and keeps its stack trace. */
@@ -44,4 +58,9 @@ export function errorBodyOf(error: unknown): ClusterErrorBody {
   if (error instanceof ClusterError) return { code: error.code, message: error.message };
   const details = error instanceof Error ? error.stack : undefined;
   return { code: "INTERNAL", message: details ?? String(error) };
+}
+
+/** Returns the message of whatever was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -2,30 +2,40 @@ import { mkdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { AuditReport } from "../audit/api/types.ts";
 import { renderHtml } from "./html.ts";
+import { renderJson } from "./json.ts";
 import { renderJunit } from "./junit.ts";
-import type { RunDetails } from "./reporter.ts";
+import type { Reporter, RunDetails } from "./reporter.ts";
 
-/**
- * Writes report.json, junit.xml and report.html, and returns their paths. Creates the directory if
- * it does not exist, and replaces earlier reports.
- */
-export async function writeReports(
-  directory: string,
-  report: AuditReport,
-  run?: RunDetails,
-): Promise<{ readonly json: string; readonly junit: string; readonly html: string }> {
-  const paths = {
-    json: join(directory, "report.json"),
-    junit: join(directory, "junit.xml"),
-    html: join(directory, "report.html"),
+/** The file of each format, and the function that renders it. */
+const FORMATS = [
+  { file: "report.json", render: renderJson },
+  { file: "junit.xml", render: renderJunit },
+  { file: "report.html", render: renderHtml },
+] as const;
+
+/** Returns the paths of the report files in a directory. */
+export function reportPathsOf(directory: string) {
+  const [json, junit, html] = FORMATS;
+  return {
+    json: join(directory, json.file),
+    junit: join(directory, junit.file),
+    html: join(directory, html.file),
   };
-  // A script that reads only `ok` must not take a failed run for a pass.
-  const ok = report.ok && (run === undefined || run.failures.length === 0);
+}
+
+/** Returns a reporter for each format, which writes its file to an existing directory. */
+export function fileReporters(directory: string): Reporter[] {
+  return FORMATS.map(({ file, render }) => ({
+    onEnd: (report) => writeFile(join(directory, file), render(report, report.run)),
+  }));
+}
+
+/** Writes the file of each format, and returns their paths. Creates the directory, and replaces earlier reports. */
+export async function writeReports(directory: string, report: AuditReport, run?: RunDetails) {
   await createDirectories(directory);
-  await writeFile(paths.json, `${JSON.stringify({ ...report, ok, run }, null, 2)}\n`);
-  await writeFile(paths.junit, renderJunit(report, run));
-  await writeFile(paths.html, renderHtml(report, run));
-  return paths;
+  for (const { file, render } of FORMATS)
+    await writeFile(join(directory, file), render(report, run));
+  return reportPathsOf(directory);
 }
 
 /** Like `mkdir -p`. Node's own recursive mkdir loops forever under /proc. */

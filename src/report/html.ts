@@ -48,7 +48,8 @@ function renderVerdict(
 ): Markup {
   const context = [
     markup`Holdfast audit`,
-    run !== undefined && markup` of <code>${run.command.join(" ")}</code>, seed ${run.seed}`,
+    run !== undefined &&
+      markup` of <code>${run.command.join(" ")}</code>${run.seed !== null && `, seed ${run.seed}`}`,
     markup`, profile ${report.profile}`,
   ];
   const fixes = groupBy(groups, ({ fix }) => formatAdvice(fix)).map((sameFix) => {
@@ -140,7 +141,7 @@ function renderAbout(report: AuditReport, run: RunDetails | undefined): Markup {
       ? {}
       : {
           Command: markup`${codes([run.command.join(" ")])}${run.exitStatus}`,
-          Seed: run.seed,
+          Seed: run.seed ?? "none, because the plan was given",
           Faults: formatList(run.faults, Infinity) || "none",
           Replay: run.replay !== undefined && codes([run.replay]),
         };

@@ -28,7 +28,7 @@ export function renderJunit(report: AuditReport, run?: RunDetails): string {
   const properties = Object.entries({
     profile: report.profile,
     command: run?.command.join(" "),
-    seed: run?.seed.toString(),
+    seed: run?.seed?.toString(),
     faults: run?.faults.join(","),
   }).flatMap(([name, value]) =>
     value === undefined ? [] : `      <property name="${name}" value="${escapeMarkup(value)}"/>`,

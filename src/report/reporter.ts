@@ -1,18 +1,57 @@
-/** The run of `holdfast run` that an audit belongs to. report.json contains it as `run`. */
+// The report of a run, and the interface through which a run tells its progress.
+import type { AuditReport } from "../audit/api/types.ts";
+import type { ScenarioResult } from "../scenarios/types.ts";
+
+/** The result of {@link run}, and the content of report.json. Its `ok` is also false if the run has a failure. */
+export interface RunReport extends AuditReport {
+  readonly run: RunDetails;
+}
+
+/** The run that an audit belongs to. */
 export interface RunDetails {
   /** The application's program and arguments. */
   readonly command: readonly string[];
-  /** The seed of the fault plan. */
-  readonly seed: number;
+  /** The seed that chose the plan, or null if the plan was given. */
+  readonly seed: number | null;
   /** The names of the faults and scenarios that the run could inject. */
   readonly faults: readonly string[];
+  /** What each step of the plan did, in order. Steps that the end of the run cancelled are left out. */
+  readonly scenarios: readonly ScenarioResult[];
   /** How the command ended, such as "exited with code 0" or "was stopped with SIGTERM". */
   readonly exitStatus: string;
+  /** The command's exit code as a shell reports it. It is 0 if the command exited because the run stopped it. */
+  readonly exitCode: number;
+  /** Whether the option `signal` ended the run before its time. */
+  readonly isInterrupted: boolean;
   /**
    * The reasons why the run is not a pass, whatever the audit found. Each is a sentence, such as
    * "The command never connected to the cluster."
    */
   readonly failures: readonly string[];
-  /** The shell command line that repeats the run with the same fault plan. */
+  /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
+}
+
+/** The phases of a run, in their order. `running` lasts while faults are injected. */
+export type RunPhase = "starting" | "running" | "restoring" | "stopping" | "auditing" | "finished";
+
+/**
+ * Receives the events of a run. Every method is optional, and only `onEnd` is awaited. A method that
+ * throws does not disturb the run, but `run` rejects with that error in the end.
+ */
+export interface Reporter {
+  /** A phase begins. `finished` comes last, also if the run rejects. */
+  onPhase?(phase: RunPhase): void;
+  /** The cluster is healthy and the plan is valid. The command starts next. */
+  onBegin?(run: { readonly seed: number | null; readonly bootstrapServers: string }): void;
+  /** These scenarios or faults follow next, without a pause between them. */
+  onNextSteps?(names: readonly string[]): void;
+  /** A scenario or fault has ended. */
+  onStepEnd?(result: ScenarioResult): void;
+  /** The command has written text. It is called only with `stdio: "pipe"`. */
+  onOutput?(text: string, stream: "stdout" | "stderr"): void;
+  /** The command has ended for good. */
+  onExit?(exit: Pick<RunDetails, "exitStatus" | "exitCode">): void;
+  /** The report is complete, and the cluster is closed. */
+  onEnd?(report: RunReport): void | Promise<void>;
 }

@@ -77,7 +77,7 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
     (name) => `${formatCount(totals[name])} ${name}`,
   );
   const duration = formatSeconds(timeline.endMs - timeline.startMs);
-  const seed = run === undefined ? "" : `, seed ${run.seed}`;
+  const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
     { text: `${status.toUpperCase()}: ${headline}`, style: status },
     ...reasons.map(bullet),

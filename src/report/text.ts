@@ -62,3 +62,8 @@ export function formatAdvice({ text, configs }: Advice): string {
     .map(({ scope, name, value }) => `${scope}: ${name}=${value}`);
   return unnamed.length === 0 ? text : `${text} (${unnamed.join(", ")})`;
 }
+
+/** Quotes a word for a POSIX shell, if necessary. */
+export function shellQuoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,11 +1,23 @@
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
+import type { Readable } from "node:stream";
+import { finished } from "node:stream/promises";
 import { delay, SystemClock } from "../base/clock.ts";
+import { within } from "../client/wait.ts";
 import { Watchdog } from "../cluster/supervisor/watchdog.ts";
 
 /** How long the processes may take to exit after a signal, as with `docker stop`. */
 const STOP_TIMEOUT_MS = 10_000;
 const POLL_MS = 20;
+/** How long to read on after the last process has exited. One that left the group may keep a pipe open. */
+const DRAIN_TIMEOUT_MS = 1_000;
+
+/** The command's stdin, stdout and stderr for each value of the option `stdio`. */
+const STDIO = {
+  pipe: ["ignore", "pipe", "pipe"],
+  inherit: ["inherit", "inherit", "inherit"],
+  stderr: ["inherit", 2, "inherit"],
+} as const;
 
 const clock = new SystemClock();
 
@@ -13,8 +25,9 @@ export interface ApplicationOptions {
   readonly command: readonly string[];
   /** Variables to add to this process's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Whether the command's stdout goes to stderr, because stdout is reserved for JSON. */
-  readonly isStdoutReserved: boolean;
+  readonly stdio: keyof typeof STDIO;
+  /** Receives the command's output if `stdio` is "pipe". */
+  readonly onOutput: (text: string, stream: "stdout" | "stderr") => void;
 }
 
 /** How the command ended. */
@@ -35,6 +48,7 @@ export class Application {
   readonly exited: Promise<ApplicationExit>;
   readonly #options: ApplicationOptions;
   readonly #watchdog = new Watchdog(null);
+  readonly #pipes: Readable[] = [];
   /** The id of the process group, or undefined if it has no process. */
   #groupId: number | undefined;
   #state: "running" | "crashing" | "exited" = "running";
@@ -67,6 +81,8 @@ export class Application {
     while (this.#signalGroup(0) && clock.nowMs() < deadlineMs) await delay(clock, POLL_MS);
     if (this.#signalGroup("SIGKILL")) this.#stopSignal = "SIGKILL";
     const exit = await this.exited;
+    await within(DRAIN_TIMEOUT_MS, Promise.allSettled(this.#pipes.map((pipe) => finished(pipe))));
+    for (const pipe of this.#pipes) pipe.destroy();
     await this.#watchdog.close();
     return exit;
   }
@@ -82,14 +98,18 @@ export class Application {
   }
 
   #spawn(): Promise<Outcome> {
-    const { command, env, isStdoutReserved } = this.#options;
+    const { command, env, stdio, onOutput } = this.#options;
     const [program = "", ...args] = command;
     return new Promise<Outcome>((resolve, reject) => {
       const child = spawn(program, args, {
-        stdio: ["inherit", isStdoutReserved ? process.stderr.fd : "inherit", "inherit"],
+        stdio: [...STDIO[stdio]],
         detached: true,
         env: { ...process.env, ...env },
       });
+      for (const name of ["stdout", "stderr"] as const) {
+        const pipe = child[name]?.setEncoding("utf8");
+        if (pipe) this.#pipes.push(pipe.on("data", (text: string) => onOutput(text, name)));
+      }
       this.#groupId = child.pid;
       if (child.pid !== undefined) this.#watchdog.watch([-child.pid]);
       child.once("error", reject).once("exit", (code, signal) => resolve(signal ?? code ?? 1));

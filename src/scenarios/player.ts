@@ -48,6 +48,11 @@ export class PlanPlayer {
     this.#dependencies = dependencies;
   }
 
+  /** Whether `stop` has been called or a step has failed. The steps that still wait are cancelled then. */
+  get isStopped(): boolean {
+    return this.#stopped.signal.aborted;
+  }
+
   /** Rejects with INVALID_ARGUMENT if a step names an unknown scenario, or needs what the target cannot do. */
   async check(steps: readonly PlanStep[]): Promise<void> {
     const { target, scenarios, crashApplication } = this.#dependencies;

@@ -61,7 +61,10 @@ export const RUN: RunDetails = {
   command: ["node", "checkout.js"],
   seed: 7,
   faults: ["kill"],
+  scenarios: [],
   exitStatus: "exited with code 0",
+  exitCode: 0,
+  isInterrupted: false,
   failures: [],
 };
 

@@ -78,7 +78,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|(cli\/)?cluster\/|cli\/run\/run\.ts|report\/(files|page)\.ts|cli\/common\/(audit|security)\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|(cli\/)?cluster\/|run\/|cli\/run\/execute\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
@@ -92,7 +92,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   },
   {
     module: /^(node:)?child_process$/,
-    files: /^src\/(cluster\/|cli\/)/,
+    files: /^src\/(cluster\/|cli\/|run\/application\.ts)/,
   },
   {
     module: /^(node:)?http$/,

@@ -1,4 +1,4 @@
-import type { AuditOptions } from "../api/types.ts";
+import type { AuditOptions, EvidenceDestination } from "../api/types.ts";
 import type { LedgerManifest } from "./reader.ts";
 import type { AuditSource } from "./source.ts";
 import type { ConnectionSecurity } from "../../client/socket.ts";
@@ -20,4 +20,6 @@ export interface AuditJob extends Pick<AuditSource, "startMs" | "profile" | "nod
   /** How long to wait for the partitions whose logs are not final yet. */
   readonly timeoutMs: number;
   readonly options: AuditOptions;
+  /** Where to save the evidence, if at all. */
+  readonly evidence?: EvidenceDestination | undefined;
 }

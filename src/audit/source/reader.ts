@@ -145,7 +145,8 @@ function orElse<T>(fallback: T, read: () => T): T {
   }
 }
 
-function eventOf({ value, payload }: Frame): LedgerEvent {
+/** Decodes a frame that holds a `StoredEvent`. */
+export function eventOf({ value, payload }: Frame): LedgerEvent {
   // Only LedgerWriter writes these files, and the checksum has been verified.
   const event = value as StoredEvent;
   if (event.kind !== "produce") return event;

@@ -1,13 +1,15 @@
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { AuditReport, FindingKind } from "../../audit/api/types.ts";
+import type { AuditOptions, AuditReport, FindingKind } from "../../audit/api/types.ts";
 import { formatSummary } from "../../report/summary.ts";
-import { failOnOption, hasColor, processedOption, readProcessedFile } from "../common/audit.ts";
+import { readProcessedFile } from "../../run/processed-file.ts";
+import { failOnOption, hasColor, processedOption } from "../common/audit.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
+  readonly from?: string;
   readonly failOn?: readonly FindingKind[];
   readonly processed?: string;
   readonly report?: string;
@@ -17,12 +19,20 @@ interface Options extends ClusterLocation {
 /** Builds `holdfast audit`. */
 export function auditCommand(): Command {
   const command = new Command("audit")
-    .summary("Report the records that were lost, duplicated or skipped in a running cluster")
+    .summary(
+      "Report the records that were lost, duplicated or skipped in a running cluster or a saved run",
+    )
     .description(
       "Compare what the brokers of a running cluster acknowledged and delivered with what their " +
         "logs contain now. Exits with 3 if a finding is an error, and with 1 if the audit is incomplete.",
     );
   return addLocationOptions(command)
+    .addOption(
+      new Option(
+        "--from <directory>",
+        "Audit the evidence that a run has saved in this directory, without a cluster",
+      ).conflicts(["url", "dataDir"]),
+    )
     .addOption(failOnOption())
     .addOption(processedOption())
     .option(
@@ -36,9 +46,11 @@ export function auditCommand(): Command {
 async function audit(options: Options): Promise<void> {
   const processed =
     options.processed === undefined ? undefined : await readProcessedFile(options.processed);
-  const cluster = await connect(options);
-  const auditing = cluster.call("audit", { failOn: options.failOn, processed });
-  const report = await withProgress("Auditing the cluster", auditing);
+  const given = { failOn: options.failOn, processed };
+  const report =
+    options.from === undefined
+      ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
+      : await auditSavedRun(options.from, given);
   const text = formatSummary(report, { color: hasColor() });
   printResult({ json: report, text }, options.json === true);
   if (options.report !== undefined) await save(report, options.report);
@@ -47,6 +59,15 @@ async function audit(options: Options): Promise<void> {
   } else if (!report.ok) {
     process.exitCode = EXIT_CODES.failure;
   }
+}
+
+/** The options of the run's own audit apply, unless others are given. */
+async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {
+  const { openSavedEvidence } = await import("../../run/saved-run.ts");
+  const { auditCluster } = await import("../../audit/audit.ts");
+  const { source, options } = openSavedEvidence(directory);
+  const { failOn = options.failOn, processed = options.processed } = given;
+  return auditCluster(source, { failOn, processed });
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {

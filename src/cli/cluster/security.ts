@@ -1,11 +1,12 @@
 import { Argument, Option } from "commander";
-import { propertiesText } from "../../cluster/api/client-config.ts";
+import { environmentOf, propertiesText } from "../../cluster/api/client-config.ts";
 import { ACL_OPERATIONS, CERTIFICATE_KINDS } from "../../cluster/api/security-names.ts";
 import type { Acl, AclOperation, CertificateKind } from "../../cluster/api/security.ts";
 import type { WaitOptions } from "../../cluster/api/types.ts";
 import type { Connection } from "../../cluster/client/connection.ts";
-import { type Result, shellQuoted } from "../common/output.ts";
-import { environmentOf, withFilePaths } from "../common/security.ts";
+import { withFilePaths } from "../../cluster/security/files.ts";
+import { shellQuoted } from "../../report/text.ts";
+import type { Result } from "../common/output.ts";
 import { type Define, timeoutOption } from "./define.ts";
 import { selectorOf } from "./selectors.ts";
 

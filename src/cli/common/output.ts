@@ -42,6 +42,16 @@ export async function withProgress<T>(
   activity: string | (() => string),
   work: Promise<T>,
 ): Promise<T> {
+  const end = showActivity(activity);
+  try {
+    return await work;
+  } finally {
+    end();
+  }
+}
+
+/** Shows on stderr what is happening and how long it has taken, until the returned function is called. */
+export function showActivity(activity: string | (() => string)): () => void {
   const startMs = performance.now();
   const { isTTY } = process.stderr;
   const timer = setInterval(
@@ -53,12 +63,15 @@ export async function withProgress<T>(
     },
     isTTY ? QUIET_MS : LOGGED_PROGRESS_INTERVAL_MS,
   );
-  try {
-    return await work;
-  } finally {
+  return () => {
     clearInterval(timer);
     clearProgress();
-  }
+  };
+}
+
+/** Ends the process if it is still alive a moment from now, but not before stdout has been written. */
+export function exitAfterOutput(): void {
+  setTimeout(() => process.stdout.write("", () => process.exit()), QUIET_MS).unref();
 }
 
 /** Aligns the cells in columns below their headings. Returns "" if there are no rows. */
@@ -78,11 +91,6 @@ export function table(
 /** Joins the sections that are not empty, with a blank line between them. */
 export function sections(...texts: readonly string[]): string {
   return texts.filter((text) => text !== "").join("\n\n");
-}
-
-/** Quotes a word for a POSIX shell, if necessary. */
-export function shellQuoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
 function clearProgress(): void {

@@ -1,9 +1,8 @@
-// The options that secure a new cluster, and the ways to hand its credentials to an application.
+// The options that secure a new cluster.
 import { readFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { SASL_MECHANISMS } from "../../cluster/api/security-names.ts";
 import type { SaslMechanism, SecurityInfo, SecurityOptions } from "../../cluster/api/security.ts";
-import { securityFilesOf } from "../../cluster/security/files.ts";
 
 /** The values of the options that `addSecurityOptions` adds. */
 export interface SecurityFlags {
@@ -13,9 +12,7 @@ export interface SecurityFlags {
   readonly security?: SecurityOptions;
 }
 
-type Properties = Readonly<Record<string, string>>;
-
-/** Adds the security options. None takes a password, because `ps` and the report show the command line. */
+/** Adds the security options. None takes a password, because `ps` shows the command line. */
 export function addSecurityOptions(command: Command): Command {
   return command
     .option("--tls", "Require TLS, with generated certificates")
@@ -23,7 +20,14 @@ export function addSecurityOptions(command: Command): Command {
     .addOption(
       new Option("--sasl <mechanism>", "Require SASL authentication").choices(SASL_MECHANISMS),
     )
-    .option("--security <file>", "A JSON file with tls, sasl, users and acls", readSecurityFile);
+    .addOption(securityFileOption());
+}
+
+/** Builds the option `--security`. */
+export function securityFileOption(): Option {
+  return new Option("--security <file>", "A JSON file with tls, sasl, users and acls").argParser(
+    readSecurityFile,
+  );
 }
 
 /** Returns the option `security` of `startCluster`. The flags override the file. */
@@ -45,32 +49,6 @@ export function securityOf({
 export function securityText({ protocol, mechanism, users }: SecurityInfo): string {
   const names = users.length === 0 ? [] : `users: ${users.join(" ")}`;
   return [protocol, mechanism?.toUpperCase() ?? [], names].flat().join(", ");
-}
-
-/** Replaces the PEM texts in a user's librdkafka config by paths, so that each value fits on a line. */
-export function withFilePaths(config: Properties, dataDir: string, user = ""): Properties {
-  const files = securityFilesOf(dataDir);
-  const paths: Properties = {
-    "ssl.ca.pem": files.ca,
-    "ssl.certificate.pem": files.certificate(user),
-    "ssl.key.pem": files.key(user),
-  };
-  return Object.fromEntries(
-    Object.entries(config).map(([key, value]) => [
-      key.replace(/\.pem$/, ".location"),
-      paths[key] ?? value,
-    ]),
-  );
-}
-
-/** Turns a config into environment variables: `sasl.username` becomes `KAFKA_SASL_USERNAME`. */
-export function environmentOf(config: Properties): Properties {
-  return Object.fromEntries(
-    Object.entries(config).map(([key, value]) => [
-      `KAFKA_${key.toUpperCase().replaceAll(".", "_")}`,
-      value,
-    ]),
-  );
 }
 
 /** Checks only the syntax. The cluster checks the rest. */

@@ -23,11 +23,12 @@ export class Interruption {
       printDiagnostic(
         `holdfast: Finishing the run. Send ${signal} again to quit without a report.`,
       );
-      this.#controller.abort();
+      this.#controller.abort(signal);
     };
     for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
   }
 
+  /** Its reason is the name of the signal. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }

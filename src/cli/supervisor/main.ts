@@ -59,6 +59,8 @@ async function handle(message: OwnerMessage): Promise<unknown> {
       return {};
     case "call":
       return call(started(), message.name, message.input);
+    case "audit-and-save":
+      return started().audit(parseInput("audit", message.options), message.evidence);
     case "target":
       return callTarget(started().target, message.call, message.id);
   }

@@ -163,3 +163,15 @@ function javaLogin({ mechanism, username, password, tokenUrl }: Login): Record<s
     "sasl.oauthbearer.token.endpoint.url": tokenUrl,
   };
 }
+
+/** Turns a config into environment variables: `sasl.username` becomes `KAFKA_SASL_USERNAME`. */
+export function environmentOf(
+  config: Readonly<Record<string, string>>,
+): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    Object.entries(config).map(([key, value]) => [
+      `KAFKA_${key.toUpperCase().replaceAll(".", "_")}`,
+      value,
+    ]),
+  );
+}

@@ -1,4 +1,4 @@
-import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
+import type { AuditOptions, AuditReport, EvidenceDestination } from "../../audit/api/types.ts";
 import type { ClusterErrorBody } from "../../client/errors.ts";
 import type { ScenarioName } from "../../scenarios/built-in.ts";
 import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
@@ -160,6 +160,13 @@ export type OwnerMessage =
     }
   /** Calls the cluster's `Target`. The response to `open` is the id of that message, which then names the session. */
   | { readonly kind: "target"; readonly id: number; readonly call: TargetCall }
+  /** Audits, and saves the evidence. It is no control operation, because only the owner may name a directory. */
+  | {
+      readonly kind: "audit-and-save";
+      readonly id: number;
+      readonly options: AuditOptions;
+      readonly evidence: EvidenceDestination;
+    }
   /** Keeps the cluster running when the channel closes. Has a response with an empty output. */
   | { readonly kind: "detach"; readonly id: number };
 

@@ -65,7 +65,8 @@ const nodeOptions = input({
 
 const profile = oneOf("profile", PROFILES);
 
-const spec = input({
+/** The schema of a ClusterSpec. */
+export const clusterSpec = input({
   nodes: z
     .union(
       [positive, z.array(nodeOptions).min(1)],
@@ -427,7 +428,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: OperationSchema<Nam
 
 /** Validates the options of a new cluster. Throws ClusterError with the code INVALID_ARGUMENT. */
 export function parseSpec(value: unknown): ClusterSpec {
-  return parse("startCluster", spec, value);
+  return parse("startCluster", clusterSpec, value);
 }
 
 /** Validates an operation's input. Throws ClusterError with the code INVALID_ARGUMENT. */

@@ -45,10 +45,22 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   return (await startTarget(options)).cluster;
 }
 
-/** Like `startCluster`, and also returns the cluster as a target for scenarios that run in this process. */
-export async function startTarget(
-  options: ClusterOptions,
-): Promise<{ readonly cluster: Cluster; readonly target: Target }> {
+/**
+ * A cluster with what only the process that has started it can do.
+ * @internal
+ */
+export interface OwnedCluster {
+  readonly cluster: Cluster;
+  /** The cluster as a target for scenarios that run in this process. */
+  readonly target: Target;
+  readonly auditAndSave: Supervisor["auditAndSave"];
+}
+
+/**
+ * Like `startCluster`, for the owner of the cluster.
+ * @internal
+ */
+export async function startTarget(options: ClusterOptions): Promise<OwnedCluster> {
   const { logger, signal, ...spec } = checked(options);
   if (logger !== undefined) checkLogger(logger);
   signal?.throwIfAborted();
@@ -59,7 +71,11 @@ export async function startTarget(
   try {
     const token = spec.control?.token ?? controlToken();
     await supervisor.start({ ...spec, control: { ...spec.control, token } });
-    return { cluster: await Cluster.open(supervisor), target: supervisor.target };
+    return {
+      cluster: await Cluster.open(supervisor),
+      target: supervisor.target,
+      auditAndSave: (audit, evidence) => supervisor.auditAndSave(audit, evidence),
+    };
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.
     if (signal?.aborted === true) await supervisor.waitForExit();

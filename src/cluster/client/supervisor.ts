@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import { dirname, join } from "node:path";
+import type { AuditOptions, AuditReport, EvidenceDestination } from "../../audit/api/types.ts";
 import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -109,6 +110,17 @@ export class Supervisor implements Connection {
   /** The cluster as a target for scenarios that run in this process. */
   get target(): Target {
     return remoteTarget((call) => this.#request((id) => ({ kind: "target", id, call })));
+  }
+
+  /** Audits the cluster, and saves the evidence. If that fails, a caveat of the report says why. */
+  async auditAndSave(options: AuditOptions, evidence: EvidenceDestination): Promise<AuditReport> {
+    // The supervisor responds with the report.
+    return (await this.#request((id) => ({
+      kind: "audit-and-save",
+      id,
+      options,
+      evidence,
+    }))) as AuditReport;
   }
 
   /** Lets the cluster outlive this process. It then runs until its control API receives `close`. */

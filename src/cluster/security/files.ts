@@ -18,3 +18,23 @@ export function securityFilesOf(dataDir: string) {
 }
 
 export type SecurityFiles = ReturnType<typeof securityFilesOf>;
+
+/** Replaces the PEM texts in a user's librdkafka config by paths, so that each value fits on a line. */
+export function withFilePaths(
+  config: Readonly<Record<string, string>>,
+  dataDir: string,
+  user = "",
+): Readonly<Record<string, string>> {
+  const files = securityFilesOf(dataDir);
+  const paths: Readonly<Record<string, string>> = {
+    "ssl.ca.pem": files.ca,
+    "ssl.certificate.pem": files.certificate(user),
+    "ssl.key.pem": files.key(user),
+  };
+  return Object.fromEntries(
+    Object.entries(config).map(([key, value]) => [
+      key.replace(/\.pem$/, ".location"),
+      paths[key] ?? value,
+    ]),
+  );
+}

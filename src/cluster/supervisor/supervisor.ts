@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
+import type { EvidenceDestination } from "../../audit/api/types.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
 import { SCENARIOS } from "../../scenarios/built-in.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
@@ -217,7 +218,10 @@ export class Supervisor implements Operations {
     return { requests };
   }
 
-  async audit({ timeoutMs, ...options }: InputOf<"audit">): Promise<OutputOf<"audit">> {
+  async audit(
+    { timeoutMs, ...options }: InputOf<"audit">,
+    evidence?: EvidenceDestination,
+  ): Promise<OutputOf<"audit">> {
     const deadline = this.#deadline({ timeoutMs });
     const faults = this.#history.faults;
     const job = {
@@ -229,6 +233,7 @@ export class Supervisor implements Operations {
       faults,
       timeoutMs: deadline.remainingMs,
       options,
+      evidence,
     };
     return runAudit(job, { dataDir: this.#dataDir, signal: this.#host.signal });
   }

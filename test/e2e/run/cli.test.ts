@@ -2,8 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import type { AuditReport } from "../../../src/audit/api/types.ts";
-import type { RunDetails } from "../../../src/report/reporter.ts";
+import type { RunReport } from "../../../src/report/reporter.ts";
 import { killProcessesIn } from "../../support/child-processes.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
@@ -12,8 +11,6 @@ import { until } from "../../support/until.ts";
 // finishes only if that child process, which shares stdout, has been ended too.
 
 const PRODUCER = `${process.execPath} ${resolve("test/e2e/kit/sample-producer.mjs")}`;
-
-type RunReport = AuditReport & { readonly run: RunDetails };
 
 function start(line: string) {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-run-"));
@@ -26,9 +23,12 @@ function start(line: string) {
   const finished = async () => {
     const result = await cli.exited;
     expect(readdirSync(directory), result.stderr).toEqual([
+      "evidence",
       "junit.xml",
+      "plan.json",
       "report.html",
       "report.json",
+      "run.json",
     ]);
     const report = JSON.parse(readFileSync(join(directory, "report.json"), "utf8")) as RunReport;
     return { ...result, report, kinds: [...new Set(report.findings.map(({ kind }) => kind))] };
@@ -49,7 +49,7 @@ describe("holdfast run", () => {
     );
     expect(report.caveats).toContainEqual(textWith(/not injected: .*coordinator-failover/));
     expect(stdout).toMatch(/^connected\nfinished after the last record\n\nFAILED: /);
-    expect(stdout).toContain(`Replay: holdfast run --seed ${report.run.seed} -- `);
+    expect(stdout).toContain("Replay: holdfast replay holdfast-report");
   });
 
   test("fails on a warning that --fail-on names, and keeps stdout for --json", async () => {

@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { failOnOption, readProcessedFile } from "../../../src/cli/common/audit.ts";
+import { failOnOption } from "../../../src/cli/common/audit.ts";
+import { readProcessedFile } from "../../../src/run/processed-file.ts";
 
 async function fileWith(text: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "holdfast-processed-"));

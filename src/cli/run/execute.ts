@@ -1,0 +1,100 @@
+// What `holdfast run` and `holdfast replay` do once their arguments are parsed.
+import { realpathSync } from "node:fs";
+import { resolve } from "node:path";
+import { ClusterError } from "../../client/errors.ts";
+import { reportPathsOf } from "../../report/files.ts";
+import { type Terminal, terminalReporter } from "../../report/terminal.ts";
+import { printable, shellQuoted } from "../../report/text.ts";
+import { exitCodeOfSignal } from "../../run/application.ts";
+import { isModuleList } from "../../run/config.ts";
+import type { RunOptions } from "../../run/options.ts";
+import { run } from "../../run/run.ts";
+import { readSavedRun } from "../../run/saved-run.ts";
+import { hasColor } from "../common/audit.ts";
+import { EXIT_CODES } from "../common/exit-codes.ts";
+import { exitAfterOutput, printDiagnostic, printResult, showActivity } from "../common/output.ts";
+import { Interruption } from "./interruption.ts";
+
+const REPLAY_DIRECTORY = "holdfast-replay";
+
+/** Runs with the terminal as the reporter and with this process's signals, and sets the exit code. */
+export async function runInTerminal(
+  options: RunOptions & { readonly report: string },
+  isJson: boolean,
+): Promise<void> {
+  const interruption = new Interruption();
+  const { signal } = interruption;
+  const terminal: Terminal = {
+    hasColor: hasColor(),
+    printResult: (result) => printResult(result, isJson),
+    printDiagnostic,
+    showActivity,
+  };
+  const reporters = [terminalReporter(terminal, reportPathsOf(options.report).html)];
+  const signalExitCode = (): number => exitCodeOfSignal(interruption.received ?? "SIGINT");
+  try {
+    const report = await run({
+      ...options,
+      stdio: isJson ? "stderr" : "inherit",
+      reporters,
+      signal,
+    });
+    if (report.findings.some(({ severity }) => severity === "error")) {
+      process.exitCode = EXIT_CODES.violation;
+    } else if (report.run.isInterrupted) {
+      process.exitCode = signalExitCode();
+    } else if (!report.ok) {
+      process.exitCode = report.run.exitCode === 0 ? EXIT_CODES.failure : report.run.exitCode;
+    }
+  } catch (error) {
+    if (!signal.aborted || error !== signal.reason) throw error;
+    process.exitCode = signalExitCode();
+  } finally {
+    // A user's scenario may have left a timer or a socket behind.
+    exitAfterOutput();
+  }
+}
+
+/** Says what it is about to run, and runs a saved plan. `given` supplies the options that were not saved. */
+export async function replayInTerminal(
+  directory: string,
+  given: Pick<RunOptions, "report" | "scenarios" | "config" | "security">,
+  isJson: boolean,
+): Promise<void> {
+  const { options: saved, omitted } = readSavedRun(directory);
+  const options = {
+    ...saved,
+    report: replayDirectoryOf(directory, given.report),
+    scenarios: given.scenarios ?? saved.scenarios,
+    config: { ...saved.config, ...given.config },
+    security:
+      given.security === undefined ? saved.security : { ...saved.security, ...given.security },
+  };
+  const lines = [`Replaying ${directory}: ${options.command.map(shellQuoted).join(" ")}`];
+  if (isModuleList(options.scenarios))
+    lines.push(`Loading scenarios: ${options.scenarios.join(", ")}`);
+  if (options.processed !== undefined)
+    lines.push(`Emptying the processed file: ${options.processed}`);
+  if (omitted.length > 0) lines.push(`These options were not saved: ${omitted.join(", ")}`);
+  for (const line of lines) printDiagnostic(`holdfast: ${printable(line)}`);
+  await runInTerminal(options, isJson);
+}
+
+function replayDirectoryOf(source: string, requested: string | undefined): string {
+  const isSource = (path: string): boolean => canonical(path) === canonical(source);
+  if (requested === undefined)
+    return isSource(REPLAY_DIRECTORY) ? `${REPLAY_DIRECTORY}-2` : REPLAY_DIRECTORY;
+  if (!isSource(requested)) return requested;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `The replay would overwrite the saved run in ${source}. Choose another directory with --report.`,
+  );
+}
+
+function canonical(path: string): string {
+  try {
+    return realpathSync.native(resolve(path));
+  } catch {
+    return resolve(path);
+  }
+}

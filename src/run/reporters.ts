@@ -1,0 +1,30 @@
+import type { Reporter, RunReport } from "../report/reporter.ts";
+
+/** Passes the events of a run to its reporters. Their errors wait for the end, so that the run cleans up first. */
+export class Reporters {
+  readonly #reporters: readonly Reporter[];
+  readonly #errors: unknown[] = [];
+
+  constructor(reporters: readonly Reporter[]) {
+    this.#reporters = reporters;
+  }
+
+  /** `notify` calls one method of a reporter. If that method is async after all, its rejection counts as an error. */
+  emit(notify: (reporter: Reporter) => unknown): void {
+    for (const reporter of this.#reporters) void this.#call(() => notify(reporter));
+  }
+
+  /** Delivers the report to one reporter after another. Rejects with the first error of any of them. */
+  async end(report: RunReport): Promise<void> {
+    for (const reporter of this.#reporters) await this.#call(() => reporter.onEnd?.(report));
+    if (this.#errors.length > 0) throw this.#errors[0];
+  }
+
+  async #call(method: () => unknown): Promise<void> {
+    try {
+      await method();
+    } catch (error) {
+      this.#errors.push(error);
+    }
+  }
+}
