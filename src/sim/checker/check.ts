@@ -1,6 +1,5 @@
 import { findCycles } from "./cycles.ts";
 import { IndexedHistory } from "./indexed-history.ts";
-import { lagsOf } from "./lag.ts";
 import type { KeyRetention, Operation } from "./operation.ts";
 import { PollOrder } from "./poll-order.ts";
 import { ERROR_TYPES, type Case, type ErrorType, type Report } from "./report.ts";
@@ -11,7 +10,6 @@ import {
   missingFromFinalRead,
   precommittedReads,
   reusedProducerIds,
-  unseenOverTime,
   valueErrors,
 } from "./value-errors.ts";
 
@@ -25,11 +23,6 @@ export interface CheckOptions {
    * allowed to skip records or rewind between two polls.
    */
   readonly rebalancesAreLogged?: boolean;
-  /**
-   * Whether to also search for G2: cycles through a poll that did not return the newest record.
-   * Kafka allows these.
-   */
-  readonly antiDependencies?: boolean;
   /**
    * Further anomaly types to tolerate in this run, e.g. `lost-write` if a power loss may drop
    * records that were not fsynced.
@@ -51,7 +44,7 @@ export interface CheckOptions {
  * end.
  */
 export function checkHistory(operations: readonly Operation[], options: CheckOptions = {}): Report {
-  const { rebalancesAreLogged = false, antiDependencies = false } = options;
+  const { rebalancesAreLogged = false } = options;
   const history = new IndexedHistory(operations, options.keys ?? new Map<string, KeyRetention>());
   const found = new Map<ErrorType, Case[]>(ERROR_TYPES.map((type) => [type, []]));
   const alsoTolerated = new Set(options.alsoTolerated);
@@ -69,12 +62,10 @@ export function checkHistory(operations: readonly Operation[], options: CheckOpt
   report(precommittedReads(history));
   report(new PollOrder({ rebalancesAreLogged }).errors(history.entries));
   report(sendErrors(history.entries));
-  report(findCycles(history, { antiDependencies }));
+  report(findCycles(history));
   const cases = new Map([...found].filter(([, ofType]) => ofType.length > 0));
   return {
     isValid: [...cases.values()].flat().every(({ isTolerated }) => isTolerated),
     cases,
-    unseenOverTime: unseenOverTime(history),
-    ...lagsOf(history),
   };
 }

@@ -1,5 +1,5 @@
 import { must } from "../../base/assert.ts";
-import { DIRTY, Dependencies, PROCESS, REALTIME, RW, WR, WW } from "./dependencies.ts";
+import { DIRTY, Dependencies, PROCESS, REALTIME, WR, WW } from "./dependencies.ts";
 import { shortestPath, type Graph, type Hop } from "./graph.ts";
 import type { IndexedHistory } from "./indexed-history.ts";
 import type { DataEntry } from "./key-log.ts";
@@ -7,7 +7,7 @@ import type { CycleCase, CycleStep } from "./report.ts";
 
 /** A class of dependency cycles, named as in Adya's thesis. */
 interface Family {
-  readonly name: "G0" | "G1c" | "G2";
+  readonly name: "G0" | "G1c";
   /**
    * Bit masks of edge kinds. A cycle consists of `mask` edges and its level's order edges, and has
    * at least one `required` edge.
@@ -29,7 +29,6 @@ const FAMILIES: readonly Family[] = [
   { name: "G0", mask: WW, required: WW, impliedBy: [0] },
   { name: "G1c", mask: WR, required: WR, impliedBy: [1] },
   { name: "G1c", mask: WW | WR | DIRTY, required: WR | DIRTY, impliedBy: [1, 2] },
-  { name: "G2", mask: WW | WR | DIRTY | RW, required: RW, impliedBy: [3] },
 ];
 
 /**
@@ -42,11 +41,8 @@ const LEVELS = [
   { suffix: "-realtime", order: REALTIME },
 ] as const;
 
-/**
- * Edge kinds that make a cycle tolerated. Kafka isolates neither writes nor uncommitted reads, and
- * a poll need not return the newest record.
- */
-const ALLOWED = WW | DIRTY | RW;
+/** Edge kinds that make a cycle tolerated. Kafka isolates neither writes nor uncommitted reads. */
+const ALLOWED = WW | DIRTY;
 
 /** A node of a cycle, with the kind of its outgoing edge. */
 interface Link {
@@ -58,11 +54,8 @@ interface Link {
  * Finds cycles in the dependency graph of a history. Reports one short cycle per strongly connected
  * component and family, under the most severe name that applies.
  */
-export function findCycles(
-  history: IndexedHistory,
-  options: { readonly antiDependencies: boolean },
-): CycleCase[] {
-  const dependencies = new Dependencies(history, options);
+export function findCycles(history: IndexedHistory): CycleCase[] {
+  const dependencies = new Dependencies(history);
   const graph = dependencies.toGraph();
   // Real-time order includes process order, so every cycle lies in a component of this mask.
   const all = FAMILIES.reduce((mask, family) => mask | family.mask, REALTIME);

@@ -1,4 +1,5 @@
 import { must } from "../../base/assert.ts";
+import { groupBy } from "../../base/group-by.ts";
 import { Edges, type Graph } from "./graph.ts";
 import {
   isCommittedRead,
@@ -18,20 +19,15 @@ export const WW = 1;
 export const WR = 2;
 export const DIRTY = 4;
 /**
- * Read-write edge (anti-dependency): the second operation wrote the record after the last one that
- * the first polled.
- */
-export const RW = 8;
-/**
  * Order edge: the first operation ended before the second began, in the same process. `REALTIME` is
  * the same across processes.
  */
-export const PROCESS = 16;
-export const REALTIME = 32;
+export const PROCESS = 8;
+export const REALTIME = 16;
 
 /**
- * Receives an edge from `before` to `after`. `version` is the value that `before` wrote or last
- * polled; `next` is the value that `after` wrote next or polled.
+ * Receives an edge from `before` to `after`. `version` is the value that `before` wrote;
+ * `next` is the value that `after` wrote next or polled.
  */
 type OnEdge = (
   kind: number,
@@ -40,15 +36,6 @@ type OnEdge = (
   version: Version,
   next: Version,
 ) => void;
-
-/**
- * For each slot of a log, the nearest earlier and later value whose offset and writer are both
- * unambiguous.
- */
-interface Neighbours {
-  readonly previous: readonly (Version | null)[];
-  readonly next: readonly (Version | null)[];
-}
 
 /**
  * The dependency graph of a history. The first nodes are the history's entries. The others are time
@@ -60,20 +47,16 @@ export class Dependencies {
   readonly #entries: readonly Entry[];
   /** The operations that did not fail. Failed operations have no edges. */
   readonly #live: readonly DataEntry[];
-  readonly #antiDependencies: boolean;
-  readonly #neighbours = new Map<KeyLog, Neighbours>();
+  /** For each slot of a log, the nearest earlier value whose offset and writer are both unambiguous. */
+  readonly #previous = new Map<KeyLog, readonly (Version | null)[]>();
   readonly #edges = new Edges();
   #nodeCount: number;
 
-  constructor(
-    { entries, dataEntries, logs }: IndexedHistory,
-    options: { readonly antiDependencies: boolean },
-  ) {
+  constructor({ entries, dataEntries, logs }: IndexedHistory) {
     this.#entries = entries;
     this.#nodeCount = entries.length;
     this.#live = dataEntries.filter(({ operation }) => operation.outcome !== "fail");
-    this.#antiDependencies = options.antiDependencies;
-    for (const log of logs.values()) this.#neighbours.set(log, neighboursOf(log));
+    for (const log of logs.values()) this.#previous.set(log, previousVersionsOf(log));
     for (const entry of this.#live) {
       this.#edgesOf(entry, (kind, before, after) => {
         if (before !== after) this.#edges.add(before.index, after.index, kind);
@@ -95,56 +78,31 @@ export class Dependencies {
   /** Returns the key and values that caused the edge from `before` to `after`. */
   explain(kind: number, before: DataEntry, after: DataEntry): DataStep {
     let found: DataStep | null = null;
-    this.#edgesOf(kind === RW ? before : after, (...edge) => {
+    this.#edgesOf(after, (...edge) => {
       const [, , , version, next] = edge;
       if (edge[0] !== kind || edge[1] !== before || edge[2] !== after) return;
-      const name = kind === WW ? "ww" : kind === RW ? "rw" : "wr";
+      const name = kind === WW ? "ww" : "wr";
       found ??= { kind: name, key: next.log.key, value: version.value, nextValue: next.value };
     });
     return must<DataStep>(found, "the edge is in the graph");
   }
 
-  /**
-   * Reports the entry's incoming write-write and write-read edges, and its outgoing
-   * anti-dependencies.
-   */
+  /** Reports the entry's incoming write-write and write-read edges. */
   #edgesOf(entry: DataEntry, onEdge: OnEdge): void {
     for (const step of entry.steps) {
       if (step.kind === "poll") readEdges(entry, step.observations, onEdge);
       else if (step.version.writer === entry) this.#writeEdge(entry, step.version, onEdge);
     }
-    if (this.#antiDependencies) this.#antiDependenciesOf(entry, onEdge);
   }
 
   #writeEdge(entry: DataEntry, version: Version, onEdge: OnEdge): void {
     if (version.location === null) return;
-    const previous = this.#neighbours.get(version.log)?.previous[version.location.slot];
+    const previous = this.#previous.get(version.log)?.[version.location.slot];
     if (previous?.writer) onEdge(WW, previous.writer, entry, previous, version);
   }
 
-  #antiDependenciesOf(entry: DataEntry, onEdge: OnEdge): void {
-    const last = new Map<KeyLog, Observation>();
-    for (const step of entry.steps) {
-      if (step.kind === "send") continue;
-      for (const observation of step.observations) {
-        if (observation.offset > (last.get(step.log)?.offset ?? -1))
-          last.set(step.log, observation);
-      }
-    }
-    for (const [log, { slot, version }] of last) {
-      const next = this.#neighbours.get(log)?.next[slot];
-      if (next?.writer) onEdge(RW, entry, next.writer, version, next);
-    }
-  }
-
   #addOrders(): void {
-    const byProcess = new Map<string, DataEntry[]>();
-    for (const entry of this.#live) {
-      const { process } = entry.operation;
-      const own = byProcess.get(process) ?? [];
-      byProcess.set(process, own);
-      own.push(entry);
-    }
+    const byProcess = groupBy(this.#live, ({ operation }) => operation.process);
     for (const own of byProcess.values()) this.#addOrder(own, PROCESS);
     this.#addOrder(this.#live, REALTIME);
   }
@@ -175,19 +133,11 @@ export class Dependencies {
   }
 }
 
-function neighboursOf({ slots }: KeyLog): Neighbours {
-  const known = slots.map(({ version }) =>
-    version.location === null || version.writer === null ? null : version,
-  );
-  return { previous: lastBefore(known), next: lastBefore(known.toReversed()).reverse() };
-}
-
-/** Returns, for each index, the last non-null element before it. */
-function lastBefore(versions: readonly (Version | null)[]): (Version | null)[] {
+function previousVersionsOf({ slots }: KeyLog): (Version | null)[] {
   let last: Version | null = null;
-  return versions.map((version) => {
+  return slots.map(({ version }) => {
     const before = last;
-    last = version ?? last;
+    if (version.location !== null && version.writer !== null) last = version;
     return before;
   });
 }

@@ -1,8 +1,8 @@
 import type { DataOperation } from "./operation.ts";
 
 /**
- * The anomaly types, in report order. Most names are those of Jepsen's Kafka workload; G0, G1a, G1c
- * and G2 are Adya's. See docs/internals/simulator.md.
+ * The anomaly types, in report order. Most names are those of Jepsen's Kafka workload; G0, G1a and
+ * G1c are Adya's. See docs/internals/simulator.md.
  */
 export const ERROR_TYPES = [
   "inconsistent-offsets",
@@ -27,9 +27,6 @@ export const ERROR_TYPES = [
   "G1c",
   "G1c-process",
   "G1c-realtime",
-  "G2",
-  "G2-process",
-  "G2-realtime",
 ] as const;
 
 export type ErrorType = (typeof ERROR_TYPES)[number];
@@ -97,9 +94,9 @@ export interface OrderCase extends Common {
 }
 
 export interface DataStep {
-  readonly kind: "ww" | "wr" | "rw";
+  readonly kind: "ww" | "wr";
   readonly key: string;
-  /** The value that the first operation wrote or, for `rw`, last polled. */
+  /** The value that the first operation wrote. */
   readonly value: string;
   /** The value that the second operation wrote next or, for `wr`, polled. */
   readonly nextValue: string;
@@ -113,16 +110,7 @@ export type CycleStep = DataStep | { readonly kind: "process" | "realtime" };
 
 /** A dependency cycle: each operation precedes the next, and the last precedes the first. */
 export interface CycleCase extends Common {
-  readonly type:
-    | "G0"
-    | "G0-process"
-    | "G0-realtime"
-    | "G1c"
-    | "G1c-process"
-    | "G1c-realtime"
-    | "G2"
-    | "G2-process"
-    | "G2-realtime";
+  readonly type: "G0" | "G0-process" | "G0-realtime" | "G1c" | "G1c-process" | "G1c-realtime";
   /** `steps[i]` leads from `operations[i]` to the next one. */
   readonly steps: readonly CycleStep[];
 }
@@ -130,38 +118,12 @@ export interface CycleCase extends Common {
 /** One occurrence of an anomaly in a history. */
 export type Case = OffsetCase | ValueCase | ProducerCase | OrderCase | CycleCase;
 
-/**
- * A lower bound on how long a consumer's first unread record had been in the log when a poll began.
- */
-export interface Lag {
-  readonly process: string;
-  readonly key: string;
-  readonly atMs: number;
-  readonly lagMs: number;
-}
-
-export interface Point {
-  readonly atMs: number;
-  readonly value: number;
-}
-
 /** The result of checking a history. */
 export interface Report {
   /** Whether every case found is tolerated. */
   readonly isValid: boolean;
   /** The anomalies found, grouped by type in the order of `ERROR_TYPES`. */
   readonly cases: ReadonlyMap<ErrorType, readonly Case[]>;
-  /**
-   * The number of acknowledged records that no consumer has polled yet, over time. The last point
-   * is the number of `unseen` cases.
-   */
-  readonly unseenOverTime: readonly Point[];
-  /** Jepsen's realtime-lag over time: at each poll, the consumer's max lag over its keys. */
-  readonly lagOverTime: readonly Point[];
-  /** The max lag for each consumer and key. */
-  readonly lags: readonly Lag[];
-  /** Jepsen's worst-realtime-lag; null if no consumer lagged. */
-  readonly worstLag: Lag | null;
 }
 
 /**

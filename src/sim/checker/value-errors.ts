@@ -1,14 +1,7 @@
 import { isCommittedRead, type IndexedHistory } from "./indexed-history.ts";
 import { atOffset, mustBeVisible, type DataEntry, type KeyLog, type Version } from "./key-log.ts";
 import type { DataOperation } from "./operation.ts";
-import {
-  MAX_SHOWN,
-  type OffsetCase,
-  type Point,
-  type ProducerCase,
-  type ValueCase,
-} from "./report.ts";
-import { Series } from "./series.ts";
+import { MAX_SHOWN, type OffsetCase, type ProducerCase, type ValueCase } from "./report.ts";
 
 /** Finds `inconsistent-offsets`: different values were observed at the same offset. */
 export function* inconsistentOffsets({ logs }: IndexedHistory): Generator<OffsetCase> {
@@ -168,29 +161,6 @@ export function* precommittedReads({ dataEntries }: IndexedHistory): Generator<V
       }
     }
   }
-}
-
-/**
- * Returns the number of acknowledged values that no consumer has polled yet, after each operation.
- */
-export function unseenOverTime({ dataEntries }: IndexedHistory): readonly Point[] {
-  const series = new Series();
-  const unseen = new Set<Version>();
-  for (const entry of dataEntries) {
-    const { index, operation } = entry;
-    for (const step of entry.steps) {
-      if (step.kind === "poll") {
-        for (const { version } of step.observations) {
-          if (version.reader === entry) unseen.delete(version);
-        }
-      } else if (operation.outcome === "ok") {
-        const isPolled = (step.version.reader?.index ?? Infinity) <= index;
-        if (!isPolled && !mayBeDeleted(step.version)) unseen.add(step.version);
-      }
-    }
-    series.add(operation.endedMs, unseen.size);
-  }
-  return series.points();
 }
 
 function valueCase(

@@ -247,22 +247,10 @@ describe("lost-write and unseen", () => {
     expectCase(cases.get("lost-write")![0]!, { value: "a" }, [lost, history.operations[3]!]);
   });
 
-  test("counts unseen records over time", () => {
-    history.send("p", sends("k", "a@0 b@1"));
-    history.poll("c", polls("k", "a@0"));
-    history.send("p", sends("k", "c"), { outcome: "info" });
-    history.poll("c", polls("k", "b@1"));
-    history.crash("c");
-    const { unseenOverTime } = history.check();
-    expect(unseenOverTime.map(({ value }) => value)).toEqual([2, 1, 1, 0]);
-    expect(unseenOverTime.map(({ atMs }) => atMs)).toEqual([15, 25, 35, 45]);
-  });
-
   test("does not count a record that is polled before it is acknowledged", () => {
     history.send("p", sends("k", "a@0"), { startedMs: 1, endedMs: 50 });
     history.poll("c", polls("k", "a@0"), { startedMs: 2, endedMs: 3 });
     expectClean();
-    expect(history.check().unseenOverTime.map(({ value }) => value)).toEqual([0, 0]);
   });
 
   test("are tolerated if the caller allows data loss", () => {

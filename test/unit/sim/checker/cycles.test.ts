@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import type { DataOperation } from "../../../../src/sim/checker/operation.ts";
-import type { CheckOptions } from "../../../../src/sim/checker/check.ts";
 import type { CycleCase, CycleStep, ErrorType } from "../../../../src/sim/checker/report.ts";
 import { HistoryBuilder, polls, sends } from "./support/history-builder.ts";
 
@@ -19,19 +18,16 @@ const CYCLES: readonly ErrorType[] = [
   "G1c",
   "G1c-process",
   "G1c-realtime",
-  "G2",
-  "G2-process",
-  "G2-realtime",
 ];
 
-function cycles(options: CheckOptions = {}): CycleCase[] {
-  const { cases } = history.check(options);
+function cycles(): CycleCase[] {
+  const { cases } = history.check();
   return CYCLES.flatMap((type) => (cases.get(type) ?? []) as CycleCase[]);
 }
 
 /** Asserts that there is exactly one cycle, and returns it rotated to start at `first`. */
-function theCycle(first: DataOperation, options: CheckOptions = {}) {
-  const found = cycles(options);
+function theCycle(first: DataOperation) {
+  const found = cycles();
   expect(found).toHaveLength(1);
   const { type, isTolerated, operations, steps } = found[0]!;
   const begin = operations.indexOf(first);
@@ -245,51 +241,6 @@ describe("G1c", () => {
     pollAll(["m", "c@0 e@1"], ["n", "f@0 d@1"]);
     expect(cycles().map(({ type }) => type)).toEqual(["G0", "G1c"]);
     expect(new Set(cycles()[1]!.operations)).toEqual(new Set([one, two]));
-  });
-});
-
-describe("G2", () => {
-  const options = { antiDependencies: true };
-
-  test("reports two transactions that each missed the other's write, only with antiDependencies", () => {
-    history.send("s", [...sends("k", "x@0"), ...sends("l", "y@0")], CONCURRENT);
-    const one = history.txn("p", [...polls("k", "x@0"), ...sends("l", "a@1")], CONCURRENT);
-    const two = history.txn("q", [...polls("l", "y@0"), ...sends("k", "b@1")], CONCURRENT);
-    pollAll(["k", "x@0 b@1"], ["l", "y@0 a@1"]);
-    expect(history.types()).toEqual([]);
-    expect(theCycle(one, options)).toEqual({
-      type: "G2",
-      isTolerated: true,
-      operations: [one, two],
-      steps: ["rw k:x>b", "rw l:y>a"],
-    });
-  });
-
-  test("reports G2-process and G2-realtime for a poll that misses an acknowledged record", () => {
-    const first = history.send("p", sends("k", "a@0"), { startedMs: 0, endedMs: 1 });
-    const wrote = history.send("p", sends("k", "b@1"), { startedMs: 10, endedMs: 11 });
-    const stale = history.poll("p", polls("k", "a@0"), { startedMs: 20, endedMs: 21 });
-    history.poll("p", polls("k", "b@1"), { startedMs: 30, endedMs: 31 });
-    expect(theCycle(stale, options)).toEqual({
-      type: "G2-process",
-      isTolerated: true,
-      operations: [stale, wrote],
-      steps: ["rw k:a>b", "process"],
-    });
-    history.operations[2] = { ...stale, process: "c" };
-    expect(cycles(options).map(({ type }) => type)).toEqual(["G2-realtime"]);
-    expect(first.outcome).toBe("ok");
-  });
-
-  test("accepts polls that return the newest record, or one whose writer is ambiguous", () => {
-    history.send("p", sends("k", "a@0"));
-    history.poll("c", polls("k", "a@0"));
-    history.send("p", sends("k", "b@1"));
-    history.poll("c", polls("k", "b@1"));
-    history.send("p", sends("l", "x"), { outcome: "info" });
-    history.send("p", sends("l", "x"), { outcome: "info" });
-    history.poll("c", polls("l", "x@0"));
-    expect(history.types(options)).toEqual([]);
   });
 });
 

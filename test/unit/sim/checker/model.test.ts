@@ -19,9 +19,8 @@ function runOf(seed: number): ModelRun {
 function casesOf(
   { retention }: Pick<ModelRun, "retention">,
   operations: readonly Operation[],
-  antiDependencies = false,
 ): Case[] {
-  const options = { keys: retention, rebalancesAreLogged: true, antiDependencies };
+  const options = { keys: retention, rebalancesAreLogged: true };
   return [...checkHistory(operations, options).cases.values()].flat();
 }
 
@@ -36,9 +35,7 @@ describe("histories of a correct broker", () => {
       const cases = casesOf(run, run.operations);
       expect(intolerable(cases), `seed ${seed}`).toEqual([]);
       for (const { type } of cases) types.add(type);
-      expect(
-        checkHistory(run.operations, { keys: run.retention }).unseenOverTime.at(-1)!.value,
-      ).toBe(0);
+      expect(types, `seed ${seed}`).not.toContain("unseen");
     }
     // The histories do contain the anomalies that Kafka allows.
     expect([...types]).toEqual(expect.arrayContaining(["G1a", "int-send-skip", "G0", "G1c"]));
@@ -95,7 +92,7 @@ describe("an anomaly planted in a correct history", () => {
         const run = runOf(seed);
         const injector = new AnomalyInjector(run, seed);
         const { fields, witness } = injector.plant[type]();
-        const cases = casesOf(run, injector.operations, type.startsWith("G2"));
+        const cases = casesOf(run, injector.operations);
         const found = cases.filter(
           (each) => each.type === type && each.operations.includes(witness),
         );

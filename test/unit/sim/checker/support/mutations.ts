@@ -186,15 +186,6 @@ export class AnomalyInjector {
     },
     "G1c-process": () => this.#readCycle("x", "x", "G1c-process"),
     "G1c-realtime": () => this.#readCycle("x", "y", "G1c-realtime"),
-    G2: () => {
-      this.#concurrentTxn("w", [...sends("m", "a@0"), ...sends("n", "b@0")]);
-      const witness = this.#concurrentTxn("x", [...polls("m", "a@0"), ...sends("n", "c@1")]);
-      this.#concurrentTxn("y", [...polls("n", "b@0"), ...sends("m", "d@1")]);
-      this.#readTwo("a@0 d@1", "b@0 c@1");
-      return { type: "G2", fields: { isTolerated: true }, witness };
-    },
-    "G2-process": () => this.#staleRead("x", "x", "G2-process"),
-    "G2-realtime": () => this.#staleRead("x", "y", "G2-realtime"),
   };
 
   /**
@@ -218,14 +209,6 @@ export class AnomalyInjector {
     const steps = [...polls("n", "b@0"), ...sends("m", "a@0")];
     this.#add({ kind: "txn", process: "z", outcome: "ok", steps }, startedMs);
     return { type, fields: { isTolerated: false }, witness };
-  }
-
-  #staleRead(writer: string, reader: string, type: ErrorType): Planted {
-    this.#sent(writer, "m", "a@0");
-    this.#sent(writer, "m", "b@1");
-    const witness = this.#reads(reader, "m", "a@0");
-    this.#reads(reader, "m", "b@1");
-    return { type, fields: { isTolerated: true }, witness };
   }
 
   /** Plants a lost write: removes an acknowledged record from all polls, which continue past it. */
