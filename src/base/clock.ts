@@ -62,7 +62,7 @@ export function schedulePeerTimeout(clock: Clock, delayMs: number, callback: () 
 }
 
 /** Returns a promise that resolves after `delayMs` on the given clock. */
-export function delay(clock: Clock, delayMs: number): Promise<void> {
+export function delay(clock: Pick<Clock, "after">, delayMs: number): Promise<void> {
   return new Promise((resolve) => clock.after(delayMs, resolve));
 }
 

@@ -1,3 +1,4 @@
+import { groupBy } from "../base/group-by.ts";
 import type { Advice, AuditReport, Finding, Risk, Timeline } from "../audit/api/types.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { renderPage } from "./page.ts";
@@ -12,7 +13,7 @@ import {
   formatSeconds,
 } from "./text.ts";
 import { renderTimeline } from "./timeline.ts";
-import { type FindingGroup, groupBy, groupFindings, type Verdict, verdictOf } from "./verdict.ts";
+import { type FindingGroup, groupFindings, type Verdict, verdictOf } from "./verdict.ts";
 
 /** The findings of a group beyond this number are collapsed. */
 const MAX_OPEN_FINDINGS = 3;
@@ -52,12 +53,12 @@ function renderVerdict(
       markup` of <code>${run.command.join(" ")}</code>${run.seed !== null && `, seed ${run.seed}`}`,
     markup`, profile ${report.profile}`,
   ];
-  const fixes = groupBy(groups, ({ fix }) => formatAdvice(fix)).map((sameFix) => {
-    const links = groupBy(sameFix, ({ kind }) => kind).map(
+  const fixes = [...groupBy(groups, ({ fix }) => formatAdvice(fix))].map(([advice, sameFix]) => {
+    const links = [...groupBy(sameFix, ({ kind }) => kind).values()].map(
       ([group], index) =>
         markup`${index > 0 && ", "}<a href="#finding-${groups.indexOf(group) + 1}">${group.kind}</a>`,
     );
-    return markup`Fix for ${links}: ${prose(formatAdvice(sameFix[0].fix))}`;
+    return markup`Fix for ${links}: ${prose(advice)}`;
   });
   return markup`<header class="verdict ${status}">
 <span class="badge">${status}</span> <span class="muted">${context}</span>

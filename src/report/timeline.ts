@@ -1,8 +1,8 @@
+import { groupBy } from "../base/group-by.ts";
 import type { FaultEvent, Finding, PartitionChange, Timeline } from "../audit/api/types.ts";
 import { renderChart } from "./chart.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { countOf, formatOffsets, formatSeconds, partitionName } from "./text.ts";
-import { groupBy } from "./verdict.ts";
 
 /** Each node has one row per partition, so a timeline shows only the most relevant ones. */
 const MAX_PARTITIONS = 6;
@@ -90,18 +90,18 @@ function partitionHistories(timeline: Timeline, findings: readonly Finding[]) {
     const index = affected.indexOf(partitionName(first));
     return index === -1 ? affected.length : index;
   };
-  return groupBy(timeline.partitionChanges, partitionName).sort(
+  return [...groupBy(timeline.partitionChanges, partitionName).values()].sort(
     (a, b) => rankOf(a) - rankOf(b) || b.length - a.length,
   );
 }
 
 /** A row for each kind of finding, and more rows where the labels would overlap. */
 function findingRows(timeline: Timeline, findings: readonly Finding[]): Markup[] {
-  return groupBy(findings, ({ kind }) => kind).flatMap((group) => {
+  return [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
     const marks = group.map((finding) => findingMark(finding, timeline));
     return stack(marks)
       .slice(0, MAX_FINDING_ROWS)
-      .map((bars, index) => tallRow(index === 0 ? group[0].kind : "", bars));
+      .map((bars, index) => tallRow(index === 0 ? kind : "", bars));
   });
 }
 

@@ -1,3 +1,4 @@
+import { groupBy } from "../base/group-by.ts";
 import { type AuditReport, type Finding, FINDING_TITLES } from "../audit/api/types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { countOf } from "./text.ts";
@@ -35,29 +36,17 @@ export function verdictOf(report: AuditReport, run?: RunDetails): Verdict {
 
 /** Groups the findings, and keeps their order. */
 export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
-  return groupBy(findings, ({ kind, severity, fix }) => `${kind} ${severity} ${fix.text}`).map(
-    (group) => {
-      const [{ kind, severity, fix }] = group;
-      return { kind, severity, fix, title: titlesOf(group), findings: group };
-    },
-  );
-}
-
-/** Collects the items that have the same key, in the order in which the keys first appear. */
-export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
-  const groups = new Map<string, [T, ...T[]]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return [...groups.values()];
+  const groups = groupBy(findings, ({ kind, severity, fix }) => `${kind} ${severity} ${fix.text}`);
+  return Array.from(groups.values(), (group) => {
+    const [{ kind, severity, fix }] = group;
+    return { kind, severity, fix, title: titlesOf(group), findings: group };
+  });
 }
 
 /** For example "12 acknowledged records lost, 3 records duplicated". */
 export function titlesOf(findings: readonly Finding[]): string {
-  const titles = groupBy(findings, ({ kind }) => kind).map((group) => {
-    const { noun, fate } = FINDING_TITLES[group[0].kind];
+  const titles = [...groupBy(findings, ({ kind }) => kind)].map(([kind, group]) => {
+    const { noun, fate } = FINDING_TITLES[kind];
     const total = group.reduce((sum, { count }) => sum + count, 0);
     return `${countOf(total, noun)} ${fate}`;
   });

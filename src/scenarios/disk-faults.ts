@@ -1,20 +1,4 @@
-/** A file system call that a disk fault can match. `"create"` is an `open` that creates the file. */
-export type DiskOperation =
-  | "open"
-  | "create"
-  | "read"
-  | "writev"
-  | "datasync"
-  | "truncate"
-  | "size"
-  | "close"
-  | "rename"
-  | "remove"
-  | "mkdir"
-  | "list"
-  | "syncDir"
-  | "statfs"
-  | "lock";
+import type { DiskOperation } from "../base/disk-operations.ts";
 
 /** The effect of a disk fault on a matching call. */
 export type DiskFailure =

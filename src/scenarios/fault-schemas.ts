@@ -1,5 +1,6 @@
 // The runtime form of faults.ts, for the inputs of the control API and for plans.
 import * as z from "zod";
+import { DISK_OPERATIONS } from "../base/disk-operations.ts";
 import { groupBy } from "../base/group-by.ts";
 import { input, oneOf, unknownName, variants } from "../base/schema-builders.ts";
 import type { ParameterName } from "../intercept/faults/action-definition.ts";
@@ -90,23 +91,6 @@ export const faultKind = z.enum([
   ...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES, ...OTHER_FAULT_KINDS]),
 ]);
 
-const DISK_OPERATIONS = [
-  "open",
-  "create",
-  "read",
-  "writev",
-  "datasync",
-  "truncate",
-  "size",
-  "close",
-  "rename",
-  "remove",
-  "mkdir",
-  "list",
-  "syncDir",
-  "statfs",
-  "lock",
-] as const;
 const diskOperation = z.enum(DISK_OPERATIONS);
 const errno = z.string().regex(/^E[A-Z0-9]+$/, "must be an errno name such as EIO or ENOSPC");
 const bytes = z.int().min(0);

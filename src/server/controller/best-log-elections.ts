@@ -1,3 +1,4 @@
+import { groupBy } from "../../base/group-by.ts";
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import { type Logger, MAX_LOGGED_PARTITIONS } from "../../base/logger.ts";
@@ -234,15 +235,12 @@ export class BestLogElections {
 
   /** Logs one warning for each set of brokers that offline partitions are waiting for. */
   #warn(waits: readonly Wait[], nowMs: number): void {
-    const groups = new Map<string, Wait[]>();
-    for (const wait of waits) {
-      const sinceMs = this.#pending.get(keyOf(wait))?.offlineSinceMs ?? nowMs;
-      if (nowMs - sinceMs < WARN_AFTER_MS) continue;
-      const brokers = wait.brokerIds.toSorted((a, b) => a - b).join(", ");
-      const group = groups.get(brokers) ?? [];
-      groups.set(brokers, group);
-      group.push(wait);
-    }
+    const overdue = waits.filter(
+      (wait) => nowMs - (this.#pending.get(keyOf(wait))?.offlineSinceMs ?? nowMs) >= WARN_AFTER_MS,
+    );
+    const groups = groupBy(overdue, ({ brokerIds }) =>
+      brokerIds.toSorted((a, b) => a - b).join(", "),
+    );
     this.#warnedMs = new Map(
       [...this.#warnedMs].filter(([key, ms]) => groups.has(key) && nowMs - ms < WARN_INTERVAL_MS),
     );

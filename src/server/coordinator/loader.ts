@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, delay } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -106,7 +106,7 @@ async function readOnceRepaired(
         logger.error({ error }, "The coordinator partition cannot be loaded until it is repaired");
       }
     }
-    await new Promise<void>((resolve) => timers.after(REPAIR_POLL_MS, resolve));
+    await delay(timers, REPAIR_POLL_MS);
   }
 }
 

@@ -1,3 +1,4 @@
+import { delay } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -31,7 +32,7 @@ export async function autoJoinQuorum(
   { nodeId: voterId, directoryId: voterDirectoryId, endpoints }: Voter,
 ): Promise<void> {
   for (;;) {
-    await new Promise<void>((resolve) => timers.after(INTERVAL_MS, resolve));
+    await delay(timers, INTERVAL_MS);
     if (signal.aborted) return;
     const voter = raft.quorum.voters.find(({ nodeId }) => nodeId === voterId);
     if (voter?.directoryId === voterDirectoryId) continue;

@@ -1,3 +1,4 @@
+import { delay } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -44,6 +45,6 @@ export async function registerAsController(
         `Cannot register as a controller yet: ${error.message}`,
       );
     }
-    await new Promise<void>((resolve) => timers.after(RETRY_BACKOFF_MS, resolve));
+    await delay(timers, RETRY_BACKOFF_MS);
   }
 }

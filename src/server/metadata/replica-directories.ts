@@ -1,3 +1,4 @@
+import { groupBy } from "../../base/group-by.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { AssignReplicasToDirsRequest } from "../../protocol/messages/73-assign-replicas-to-dirs.ts";
 import {
@@ -44,16 +45,11 @@ export interface ReplicaDirectory {
 export function groupByDirectory(
   replicas: readonly ReplicaDirectory[],
 ): AssignReplicasToDirsRequest["directories"] {
-  const directories = new Map<Uuid, Map<Uuid, { readonly partitionIndex: number }[]>>();
-  for (const { topicId, partitionIndex, directoryId } of replicas) {
-    const topics = directories.get(directoryId) ?? new Map<Uuid, { partitionIndex: number }[]>();
-    directories.set(directoryId, topics);
-    const partitions = topics.get(topicId) ?? [];
-    topics.set(topicId, partitions);
-    partitions.push({ partitionIndex });
-  }
-  return [...directories].map(([id, topics]) => ({
+  return [...groupBy(replicas, ({ directoryId }) => directoryId)].map(([id, inDirectory]) => ({
     id,
-    topics: [...topics].map(([topicId, partitions]) => ({ topicId, partitions })),
+    topics: [...groupBy(inDirectory, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => ({
+      topicId,
+      partitions: ofTopic.map(({ partitionIndex }) => ({ partitionIndex })),
+    })),
   }));
 }

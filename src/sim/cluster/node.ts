@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, delay } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
@@ -322,8 +322,7 @@ function busyOffload(
   { clock, random }: { readonly clock: Clock; readonly random: Random },
   maxDelayMs: number,
 ): Offload {
-  const waitForThread = (): Promise<void> =>
-    new Promise((resolve) => void clock.after(randomBelow(random, maxDelayMs), resolve));
+  const waitForThread = (): Promise<void> => delay(clock, randomBelow(random, maxDelayMs));
   return {
     decompress: (type, bytes, maxBytes) =>
       waitForThread().then(() => offload.decompress(type, bytes, maxBytes)),

@@ -1,10 +1,5 @@
-import {
-  type Fault,
-  FAULT_OPERATIONS,
-  type FaultOperation,
-  type FaultRule,
-  faultRule,
-} from "./fault-rules.ts";
+import { DISK_OPERATIONS, type DiskOperation } from "../../base/disk-operations.ts";
+import { type Fault, type FaultRule, faultRule } from "./fault-rules.ts";
 
 /**
  * An invalid fault rule. The message names the rule and field, the bad value and the allowed
@@ -136,12 +131,12 @@ function parseLayer(item: JsonObject): FaultRule["at"] {
   return at === "call" || at === "device" ? at : item.reject("at", '"call" or "device"');
 }
 
-function parseOperations(item: JsonObject): readonly FaultOperation[] {
+function parseOperations(item: JsonObject): readonly DiskOperation[] {
   const value = item.has("operation") ? item.get("operation") : [];
   const names: readonly unknown[] = Array.isArray(value) ? value : [value];
   return names.map((name) => {
-    const operation = FAULT_OPERATIONS.find((known) => known === name);
-    return operation ?? item.reject("operation", `one or a list of ${FAULT_OPERATIONS.join(", ")}`);
+    const operation = DISK_OPERATIONS.find((known) => known === name);
+    return operation ?? item.reject("operation", `one or a list of ${DISK_OPERATIONS.join(", ")}`);
   });
 }
 

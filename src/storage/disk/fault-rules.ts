@@ -1,28 +1,5 @@
 import { resolve } from "node:path";
-
-/**
- * The Disk and DiskFile operations that a rule can match. "create" is an `open` with the `create`
- * option.
- */
-export const FAULT_OPERATIONS = [
-  "open",
-  "create",
-  "read",
-  "writev",
-  "datasync",
-  "truncate",
-  "size",
-  "close",
-  "rename",
-  "remove",
-  "mkdir",
-  "list",
-  "syncDir",
-  "statfs",
-  "lock",
-] as const;
-
-export type FaultOperation = (typeof FAULT_OPERATIONS)[number];
+import type { DiskOperation } from "../../base/disk-operations.ts";
 
 /** The failure that a rule injects into a disk call. */
 export type Fault =
@@ -51,7 +28,7 @@ export interface FaultRule {
    */
   readonly at: "call" | "device";
   /** The operations to match. Empty matches all. */
-  readonly operations: readonly FaultOperation[];
+  readonly operations: readonly DiskOperation[];
   /**
    * A glob for the paths to match. An absolute pattern must match the whole path, and a relative
    * one its suffix. `*` and `?` do not match `/`, but `**` does. A trailing `/**` matches the

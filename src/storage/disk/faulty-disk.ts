@@ -1,4 +1,5 @@
-import type { Clock } from "../../base/clock.ts";
+import type { DiskOperation } from "../../base/disk-operations.ts";
+import { type Clock, delay } from "../../base/clock.ts";
 import {
   type Disk,
   DiskError,
@@ -9,7 +10,6 @@ import {
 } from "../../base/disk.ts";
 import {
   type Fault,
-  type FaultOperation,
   type FaultRule,
   faultRule,
   type NewFaultRule,
@@ -18,7 +18,7 @@ import {
 
 /** A description of one call to a FaultyDisk. */
 export interface DiskCall {
-  readonly operation: FaultOperation;
+  readonly operation: DiskOperation;
   /** The path operated on. For a rename it is the source, and `target` is the destination. */
   readonly path: string;
   readonly target: string | null;
@@ -183,7 +183,7 @@ export class FaultyDisk implements Disk {
 
   /** Runs a call other than a read or write. Only delays and errors apply to it. */
   #call<T>(
-    operation: FaultOperation,
+    operation: DiskOperation,
     path: string,
     call: () => Promise<T>,
     target: string | null = null,
@@ -194,7 +194,7 @@ export class FaultyDisk implements Disk {
 
   async #applying<T>(
     faults: readonly Fault[],
-    operation: FaultOperation,
+    operation: DiskOperation,
     path: string,
     call: () => Promise<T>,
   ): Promise<T> {
@@ -206,7 +206,7 @@ export class FaultyDisk implements Disk {
     const early = isSync && errorFault === undefined ? settled(call()) : null;
     if (delayMs > 0) {
       this.#delayedCount += 1;
-      await new Promise<void>((resume) => this.#clock.after(delayMs, resume));
+      await delay(this.#clock, delayMs);
       this.#delayedCount -= 1;
     }
     if (errorFault !== undefined) throw new DiskError(errorFault.code, path, operation);
@@ -231,7 +231,7 @@ export class FaultyDisk implements Disk {
    * call.
    */
   #faults(
-    operation: FaultOperation,
+    operation: DiskOperation,
     path: string,
     target: string | null,
     range: Range | null,
@@ -267,7 +267,7 @@ function activate(given: NewFaultRule): ActiveRule {
 
 function matches(
   { rule, matchesPath }: ActiveRule,
-  operation: FaultOperation,
+  operation: DiskOperation,
   path: string,
   target: string | null,
   range: Range | null,

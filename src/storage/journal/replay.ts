@@ -78,8 +78,8 @@ function segmentsOf(directory: string, entries: readonly JournalEntry[]): Journa
   const sorted = entries.toSorted((a, b) => a.position - b.position);
   return [...groupBy(sorted, ({ path }) => path)].map(([path, group]) => ({
     path: `${directory}/${path}`,
-    topicId: group[0]?.topicId ?? null,
-    firstBatchCrc: group[0]?.firstBatchCrc ?? null,
+    topicId: group[0].topicId,
+    firstBatchCrc: group[0].firstBatchCrc,
     extents: extentsOf(group),
   }));
 }

@@ -1,4 +1,4 @@
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, delay } from "../../base/clock.ts";
 import { RateLimit } from "../../base/rate-limit.ts";
 
 /** Max length of one sleep, so that a canceled copy or a changed rate is noticed promptly. */
@@ -22,7 +22,7 @@ export class CopyThrottle {
     this.#limit.take(byteCount);
     for (let { waitMs } = this.#limit; waitMs > 0 && isWanted(); { waitMs } = this.#limit) {
       const delayMs = Math.min(waitMs, MAX_WAIT_MS);
-      await new Promise<void>((resolve) => void this.#clock.after(delayMs, resolve));
+      await delay(this.#clock, delayMs);
     }
   }
 }

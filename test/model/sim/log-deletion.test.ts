@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { delay } from "../../../src/base/clock.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
@@ -27,7 +28,7 @@ async function deletions(seed: number): Promise<void> {
     expect(log.logEndOffset).toBe(0);
     log.append(batchOf(1), CLIENT);
     const waitMs = (seed * 7 + round) % 3;
-    await run(new Promise<void>((resolve) => timers.after(waitMs, resolve)));
+    await run(delay(timers, waitMs));
     await run(manager.deleteLog("topic", 0));
     expect(log.failure).toBeNull();
     expect(manager.directories[0]!.isOnline).toBe(true);

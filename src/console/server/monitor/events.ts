@@ -75,7 +75,6 @@ function merged(changes: readonly Change[]): Change[] {
     if (similar.length <= MAX_DESCRIPTIONS) return similar;
     // The user's own topics matter more than the internal ones, whose names start with "__".
     const example = similar.find(({ description }) => !description.includes("__")) ?? similar[0];
-    if (example === undefined) return [];
     const description = `${example.description} (and ${similar.length - 1} similar changes)`;
     return change(example.kind, example.severity, description);
   });

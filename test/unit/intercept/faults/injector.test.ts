@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { delay } from "../../../../src/base/clock.ts";
 import { BufferPool } from "../../../../src/base/buffer-pool.ts";
 import { MemoryBudget } from "../../../../src/base/memory-budget.ts";
 import { TickBudget } from "../../../../src/base/time-slice.ts";
@@ -65,7 +66,7 @@ function setUp(action: Action, times = Infinity) {
   const handler = handlerFor(APIS.produce, PUBLIC, async ({ acks, topicData }) => {
     const { index, records } = topicData[0]!.partitionData[0]!;
     appended.push(records!.at(-1)!);
-    if (index === SLOW_PARTITION) await new Promise<void>((end) => clock.after(SLOW_MS, end));
+    if (index === SLOW_PARTITION) await delay(clock, SLOW_MS);
     const partitionResponses = [{ index, errorCode: 0, baseOffset: 0 }];
     return acks === 0 ? NO_RESPONSE : { responses: [{ name: "t", partitionResponses }] };
   });

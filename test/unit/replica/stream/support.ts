@@ -1,4 +1,4 @@
-import type { Clock } from "../../../../src/base/clock.ts";
+import { type Clock, delay } from "../../../../src/base/clock.ts";
 import { type Uuid, uuidFromBytes } from "../../../../src/base/ids.ts";
 import { type ErrorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type {
@@ -413,7 +413,7 @@ export class TestFollowerLog implements FollowedLog {
 
   async #reconciling(): Promise<void> {
     this.isReconciling = true;
-    await new Promise<void>((resolve) => this.#clock.after(this.options.reconcileMs, resolve));
+    await delay(this.#clock, this.options.reconcileMs);
     this.isReconciling = false;
   }
 }

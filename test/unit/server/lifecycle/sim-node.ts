@@ -1,3 +1,4 @@
+import { delay } from "../../../../src/base/clock.ts";
 import type { Disk } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { RaftDriver } from "../../../../src/raft/driver.ts";
@@ -180,7 +181,7 @@ export async function startNode(
   );
   const manager = await world.run(openManager(process, raft, over));
   // Opening a log takes time, which exposes any code that fails to wait for it.
-  const host = new RecordingHost(() => new Promise((resolve) => process.clock.after(5, resolve)));
+  const host = new RecordingHost(() => delay(process.clock, 5));
   const publisher = new BrokerMetadataPublisher(
     {
       replicas: host,

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
-import type { DiskFailure, DiskOperation } from "../../../../scenarios/disk-faults.ts";
+import { DISK_OPERATIONS } from "../../../../base/disk-operations.ts";
+import type { DiskFailure } from "../../../../scenarios/disk-faults.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { choiceOf, numberOf, optionalNumberOf, optionalTextOf } from "../../text/form.ts";
@@ -15,23 +16,6 @@ const KIND_TEXTS = {
 };
 const LAYERS = ["call", "device"] as const;
 const LAYER_TEXTS = { call: "The broker's call", device: "The device, below the page cache" };
-const OPERATIONS: readonly DiskOperation[] = [
-  "writev",
-  "datasync",
-  "read",
-  "open",
-  "create",
-  "truncate",
-  "size",
-  "close",
-  "rename",
-  "remove",
-  "mkdir",
-  "list",
-  "syncDir",
-  "statfs",
-  "lock",
-];
 
 export const DISK_FAULT: FaultForm = {
   label: "Inject a disk fault",
@@ -43,7 +27,7 @@ export const DISK_FAULT: FaultForm = {
     return control("injectDiskFault", {
       node: numberOf(form, "node"),
       fault: failureOf(form),
-      operation: choiceOf(form, "operation", OPERATIONS),
+      operation: choiceOf(form, "operation", DISK_OPERATIONS),
       path: optionalTextOf(form, "path"),
       after: optionalNumberOf(form, "after"),
       at: choiceOf(form, "at", LAYERS),
@@ -75,7 +59,7 @@ function DiskFaultFields() {
       {kind === "delay" && (
         <Input label="Delay (ms)" name="ms" type="number" initial={1000} isRequired />
       )}
-      <Select label="Operation" name="operation" choices={[...OPERATIONS, "any"]} />
+      <Select label="Operation" name="operation" choices={[...DISK_OPERATIONS, "any"]} />
       <Input label="Path" name="path" placeholder="Any" hint="A glob such as orders-0/*.log" />
       <Select label="Fails at" name="at" choices={LAYERS} textOf={(each) => LAYER_TEXTS[each]} />
       <Input label="Calls to skip first" name="after" type="number" placeholder="0" />
