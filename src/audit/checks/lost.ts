@@ -3,7 +3,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import { faultBehindFailure, wasNeverStored } from "./failure-cause.ts";
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Tally } from "./findings.ts";
-import type { Attempt, RecordHistory } from "../evidence/histories.ts";
+import { type Attempt, attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { explainLoss } from "./loss-cause.ts";
 import { wasHeldByPause } from "../evidence/retries.ts";
@@ -35,7 +35,7 @@ export function findLost(evidence: Evidence, { histories }: SuspectPass, finding
     tally.addMissing(offset, key, send.arrivalMs);
   };
   for (const history of histories.single) {
-    const attempt = lostAttemptOf(evidence, history);
+    const attempt = hasSurvived(history) ? undefined : lostAttemptOf(evidence, history);
     if (attempt !== undefined) report(attempt, history.key);
   }
   for (const { attempts, key } of histories.repeated) {
@@ -43,11 +43,17 @@ export function findLost(evidence: Evidence, { histories }: SuspectPass, finding
   }
 }
 
+/** Whether consumers can read a copy that any of the attempts has stored, acknowledged or not. */
+function hasSurvived(history: RecordHistory): boolean {
+  return history.copies.some(
+    (copy) =>
+      copy.log.slotAt(copy.offset) === "committed" && attemptBehind(history, copy) !== undefined,
+  );
+}
+
 /** Returns the attempt on which the producer relied, if the record is lost. */
-function lostAttemptOf(
-  evidence: Evidence,
-  { attempts, copies }: RecordHistory,
-): Attempt | undefined {
+function lostAttemptOf(evidence: Evidence, history: RecordHistory): Attempt | undefined {
+  const { attempts, copies } = history;
   // A producer that sent the record again did not rely on an earlier acknowledgement. A request that
   // waited for a paused node arrives last although it was sent first.
   const last = attempts.findLast(({ send }) => !wasHeldByPause(evidence, send)) ?? attempts.at(-1);

@@ -288,6 +288,14 @@ describe("lost", () => {
     expect(await script.findings()).toEqual([]);
   });
 
+  test("does not report a lost retry if the log has the copy of an earlier attempt", async () => {
+    const script = new Script();
+    script.send(["a"], { acks: 1, result: "no-response", isStored: true });
+    script.send(["a"], { acks: 1, connection: "second" });
+    script.elect(2, { keep: 1 });
+    expect(await script.findings()).toEqual([]);
+  });
+
   test("does not report an acknowledgement that the producer ignored", async () => {
     const script = new Script();
     script.send(["a"], { acks: 1, failedSibling: "b" });
