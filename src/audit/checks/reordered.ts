@@ -86,9 +86,19 @@ function overtakenIn(lane: Landing[]): Landing[] {
   let lowest: Landing | undefined;
   for (const landing of lane) {
     if (lowest === undefined || landing.offset < lowest.offset) lowest = landing;
-    else if (isRetry(landing) && lowest.stored !== landing.stored) overtaken.push(landing);
+    else if (isRetry(landing) && lowest.stored !== landing.stored && !precedes(lowest, landing))
+      overtaken.push(landing);
   }
   return overtaken;
+}
+
+/**
+ * Whether the sequence numbers show that `a` was sent before `b`. The order of arrival does not, if the
+ * first attempt of `a` never reached a broker.
+ */
+function precedes({ first: a }: Landing, { first: b }: Landing): boolean {
+  const isSameProducer = a.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
+  return isSameProducer && a.baseSequence < b.baseSequence;
 }
 
 function isRetry({ first, stored }: Landing): boolean {

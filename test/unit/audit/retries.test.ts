@@ -276,6 +276,22 @@ describe("reordered", () => {
     expect(await script.findings()).toEqual([]);
   });
 
+  test("trusts the sequence numbers if an earlier batch's first attempt never arrived", async () => {
+    const script = new Script();
+    script.send(["b"], { sequence: 1, result: "no-response" });
+    script.send(["a"], { sequence: 0, connection: "second" });
+    script.send(["b"], { sequence: 1, connection: "second" });
+    expect(await script.findings()).toEqual([]);
+  });
+
+  test("reports an idempotent retry whose sequence number a later batch has taken", async () => {
+    const script = new Script();
+    script.send(["a"], { sequence: 0, ...REJECTED });
+    script.send(["b"], { sequence: 0 });
+    script.send(["a"], { sequence: 1 });
+    expect(await script.findings()).toEqual(["warning reordered orders-0 1 at 1"]);
+  });
+
   test("does not report a batch of another producer with the same client id", async () => {
     const script = new Script();
     script.send(["a"], REJECTED);
