@@ -11,18 +11,26 @@ import { findRisks } from "./checks/risks.ts";
 import type { AuditOptions, AuditReport, Timeline } from "./api/types.ts";
 import { ProcessedOffsets } from "./checks/processed-offsets.ts";
 
+/** The limits that bound the memory of an audit and the size of its report. Tests change them. */
+export interface AuditLimits {
+  /** Trades memory for passes over the ledger; see README.md. */
+  readonly suspectsPerPass?: number;
+  /** The max length of a finding's `sampleKeys`. */
+  readonly sampleKeyCount?: number;
+}
+
 /**
  * Compares what the brokers saw with what their logs hold in the end. It blocks the event loop while
- * it reads. `suspectsPerPass` trades memory for passes over the ledger; see README.md.
+ * it reads.
  */
 export async function auditCluster(
   source: AuditSource,
   options: AuditOptions = {},
-  suspectsPerPass?: number,
+  { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
 ): Promise<AuditReport> {
   await loadCodec("zstd");
   const evidence = new Evidence(source);
-  const collected = new Findings();
+  const collected = new Findings(sampleKeyCount);
   const topicsWithEqualPayloads = auditProducers(evidence, collected, suspectsPerPass);
   const processed =
     options.processed === undefined ? null : new ProcessedOffsets(options.processed);

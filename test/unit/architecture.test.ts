@@ -26,7 +26,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/audit": "api < source < evidence < checks < .",
   "src/lab": "matrix < page",
   "src/sim": "checker, runtime < clients < cluster < workloads",
-  "src/sim/workloads": "data, matrix, node, quorum < groups, transactions",
+  "src/sim/workloads": "data, matrix, node, quorum < groups, transactions < audit",
   "src/console": "api < server, web",
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
@@ -78,7 +78,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|(cli\/)?cluster\/|run\/|cli\/run\/execute\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/execute\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { FORGET_VOTE, PLANTED_BUGS } from "../model/raft/planted-bugs.ts";
+import { PLANTED_AUDIT_BUGS } from "../model/sim/planted-audit-bugs.ts";
 import { PLANTED_DATA_BUGS } from "../model/sim/planted-data-bugs.ts";
 import { PLANTED_GROUP_BUGS } from "../model/sim/planted-group-bugs.ts";
 import { PLANTED_QUORUM_BUGS } from "../model/sim/planted-quorum-bugs.ts";
@@ -11,6 +12,7 @@ import { PLANTED_TRANSACTION_BUGS } from "../model/sim/planted-transaction-bugs.
 // text fails `npm test` and not only the nightly run.
 
 test.each([
+  ["audit workload", "src", PLANTED_AUDIT_BUGS],
   ["data workload", "src", PLANTED_DATA_BUGS],
   ["groups workload", "src", PLANTED_GROUP_BUGS],
   ["quorum workload", "src", PLANTED_QUORUM_BUGS],

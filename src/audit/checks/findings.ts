@@ -36,6 +36,7 @@ const SAMPLE_KEYS = 5;
 /** The records of one finding. */
 export class Tally {
   readonly incident: Incident;
+  readonly sampleKeyCount: number;
   readonly offsets = new OffsetSet();
   /** The first keys of records that the final log does not have. */
   readonly missingKeys: { readonly offset: number | null; readonly key: string }[] = [];
@@ -45,8 +46,9 @@ export class Tally {
   startMs = Infinity;
   endMs = -Infinity;
 
-  constructor(incident: Incident) {
+  constructor(incident: Incident, sampleKeyCount: number) {
     this.incident = incident;
+    this.sampleKeyCount = sampleKeyCount;
   }
 
   /** Adds records that the final log has. */
@@ -63,7 +65,7 @@ export class Tally {
   }
 
   addKey(offset: number | null, key: string): void {
-    if (this.missingKeys.length < SAMPLE_KEYS) this.missingKeys.push({ offset, key });
+    if (this.missingKeys.length < this.sampleKeyCount) this.missingKeys.push({ offset, key });
   }
 
   addRanges(ranges: readonly OffsetRange[], startMs: number, endMs: number): void {
@@ -77,6 +79,11 @@ export class Tally {
 /** Groups incidents into findings. */
 export class Findings {
   readonly #tallies = new Map<LogIndex, Map<string, Tally>>();
+  readonly #sampleKeyCount: number;
+
+  constructor(sampleKeyCount = SAMPLE_KEYS) {
+    this.#sampleKeyCount = sampleKeyCount;
+  }
 
   /** Returns the tally to which the records of an incident are added. */
   tally(incident: Incident): Tally {
@@ -92,7 +99,7 @@ export class Findings {
       cause,
     ]);
     const tallies = getOrCreate(this.#tallies, log, () => new Map<string, Tally>());
-    return getOrCreate(tallies, key, () => new Tally(incident));
+    return getOrCreate(tallies, key, () => new Tally(incident, this.#sampleKeyCount));
   }
 
   talliesOf(log: LogIndex, kind: FindingKind): Tally[] {
@@ -147,10 +154,10 @@ function toFinding(
   };
 }
 
-function sampleOffsets({ offsets }: Tally): number[] {
+function sampleOffsets({ offsets, sampleKeyCount }: Tally): number[] {
   const sample: number[] = [];
-  for (const { first, last } of offsets.ranges().slice(0, SAMPLE_KEYS)) {
-    for (let offset = first; offset <= last && sample.length < SAMPLE_KEYS; offset += 1) {
+  for (const { first, last } of offsets.ranges().slice(0, sampleKeyCount)) {
+    for (let offset = first; offset <= last && sample.length < sampleKeyCount; offset += 1) {
       sample.push(offset);
     }
   }

@@ -17,6 +17,7 @@ export interface SimOptions {
 
 const WORKLOADS_HELP = `
 Workloads:
+  audit         An audit is compared with what safe and careless clients know
   data          Clients produce and consume on 3 or 5 nodes
   groups        A KIP-848 consumer group changes and migrates on 3 nodes
   load          Like data, with 500 operations per second

@@ -33,11 +33,11 @@ function selectWork(options: SimOptions) {
   if (!(jobCount >= 1)) {
     throw invalid(`Invalid --jobs "${options.jobs ?? ""}": expected a positive number`);
   }
-  return { jobCount, seeds: seedsOf(options, workload.defaultSeeds) };
+  return { workload, jobCount, seeds: seedsOf(options, workload.defaultSeeds) };
 }
 
 async function simulate(options: SimOptions): Promise<void> {
-  const { jobCount, seeds } = selectWork(options);
+  const { workload, jobCount, seeds } = selectWork(options);
   const isVerbose = options.verbose === true || options.replay !== undefined;
   // Most errors are expected error responses. Capturing their stack traces took a quarter of the
   // run time.
@@ -49,6 +49,7 @@ async function simulate(options: SimOptions): Promise<void> {
     isVerbose,
     isJson: options.json === true,
     command: LAUNCHER.command,
+    requiredCoverage: workload.requiredCoverage,
   });
   if (!hasPassed) process.exitCode = LAUNCHER.violationCode;
 }

@@ -9,7 +9,7 @@ import { WorkerPool } from "../common/worker-pool.ts";
 export const WORKER = "--worker";
 
 /** The command-line options for running a workload. */
-export interface CommandOptions {
+export interface CommandOptions extends Pick<Workload<SeedResult>, "requiredCoverage"> {
   readonly isJson: boolean;
   readonly isVerbose: boolean;
   /** The command that started the simulator, for the hints on how to replay a failure. */
@@ -42,6 +42,10 @@ export interface Workload<Result extends SeedResult> {
    * seeds.
    */
   countsOf(result: Result): Readonly<Record<string, number>>;
+  /** The entries of `coverage` that must occur in a run of at least `minSeeds` seeds. */
+  readonly requiredCoverage?:
+    | { readonly names: readonly string[]; readonly minSeeds: number }
+    | undefined;
 }
 
 /** The result of one seed, as a worker process sends it to the parent. */
@@ -98,7 +102,7 @@ export async function checkSeed<Result extends SeedResult>(
 
 /**
  * Runs the seeds of a workload in parallel and prints their results in seed order. Returns whether
- * all seeds passed.
+ * all seeds passed, and together had the required coverage.
  */
 export async function runSeeds(
   workloadName: string,
@@ -133,20 +137,32 @@ export async function runSeeds(
   }
   const seconds = (clock.nowMs() - startMs) / 1000;
   const failedCount = outcomes.filter(({ problems }) => problems.length > 0).length;
+  const uncovered = uncoveredBy(outcomes, options);
   if (isJson) {
     const summary = {
       workload: workloadName,
       seeds: outcomes.length,
       seconds,
       failed: failedCount,
+      uncovered,
     };
     print(JSON.stringify({ summary, seeds: outcomes }, null, 1));
   } else {
     for (const line of summaryOf(outcomes, seconds * (isOnce ? 1 : 0.5))) print(line);
+    for (const name of uncovered) print(`VIOLATION coverage: "${name}" occurred in no seed`);
     const howOften = isOnce ? "" : " twice";
     print(`${outcomes.length} seeds${howOften} in ${seconds.toFixed(1)} s, ${failedCount} failed`);
   }
-  return failedCount === 0;
+  return failedCount === 0 && uncovered.length === 0;
+}
+
+/** Returns the required situations that no seed of a long run has reached. */
+export function uncoveredBy(
+  outcomes: readonly Pick<SeedOutcome, "coverage">[],
+  { requiredCoverage: required }: Pick<CommandOptions, "requiredCoverage">,
+): string[] {
+  if (required === undefined || outcomes.length < required.minSeeds) return [];
+  return required.names.filter((name) => outcomes.every(({ coverage }) => !coverage?.[name]));
 }
 
 /**

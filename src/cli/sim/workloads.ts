@@ -1,3 +1,5 @@
+import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { type AuditRunResult, runAuditSeed } from "../../sim/workloads/audit/run.ts";
 import { underLoad } from "../../sim/workloads/data/plan.ts";
 import { type DataRunResult, runDataSeed } from "../../sim/workloads/data/run.ts";
 import { type GroupRunResult, runGroupSeed } from "../../sim/workloads/groups/run.ts";
@@ -99,8 +101,27 @@ const GROUPS_WORKLOAD: Workload<GroupRunResult> = {
   countsOf: ({ coverage }) => ({ handovers: coverage["partition handed over"] }),
 };
 
+/** `--workload audit`: the findings of an audit are compared with what the clients know. */
+const AUDIT_WORKLOAD: Workload<AuditRunResult> = {
+  defaultSeeds: "1-50",
+  run: runAuditSeed,
+  describe: (result) => {
+    const { isSafe, mayLose } = result.plan;
+    const compared = Object.entries(result.coverage).filter(([, count]) => count > 0);
+    return (
+      `${mayLose ? "lossy" : "durable"} cluster, ${isSafe ? "safe" : "careless"} clients, ` +
+      `${result.eventCount} events, ${Math.round(result.virtualMs / 1000)} s, ` +
+      `${faultCountOf(result)} faults, ${result.storedCount} records stored; ` +
+      (compared.map(([kind, count]) => `${count} ${kind}`).join(", ") || "no findings")
+    );
+  },
+  countsOf: ({ storedCount }) => ({ "stored records": storedCount }),
+  requiredCoverage: { names: FINDING_KINDS, minSeeds: 50 },
+};
+
 /** The workloads, by the name that `--workload` takes. */
 export const WORKLOADS: Readonly<Record<string, Workload<SeedResult>>> = {
+  audit: AUDIT_WORKLOAD,
   data: DATA_WORKLOAD,
   groups: GROUPS_WORKLOAD,
   load: LOAD_WORKLOAD,

@@ -1,4 +1,4 @@
-import { openSync, writeSync } from "node:fs";
+import { closeSync, openSync, writeSync } from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { SUPERVISOR_CLIENT_ID } from "../call.ts";
@@ -59,6 +59,12 @@ export class LedgerWriter implements LedgerHost {
     this.#metadata.append(change, []);
   }
 
+  /** Closes the files, for a host that outlives its ledger. Write nothing afterwards. */
+  close(): void {
+    this.#events.close();
+    this.#metadata.close();
+  }
+
   fail(error: unknown): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
@@ -96,6 +102,11 @@ class FrameFile {
       this.#hasFailed = true;
       this.#onError(error);
     }
+  }
+
+  close(): void {
+    if (this.#descriptor !== null) closeSync(this.#descriptor);
+    this.#descriptor = null;
   }
 
   #write(frame: Buffer): void {

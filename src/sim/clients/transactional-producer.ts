@@ -24,6 +24,8 @@ export interface TransactionalOptions {
    * KAFKA-17754. Stock clients do not.
    */
   readonly fencesStrays: boolean;
+  /** Whether each record has its value as its key. Default: the records share a few keys. */
+  readonly hasUniqueKeys?: boolean;
 }
 
 /** The consumer on whose behalf offsets are committed. Generation -1 is a consumer without a group. */
@@ -232,7 +234,9 @@ export class TransactionalProducer {
     this.#sequences.set(partitionKey, baseSequence + values.length);
     return buildBatch({
       records: values.map((value) => ({
-        key: Buffer.from(`key-${randomBelow(random, KEY_COUNT)}`),
+        key: Buffer.from(
+          this.#options.hasUniqueKeys === true ? value : `key-${randomBelow(random, KEY_COUNT)}`,
+        ),
         value: Buffer.from(value),
       })),
       timestampMs: clock.wallMs,

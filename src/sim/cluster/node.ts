@@ -8,7 +8,7 @@ import type { Rpc } from "../../base/rpc.ts";
 import { FaultyDisk } from "../../storage/disk/faulty-disk.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
 import type { ReplicaManager } from "../../replica/manager.ts";
-import { type Broker, createBroker } from "../../server/broker.ts";
+import { type Broker, type BrokerHost, createBroker } from "../../server/broker.ts";
 import type { BrokerConfig } from "../../server/config/keys.ts";
 import { ProcessClock, type SimClock } from "../runtime/clock.ts";
 import { type ProcessDisk, SimDisk } from "../runtime/disk.ts";
@@ -19,12 +19,19 @@ import { traced } from "../runtime/traced-ports.ts";
 import { DurableLog } from "./durable-log.ts";
 import { Gate, gated } from "./gate.ts";
 
+/** The services that enable request faults and the ledger in a broker. */
+export type Interception = Pick<BrokerHost, "requestFaults" | "ledger">;
+
 /** Hooks through which the checkers observe a node's internals. */
 export interface NodeWatcher {
   /** Wraps the Raft client of a starting process. */
   watchRaft(node: ClusterNode, raft: RaftClient): RaftClient;
   /** Wraps the RPC port of a starting process, to see the messages it sends and receives. */
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc;
+  /** Returns the request faults and the ledger of a starting process, if it has any. */
+  interceptionOf(node: ClusterNode): Interception;
+  /** Called when a process has exited or has been killed. */
+  onExit(node: ClusterNode): void;
   /** Called when a process fails to start. */
   onStartFailure(node: ClusterNode, error: unknown): void;
   onLog(node: ClusterNode, level: string, fields: object, message: string): void;
@@ -155,6 +162,7 @@ export class ClusterNode {
         wrapPorts?.(tracedPorts) ?? tracedPorts,
         this.options.config,
         {
+          ...watcher.interceptionOf(this),
           testHooks: {
             watchRaft: (raft) => {
               process.raft = raft;
@@ -267,6 +275,7 @@ export class ClusterNode {
     const { process } = this;
     this.process = null;
     if (process === null) return;
+    this.#dependencies.watcher.onExit(this);
     process.gate.kill();
     process.clock.kill();
     process.disk.kill();

@@ -13,7 +13,12 @@ import { CheckResult } from "../runtime/check-result.ts";
 import { type ClientWorld, partitionsOf, type TopicPartition } from "../clients/cluster-client.ts";
 import { HistoryRecorder } from "../clients/recorder.ts";
 import { ImageChecks } from "./image-checks.ts";
-import { ClusterNode, type ClusterNodeDependencies, type NodeWatcher } from "./node.ts";
+import {
+  ClusterNode,
+  type ClusterNodeDependencies,
+  type Interception,
+  type NodeWatcher,
+} from "./node.ts";
 import { CLUSTER_ID, type ClusterPlan, nodeOptionsOf } from "./plan.ts";
 import { RaftChecks } from "./raft-checks.ts";
 import { type CommittedRecord, ReferenceLog } from "./reference-log.ts";
@@ -36,7 +41,7 @@ export interface WorldDependencies extends Pick<
 }
 
 /** Hooks through which a workload adds its own checks. */
-export interface WorldObserver {
+export interface WorldObserver extends Partial<Pick<NodeWatcher, "interceptionOf" | "onExit">> {
   /** Called after each event with the nodes whose process ran in it or is paused. */
   afterEvent?(nodes: readonly ClusterNode[]): void;
   /** Called after a metadata batch is committed, with the images before and after it. */
@@ -238,6 +243,14 @@ export class ClusterWorld implements NodeWatcher {
   watchRpc(node: ClusterNode, rpc: Rpc): Rpc {
     const watched = this.wire.watch(node, rpc);
     return this.observer.watchRpc?.(node, watched) ?? watched;
+  }
+
+  interceptionOf(node: ClusterNode): Interception {
+    return this.observer.interceptionOf?.(node) ?? {};
+  }
+
+  onExit(node: ClusterNode): void {
+    this.observer.onExit?.(node);
   }
 
   onStartFailure(node: ClusterNode, error: unknown): void {

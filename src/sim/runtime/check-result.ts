@@ -127,12 +127,19 @@ export const GROUP_RULES = {
   "assignment-converges": "without faults, every subscribed partition gets a subscribed owner",
 } as const;
 
+/** The invariants that the audit workload checks in addition, by name. */
+export const AUDIT_RULES = {
+  "audit-no-false-finding": "an audit reports only what has happened to the applications' records",
+  "audit-no-miss": "an audit reports all of that, as far as the brokers can have seen it",
+} as const;
+
 /** The name of a violated invariant, or the category of a finding that has no invariant. */
 export type Rule =
   | keyof typeof RULES
   | keyof typeof DATA_RULES
   | keyof typeof TRANSACTION_RULES
   | keyof typeof GROUP_RULES
+  | keyof typeof AUDIT_RULES
   | "offsets-expire-when-empty"
   | "metadata-always-fsynced"
   | "unexpected-error"

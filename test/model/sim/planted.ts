@@ -7,11 +7,13 @@ import { build } from "esbuild";
 import { assert, must } from "../../../src/base/assert.ts";
 import type * as OffloadModule from "../../../src/server/process/offload.ts";
 import type { SeedOptions, WorldRunResult } from "../../../src/sim/cluster/drive.ts";
+import type * as AuditModule from "../../../src/sim/workloads/audit/run.ts";
 import type * as DataModule from "../../../src/sim/workloads/data/run.ts";
 import type * as GroupModule from "../../../src/sim/workloads/groups/run.ts";
 import type * as QuorumModule from "../../../src/sim/workloads/quorum/run.ts";
 import type * as TransactionModule from "../../../src/sim/workloads/transactions/run.ts";
 import { partOf } from "../../support/parts.ts";
+import { PLANTED_AUDIT_BUGS } from "./planted-audit-bugs.ts";
 import { PLANTED_DATA_BUGS } from "./planted-data-bugs.ts";
 import { PLANTED_GROUP_BUGS } from "./planted-group-bugs.ts";
 import { PLANTED_QUORUM_BUGS, type PlantedBug } from "./planted-quorum-bugs.ts";
@@ -29,6 +31,11 @@ interface Workload {
 }
 
 const WORKLOADS: Readonly<Record<string, Workload>> = {
+  audit: {
+    ...{ bugs: PLANTED_AUDIT_BUGS, entry: "sim/workloads/audit/run.ts" },
+    run: async (load) =>
+      ((await load("sim/workloads/audit/run.ts")) as typeof AuditModule).runAuditSeed,
+  },
   data: {
     ...{ bugs: PLANTED_DATA_BUGS, entry: "sim/workloads/data/run.ts" },
     run: async (load) =>
@@ -66,7 +73,10 @@ async function main(args: string[]): Promise<number> {
   process.setSourceMapsEnabled(true);
   // Most errors are expected error responses, whose stack traces cost a quarter of the run time.
   Error.stackTraceLimit = 0;
-  const workload = must(WORKLOADS[name], "the workload is data, groups, quorum or transactions");
+  const workload = must(
+    WORKLOADS[name],
+    "the workload is audit, data, groups, quorum or transactions",
+  );
   const [last = 0, first = 1] = range.split("-").map(Number).toReversed();
   const bugs = partOf(workload.bugs, values.part).filter(
     (bug) => texts.length === 0 || texts.some((text) => bug.name.includes(text)),

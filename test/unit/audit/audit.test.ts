@@ -112,7 +112,7 @@ describe("the report", () => {
     script.send(keys("lost"), { acks: 1 });
     script.elect(2, { keep: 121 });
     const summarize = async (suspectsPerPass: number) =>
-      (await auditCluster(script.source(), {}, suspectsPerPass)).findings.map(
+      (await auditCluster(script.source(), {}, { suspectsPerPass })).findings.map(
         ({ kind, count, offsets }) => ({ kind, count, offsets }),
       );
     const inOnePass = await summarize(1000);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { startSeeds } from "../../../src/cli/sim/run-seeds.ts";
+import { startSeeds, uncoveredBy } from "../../../src/cli/sim/run-seeds.ts";
 
 test.each([
   ["every seed while time is left", Infinity, [1, 2, 3, 4, 5, 6]],
@@ -18,4 +18,11 @@ test.each([
   const reported: number[] = [];
   for (const running of runs) reported.push(await running);
   expect({ started, reported }).toEqual({ started: expected, reported: expected });
+});
+
+test("a long run lacks the required coverage that no seed has reached, and a short one lacks none", () => {
+  const requiredCoverage = { names: ["lost", "skipped", "reordered"], minSeeds: 2 };
+  const outcomes = [{ coverage: { lost: 0, skipped: 0 } }, { coverage: { lost: 3, skipped: 0 } }];
+  expect(uncoveredBy(outcomes, { requiredCoverage })).toEqual(["skipped", "reordered"]);
+  expect(uncoveredBy(outcomes.slice(1), { requiredCoverage })).toEqual([]);
 });

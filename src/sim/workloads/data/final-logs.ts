@@ -60,7 +60,7 @@ function replicasOf(world: ClusterWorld, partition: PartitionRef) {
  * Reads a log from its start. Starts over if retention overtakes the read, or once the corruption
  * that the read has found is repaired.
  */
-async function readBelow(
+export async function readBelow(
   world: ClusterWorld,
   replica: Replica,
   endOffset: number,

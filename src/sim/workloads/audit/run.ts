@@ -1,0 +1,224 @@
+import type { AuditReport, ProcessedOffset } from "../../../audit/api/types.ts";
+import { auditCluster } from "../../../audit/audit.ts";
+import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
+import { partitionsOf } from "../../clients/cluster-client.ts";
+import { TransactionHistory } from "../../clients/transaction-history.ts";
+import { isInSync, isQuorumConverged, until } from "../../cluster/convergence.ts";
+import {
+  createWorld,
+  driveWorld,
+  type SeedOptions,
+  type WorldRunResult,
+} from "../../cluster/drive.ts";
+import { TopicAdmin } from "../../cluster/topic-admin.ts";
+import type { ClusterWorld } from "../../cluster/world.ts";
+import { Writer } from "../transactions/writer.ts";
+import { compareFindings } from "./compare.ts";
+import { ConsumingApplication } from "./consumer.ts";
+import { expectationsOf, type GroupTruth, type Truth } from "./expectations.ts";
+import { AuditFaults } from "./faults.ts";
+import { type AuditPlan, auditPlanOf, ORDERS, PAYMENTS, TRANSACTION_TIMEOUT_MS } from "./plan.ts";
+import { ProducingApplication } from "./producer.ts";
+import { readStoredLog, type StoredLog } from "./stored-log.ts";
+import { SimSupervisor } from "./supervisor.ts";
+
+const WARM_UP_MS = 700;
+const FAULTY_MS = 8_000;
+/** Ample time for a coordinator to abort an abandoned transaction. */
+const ABORT_MS = TRANSACTION_TIMEOUT_MS + 1_000;
+/** The guide's time from a transaction's last write until it counts as hanging. */
+const OVERDUE_MS = TRANSACTION_TIMEOUT_MS + 15_000;
+
+export interface AuditRunResult extends WorldRunResult {
+  readonly plan: AuditPlan;
+  /** Duration of the fault phase, in virtual milliseconds. */
+  readonly faultyMs: number;
+  readonly faults: Readonly<Record<string, number>>;
+  /** The number of records in the final logs. */
+  readonly storedCount: number;
+  /** The result of `compareFindings`. */
+  readonly coverage: Readonly<Record<string, number>>;
+}
+
+/**
+ * Runs applications under faults, audits the cluster, and compares the findings with what the
+ * applications know. The same seed gives the same result.
+ */
+export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult> {
+  const random = new SeededRandom(`audit-${options.seed}`);
+  const plan = auditPlanOf(options.seed, random.fork("plan"));
+  const world = createWorld(plan, random, options);
+  const supervisor = SimSupervisor.open(world);
+  try {
+    const scenario = new AuditScenario({ world, supervisor }, plan, random.fork("scenario"));
+    const run = await driveWorld(world, random.fork("stalls"), () => scenario.run());
+    const faults: Record<string, number> = {};
+    for (const { kind } of supervisor.faults) faults[kind] = (faults[kind] ?? 0) + 1;
+    const { truth, faultyMs } = scenario;
+    const summary = { ...run, plan, faultyMs, faults };
+    if (truth === null) return { ...summary, storedCount: 0, coverage: {} };
+    const report = await auditCluster(
+      supervisor.source(plan.profile, truth.logs),
+      { processed: truth.groups.flatMap(processedBy) },
+      { sampleKeyCount: Infinity },
+    );
+    const coverage = checkReport(world, plan, report, truth);
+    if (plan.isSafe) await checkSafeRun(world, supervisor, plan, truth);
+    const { findings } = world.result;
+    return { ...summary, findings, storedCount: report.totals.stored, coverage };
+  } finally {
+    supervisor.close();
+  }
+}
+
+function processedBy({ partition, processed, options }: GroupTruth): ProcessedOffset[] {
+  const { topic, partitionIndex } = partition;
+  // An audit skips a group that the list does not name, so name it even if it has processed nothing.
+  return [-1, ...processed].map((offset) => {
+    return { topic, partition: partitionIndex, offset, group: options.name };
+  });
+}
+
+function checkReport(
+  { result }: ClusterWorld,
+  { deletesRecords }: AuditPlan,
+  { findings, incomplete }: AuditReport,
+  truth: Truth,
+): Record<string, number> {
+  for (const { message, cause } of findings) result.logEvent(`finding: ${message} ${cause}`);
+  result.check("audit-no-miss", incomplete.length === 0, () => incomplete.join(" "));
+  // Only safe runs delete records, which the expectations would take for lost.
+  return compareFindings(result, findings, deletesRecords ? [] : expectationsOf(truth));
+}
+
+/** Checks that an audit of a safe run finds nothing, even if it begins in the middle of the faults. */
+async function checkSafeRun(
+  { result }: ClusterWorld,
+  supervisor: SimSupervisor,
+  { profile }: AuditPlan,
+  { logs }: Truth,
+): Promise<void> {
+  const timesMs = supervisor.faults.map(({ startMs }) => startMs).filter((_, at) => at % 8 === 7);
+  for (const endMs of [...timesMs, supervisor.nowMs()]) {
+    const { findings } = await auditCluster(supervisor.source(profile, logs, endMs));
+    result.check(
+      "audit-no-false-finding",
+      findings.length === 0,
+      () => `An audit of a safe run at ${Math.round(endMs)} ms reports: ${findings[0]?.message}`,
+    );
+  }
+}
+
+/** One run of the audit workload, up to the moment at which the audit begins. */
+class AuditScenario {
+  /** Null until the run has finished. */
+  truth: Truth | null = null;
+  faultyMs = 0;
+  readonly #world: ClusterWorld;
+  readonly #plan: AuditPlan;
+  readonly #random: Random;
+  readonly #faults: AuditFaults;
+  readonly #producers: readonly ProducingApplication[];
+  readonly #consumers: readonly ConsumingApplication[];
+  readonly #transactions = new TransactionHistory();
+
+  constructor(
+    { world, supervisor }: { readonly world: ClusterWorld; readonly supervisor: SimSupervisor },
+    plan: AuditPlan,
+    random: Random,
+  ) {
+    this.#world = world;
+    this.#plan = plan;
+    this.#random = random;
+    this.#producers = plan.producers.map(
+      (options) => new ProducingApplication(world.clientWorld(options.name), ORDERS, options),
+    );
+    this.#consumers = plan.consumers.map(
+      (options) => new ConsumingApplication(world.clientWorld(options.name), options),
+    );
+    this.#faults = new AuditFaults(
+      { world, supervisor, random: random.fork("faults"), consumers: this.#consumers },
+      plan,
+    );
+  }
+
+  async run(): Promise<void> {
+    const world = this.#world;
+    const { clock } = world;
+    for (const node of world.nodes) world.start(node);
+    await until(world, isQuorumConverged, "the cluster to form");
+    await new TopicAdmin(world, "admin").createAll();
+    await until(world, isInSync, "the new topics to be in sync");
+    const startMs = clock.nowMs;
+    const phase = { isHealed: false, isProduced: false };
+    const producing = this.#produce(() => phase.isHealed);
+    const consuming = this.#consumers.map((consumer) => {
+      const stopMs = startMs + WARM_UP_MS + randomBelow(this.#random, FAULTY_MS);
+      const { stopsEarly } = consumer.options;
+      return consumer.run(() => (stopsEarly ? clock.nowMs > stopMs : phase.isProduced));
+    });
+    await world.sleep(WARM_UP_MS);
+    await this.#faults.run(clock.nowMs + FAULTY_MS);
+    this.faultyMs = clock.nowMs - startMs - WARM_UP_MS;
+    await until(world, isInSync, "all replicas to be in sync");
+    const healedMs = clock.nowMs;
+    phase.isHealed = true;
+    await producing;
+    phase.isProduced = true;
+    await Promise.all(consuming);
+    const groups = await this.#groups();
+    const { logs, hasWaited } = await this.#finalLogs();
+    this.truth = {
+      logs,
+      groups,
+      producers: this.#producers.map(({ options, batches }) => ({ name: options.name, batches })),
+      transactions: this.#transactions.transactions,
+      stableSinceMs: this.#plan.mayLose ? healedMs : 0,
+      areOpenTransactionsOverdue: hasWaited,
+      mayOpenTransactionsBeOverdue: clock.nowMs - startMs >= OVERDUE_MS,
+    };
+  }
+
+  async #produce(isOver: () => boolean): Promise<void> {
+    const { writer } = this.#plan;
+    const world = {
+      ...this.#world.clientWorld(writer.transactionalId),
+      transactions: this.#transactions,
+      partitions: partitionsOf([PAYMENTS]),
+      isOver,
+    };
+    const producing = this.#producers.map((producer) => producer.run(isOver));
+    await Promise.all([new Writer(world, writer).run(), ...producing]);
+  }
+
+  async #groups(): Promise<GroupTruth[]> {
+    const groups: GroupTruth[] = [];
+    for (const consumer of this.#consumers) {
+      for (const consumption of consumer.consumptions) {
+        const committedOffset = await consumer.committedOffset(consumption.partition);
+        groups.push({ ...consumption, options: consumer.options, committedOffset });
+      }
+    }
+    return groups;
+  }
+
+  /** Reads the logs. If a transaction is open, the plan may first wait until it is overdue. */
+  async #finalLogs(): Promise<{ logs: StoredLog[]; hasWaited: boolean }> {
+    const world = this.#world;
+    const read = async (): Promise<StoredLog[]> => {
+      await until(world, isInSync, "all replicas to be in sync");
+      const partitions = partitionsOf([ORDERS, PAYMENTS]);
+      return await Promise.all(partitions.map((partition) => readStoredLog(world, partition)));
+    };
+    let logs = await read();
+    const hasOpen = (): boolean =>
+      logs.some(({ records }) => [...records.values()].some(({ state }) => state === "open"));
+    const hasWaited = this.#plan.waitsForOpenTransactions;
+    for (const waitMs of hasWaited ? [ABORT_MS, OVERDUE_MS - ABORT_MS] : []) {
+      if (!hasOpen()) break;
+      await world.sleep(waitMs);
+      logs = await read();
+    }
+    return { logs, hasWaited };
+  }
+}

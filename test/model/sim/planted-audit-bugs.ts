@@ -1,0 +1,71 @@
+import type { PlantedBug } from "./planted-quorum-bugs.ts";
+
+/** Bugs in the audit and the ledger that the audit workload must find. */
+export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
+  {
+    name: "false finding: the records of an aborted transaction count as lost",
+    file: "audit/evidence/transactions.ts",
+    from: "!ending.isCommit || ",
+    to: "",
+  },
+  {
+    name: "false finding: a read_committed consumer reads the aborted batches that it discards",
+    file: "audit/evidence/consumers.ts",
+    from: "if (isAborted && !event.isReadCommitted) {",
+    to: "if (isAborted) {",
+  },
+  {
+    name: "false finding: payloads that are equal on purpose count as duplicates",
+    file: "audit/evidence/retries.ts",
+    from: "history.attempts.length === 1 && !history.isTruncated",
+    to: "true",
+  },
+  {
+    name: "false finding: records that DeleteRecords removed count as lost",
+    file: "audit/evidence/log-index.ts",
+    from: "Math.max(this.startOffset, this.#deletedEndOffset)",
+    to: "0",
+  },
+  {
+    name: "false finding: the ledger omits the first batch of a Fetch response",
+    file: "intercept/ledger/requests.ts",
+    from: "for (let at = 0; at < endPosition;",
+    to: "for (let at = endPosition && batchSizeBytes(records, 0); at < endPosition;",
+  },
+  {
+    name: "miss: a record is not lost if another one has taken its offset",
+    file: "audit/evidence/evidence.ts",
+    from: 'slot === "aborted" || this.isDisplaced(log, send, offset, identity)',
+    to: 'slot !== "committed"',
+  },
+  {
+    name: "miss: a record that only ever failed is not examined",
+    file: "audit/evidence/evidence.ts",
+    from: "!isAcknowledged || this.isMissing(",
+    to: "this.isMissing(",
+  },
+  {
+    name: "miss: only the first copy of a record is looked for",
+    file: "audit/evidence/histories.ts",
+    from: "history.copies.length > history.attempts.length",
+    to: "history.copies.length > 0",
+  },
+  {
+    name: "miss: a retry is not compared with the batch that followed the first attempt",
+    file: "audit/evidence/histories.ts",
+    from: "if (!hasAttempt && previous === null) this.#neighbors.push(send);",
+    to: "",
+  },
+  {
+    name: "miss: a delivered record is not lost if a later leader has reused its offset",
+    file: "audit/evidence/consumers.ts",
+    from: " || (log.epochAt(lastOffset) ?? leaderEpoch) !== leaderEpoch",
+    to: "",
+  },
+  {
+    name: "miss: a group passes only the offsets below its first commit",
+    file: "audit/evidence/consumers.ts",
+    from: "previous?.offset === offset && previous.transaction === null",
+    to: "previous !== undefined && previous.transaction === null",
+  },
+];
