@@ -42,13 +42,15 @@ interface SuiteOptions {
   readonly files?: readonly string[];
   /** Variable assignments, as in a shell. */
   readonly env?: string;
+  /** Command-line options for vitest. */
+  readonly flags?: string;
   readonly needs?: readonly Toolchain[];
 }
 
 /** Returns a check that runs a project of vitest.config.ts. */
 export function suite(project: string, options: SuiteOptions = {}): Check {
-  const { name = project, files = [], env = "", needs = [] } = options;
-  const command = [env, "npx vitest run --project", project, ...files].join(" ").trim();
+  const { name = project, files = [], env = "", flags = "", needs = [] } = options;
+  const command = [env, "npx vitest run --project", project, ...files, flags].join(" ").trim();
   return { name, command, needs, tests: { projects: [project], files } };
 }
 

@@ -163,7 +163,11 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job(
     "quorum-rounds",
     INSTALL_KAFKA,
-    suite("quorum", { files: [QUORUM_ROUNDS], env: "HOLDFAST_QUORUM_ROUNDS=100" }),
+    suite("quorum", {
+      files: [QUORUM_ROUNDS],
+      env: "HOLDFAST_QUORUM_ROUNDS=100",
+      flags: `--testTimeout ${NIGHTLY_JOB_MINUTES * 60_000}`,
+    }),
   ),
   // A round takes about 9 seconds.
   ...["kill", "power"].flatMap((fault) =>

@@ -27,7 +27,8 @@ export function canOpenFiles(count: number): boolean {
   // Node raises the soft limit to the hard limit at startup.
   const limit = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(limits)![1]!;
   const isEnough = limit === "unlimited" || Number(limit) >= count;
-  if (!isEnough) console.warn(`SKIPPED: needs ${count} open files, but ulimit -Hn is ${limit}`);
+  if (!isEnough)
+    console.warn(`Skipping a test: it needs ${count} open files, but ulimit -Hn is ${limit}`);
   return isEnough;
 }
 

@@ -31,8 +31,8 @@ const SYNCS: ReadonlySet<string> = new Set(["datasync", "syncDir"]);
 const DISKS = /\/src\/storage\/disk\//;
 
 /**
- * Excludes code that only a multi-node quorum reaches. `node --import tsx test/model/quorum/main.ts --planted`
- * covers its fsyncs.
+ * Excludes code that only a multi-node quorum reaches. `node --import tsx test/model/quorum/main.ts
+ * --planted` covers its fsyncs.
  */
 const QUORUM = /\/src\/raft\/(bootstrap\/|log\/snapshot-(file|store)\.ts$)/;
 const QUORUM_SITES: ReadonlySet<string> = new Set([
