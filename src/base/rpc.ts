@@ -200,8 +200,3 @@ export function callOnce(
 export function isValidHost(host: string): boolean {
   return /^[!-~]{0,255}$/.test(host) && !/[/\\@?#[\]]/.test(host);
 }
-
-/** Formats an address as `host:port`, with brackets around an IPv6 host. */
-export function addressText({ host, port }: RpcAddress): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
-}

@@ -4,7 +4,7 @@ import { ZERO_UUID } from "../base/ids.ts";
 import { APIS } from "../protocol/apis.ts";
 import { errorName, KafkaError, ProtocolError } from "../protocol/errors/kafka-error.ts";
 import type { MetadataResponse } from "../protocol/messages/03-metadata.ts";
-import { type Address, addressText } from "./address.ts";
+import { type Address, addressText } from "../base/address.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { Connection, type ConnectionOptions } from "./connection.ts";
 import { ClusterError } from "./errors.ts";

@@ -1,4 +1,4 @@
-import { type Address, addressText } from "./address.ts";
+import { type Address, addressText } from "../base/address.ts";
 
 /** What went wrong on a connection, and at which step. */
 export interface ConnectionFailure {

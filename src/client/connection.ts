@@ -6,7 +6,7 @@ import type { Encodable, Infer, Message, VersionRange } from "../protocol/codec/
 import { errorName, ProtocolError } from "../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
-import type { Address } from "./address.ts";
+import type { Address } from "../base/address.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
 import { authenticate, AuthenticationError } from "./sasl.ts";
 import type { SendRequest } from "./send-request.ts";

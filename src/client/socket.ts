@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { isIP, Socket } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { type Clock, schedulePeerTimeout, SystemClock } from "../base/clock.ts";
-import type { Address } from "./address.ts";
+import type { Address } from "../base/address.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
 import type { SaslLogin } from "./sasl.ts";
 

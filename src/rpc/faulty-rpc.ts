@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../base/clock.ts";
 import type { Listener } from "../base/net.ts";
+import { addressText } from "../base/address.ts";
 import {
-  addressText,
   LOST,
   OPEN_TIMEOUT_MS,
   PING_MS,

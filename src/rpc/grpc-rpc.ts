@@ -12,8 +12,8 @@ import {
 } from "@grpc/grpc-js";
 import type { Clock } from "../base/clock.ts";
 import type { Listener } from "../base/net.ts";
+import { addressText } from "../base/address.ts";
 import {
-  addressText,
   ENDED,
   LOST,
   OPEN_TIMEOUT_MS,

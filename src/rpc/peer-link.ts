@@ -1,13 +1,8 @@
 import type { Clock, Timer } from "../base/clock.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Random } from "../base/random.ts";
-import {
-  addressText,
-  type Rpc,
-  type RpcAddress,
-  type RpcEnd,
-  type RpcStream,
-} from "../base/rpc.ts";
+import { addressText } from "../base/address.ts";
+import type { Rpc, RpcAddress, RpcEnd, RpcStream } from "../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "./hello.ts";
 
 export interface PeerLinkDependencies {

@@ -10,7 +10,7 @@ import {
   type ConnectionFlags,
   connectionSecurityOf,
 } from "../doctor/connection-options.ts";
-import type { Address } from "../../client/address.ts";
+import type { Address } from "../../base/address.ts";
 
 interface ConsoleOptions extends ConnectionFlags {
   readonly bootstrapServer: readonly Address[];

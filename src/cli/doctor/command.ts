@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from "commander";
-import { type Address, addressText } from "../../client/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { printResult, sections, table, withProgress } from "../common/output.ts";

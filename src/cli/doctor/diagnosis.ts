@@ -1,5 +1,5 @@
 // The decisions of `holdfast doctor`: turns what a probe found into a finding and a remedy.
-import { type Address, addressText } from "../../client/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import type { AdvertisedBroker, ProbeFailure, ProbeResult } from "./probe.ts";
 
 /** The result of checking one address. */

@@ -1,6 +1,6 @@
 // The network side of `holdfast doctor`: finds out what is behind one address.
 import { once } from "node:events";
-import type { Address } from "../../client/address.ts";
+import type { Address } from "../../base/address.ts";
 import { ConnectionError, type ConnectionFailure } from "../../client/connection-error.ts";
 import { Connection } from "../../client/connection.ts";
 import { type ConnectionSecurity, openSocket } from "../../client/socket.ts";

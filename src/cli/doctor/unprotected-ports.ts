@@ -1,7 +1,7 @@
 // Finds the ports of a cluster that accept connections without credentials.
 import { parseHostAndPort, WILDCARD_HOSTS } from "../../server/config/listeners.ts";
 import { splitList } from "../../server/config/types.ts";
-import { type Address, addressText } from "../../client/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { type Check, isLoopback } from "./diagnosis.ts";
 import type { AdvertisedBroker, ProbeResult } from "./probe.ts";
 

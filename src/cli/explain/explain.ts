@@ -3,7 +3,7 @@ import type { FaultExplanation, TopicDurability } from "../../lab/matrix/explain
 import { explainLiveTopic, type TopicExplanation } from "../../lab/matrix/topic-explanation.ts";
 import { printResult, sections, table, withProgress } from "../common/output.ts";
 import { type ConnectionFlags, connectionSecurityOf } from "../doctor/connection-options.ts";
-import type { Address } from "../../client/address.ts";
+import type { Address } from "../../base/address.ts";
 import { readTopic } from "./live-topic.ts";
 
 /** The options of `holdfast explain`. */

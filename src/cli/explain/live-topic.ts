@@ -1,5 +1,5 @@
 // The network side of `holdfast explain`: reads a topic's configuration from any Kafka cluster.
-import type { Address } from "../../client/address.ts";
+import type { Address } from "../../base/address.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { describeTopic } from "../../cluster/live-topic.ts";

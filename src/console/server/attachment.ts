@@ -6,7 +6,7 @@ import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
 import type { ConnectionSecurity } from "../../client/socket.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { PartitionSummary } from "../api/types.ts";
-import type { Address } from "../../client/address.ts";
+import type { Address } from "../../base/address.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import { CHANGE_TIMEOUT_MS } from "./kafka/topics.ts";
 import { Monitor } from "./monitor/monitor.ts";

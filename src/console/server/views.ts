@@ -11,7 +11,7 @@ import type {
   Sampled,
 } from "../api/types.ts";
 import type { Attachment } from "./attachment.ts";
-import { addressText } from "../../client/address.ts";
+import { addressText } from "../../base/address.ts";
 import { nullIfFailed } from "./kafka/errors.ts";
 import { readReplicaOffsets } from "./kafka/offsets.ts";
 import { MAX_EVENTS } from "./monitor/history.ts";

@@ -1,11 +1,11 @@
 import type { Uuid } from "../../base/ids.ts";
-import {
-  type RpcAddress,
-  type RpcOpening,
-  type RpcAdmission,
-  type RpcService,
-  type RpcStream,
-  addressText,
+import { addressText } from "../../base/address.ts";
+import type {
+  RpcAddress,
+  RpcOpening,
+  RpcAdmission,
+  RpcService,
+  RpcStream,
 } from "../../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";

@@ -1,5 +1,6 @@
 import type { Timer } from "../../base/clock.ts";
-import { addressText, type RpcAddress } from "../../base/rpc.ts";
+import { addressText } from "../../base/address.ts";
+import type { RpcAddress } from "../../base/rpc.ts";
 import type { Hello } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";

@@ -1,4 +1,5 @@
-import { type RpcAddress, type RpcEnd, addressText } from "../../base/rpc.ts";
+import { addressText } from "../../base/address.ts";
+import type { RpcAddress, RpcEnd } from "../../base/rpc.ts";
 import type { Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";

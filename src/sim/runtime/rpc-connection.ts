@@ -1,7 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
+import { addressText } from "../../base/address.ts";
 import {
-  addressText,
   ENDED,
   LOST,
   OPEN_TIMEOUT_MS,

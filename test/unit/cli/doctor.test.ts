@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { createServer as createTlsServer } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { checkAdvertised, checkBootstrap } from "../../../src/cli/doctor/diagnosis.ts";
-import type { Address } from "../../../src/client/address.ts";
+import type { Address } from "../../../src/base/address.ts";
 import { probe, type ProbeResult } from "../../../src/cli/doctor/probe.ts";
 import {
   checkUnprotectedPort,

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import type { Address } from "../../../src/client/address.ts";
+import type { Address } from "../../../src/base/address.ts";
 import { type Api, apiByKey, APIS } from "../../../src/protocol/apis.ts";
 import type { Encodable, Message } from "../../../src/protocol/codec/schema.ts";
 import { FrameDecoder } from "../../../src/protocol/frame.ts";

@@ -11,7 +11,7 @@ import type {
   Quorum,
   TopicSummary,
 } from "../../api/types.ts";
-import { addressText } from "../../../client/address.ts";
+import { addressText } from "../../../base/address.ts";
 import type { Group } from "../kafka/groups.ts";
 import { type SampledGroup, sampleGroup } from "./lag.ts";
 import type { Reading } from "./reader.ts";

@@ -1,4 +1,4 @@
-/** The address of a broker's listener. */
+/** The address of a TCP listener. */
 export interface Address {
   readonly host: string;
   readonly port: number;
