@@ -6,8 +6,10 @@
 //
 // The packages in `dependencies` are loaded from node_modules. Every other package is bundled.
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { setFlagsFromString } from "node:v8";
+import { compileFunction } from "node:vm";
 import { build } from "esbuild";
 import { CODE_CACHE, compileProgram, SCRIPT } from "../bin/program.js";
 import { bundleConsole } from "./bundle-console.mjs";
@@ -22,6 +24,8 @@ const PROGRAMS = {
   simulator: "src/cli/sim/main.ts",
   "lab-worker": "src/cli/lab/worker.ts",
 };
+
+const catalog = await evaluatedModule("src/cluster/api/catalog.ts");
 
 const { dependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const common = {
@@ -86,6 +90,7 @@ function bundlePrograms() {
     format: "esm",
     // A dynamic import stays lazy: its code goes to a chunk of its own.
     splitting: true,
+    plugins: [catalog],
     // Bundled CommonJS packages use these two names, which ES modules lack.
     banner: {
       js: [
@@ -112,10 +117,32 @@ async function bundleLibrary() {
     },
     define: { "import.meta.url": "importMetaUrl" },
     supported: { "dynamic-import": false },
-    plugins: [{ name: "link-entries", setup: linkEntries }],
+    plugins: [{ name: "link-entries", setup: linkEntries }, catalog],
   });
   for (const { name, text } of MODULE_WRAPPERS) writeFileSync(`dist/lib/${name}.mjs`, text);
   return bundle;
+}
+
+/**
+ * Evaluates a module now, and returns a plugin that replaces it with its exported values, as JSON. The
+ * module's imports then stay out of the bundle.
+ */
+async function evaluatedModule(path) {
+  const options = { entryPoints: [path], bundle: true, platform: "node", format: "cjs" };
+  const { outputFiles } = await build({ ...options, write: false });
+  const module = {};
+  compileFunction(outputFiles[0].text, ["module", "require"])(
+    module,
+    createRequire(import.meta.url),
+  );
+  const contents = Object.entries(module.exports)
+    .map(([name, value]) => `export const ${name} = ${JSON.stringify(value)};`)
+    .join("\n");
+  const filter = new RegExp(`${path.replaceAll("/", ".")}$`);
+  return {
+    name: "evaluated-module",
+    setup: (plugin) => plugin.onLoad({ filter }, () => ({ contents })),
+  };
 }
 
 /** Makes an entry point load another entry point's bundle, instead of including a copy of its code. */

@@ -18,6 +18,11 @@ const program = createProgram([...sources]);
 // A Set's iterator also visits the files that the loop adds.
 for (const source of sources) {
   const declarations = declarationsOf(source);
+  if (/["']zod["'/]/.test(declarations)) {
+    throw new Error(
+      `The public types in ${source} refer to zod, which the package's users do not have`,
+    );
+  }
   for (const [, path] of declarations.matchAll(RELATIVE_IMPORT)) {
     sources.add(join(dirname(source), `${path}.ts`));
   }

@@ -16,7 +16,7 @@ const count = z.int32().min(0);
 const positive = z.int32().min(1);
 const name = z.string().min(1);
 
-export const skewMs = z.int().min(-MAX_SKEW_MS).max(MAX_SKEW_MS);
+const skewMs = z.int().min(-MAX_SKEW_MS).max(MAX_SKEW_MS);
 
 export const selector = z
   .union(
@@ -66,9 +66,14 @@ export function actionVariants<Value>(
   const options = Array.from(groups, (group) => {
     const parameters = group.flatMap((each): readonly ParameterName[] => ACTIONS[each].parameters);
     const schemas = parameters.map(
-      (each) => [each, PARAMETER_TYPES[PARAMETERS[each].type]] as const,
+      (each) =>
+        [each, PARAMETER_TYPES[PARAMETERS[each].type].describe(PARAMETERS[each].help)] as const,
     );
-    return input({ [key]: z.enum(group), ...Object.fromEntries(schemas), ...shape });
+    return input({
+      [key]: z.enum(group).describe("What happens to the request"),
+      ...Object.fromEntries(schemas),
+      ...shape,
+    });
   });
   // The compiler cannot follow the loop, but the types derive from the same definitions.
   return options as unknown as [Variant<Value>, ...Variant<Value>[]];
@@ -93,6 +98,7 @@ export const faultKind = z.enum([
 
 const diskOperation = z.enum(DISK_OPERATIONS);
 const errno = z.string().regex(/^E[A-Z0-9]+$/, "must be an errno name such as EIO or ENOSPC");
+const code = errno.optional().describe("For error and shortWrite: the errno, such as ENOSPC");
 const bytes = z.int().min(0);
 
 export const diskRule = {
@@ -100,13 +106,17 @@ export const diskRule = {
     "kind",
     ["error", "delay", "shortWrite", "flipBit"],
     [
-      input({ kind: z.literal("error"), code: errno.optional() }),
-      input({ kind: z.literal("delay"), ms: count }),
-      input({ kind: z.literal("shortWrite"), bytes: bytes.optional(), code: errno.optional() }),
+      input({ kind: z.literal("error").describe("The effect on a call"), code }),
+      input({ kind: z.literal("delay"), ms: count.describe("For delay: the added time") }),
+      input({
+        kind: z.literal("shortWrite"),
+        bytes: bytes.optional().describe("For shortWrite: the bytes that are written"),
+        code,
+      }),
       input({
         kind: z.literal("flipBit"),
-        position: bytes.optional(),
-        bit: count.max(7).optional(),
+        position: bytes.optional().describe("For flipBit: the byte's position in the file"),
+        bit: count.max(7).optional().describe("For flipBit: the bit, 0 to 7"),
       }),
     ],
   ),
@@ -114,10 +124,64 @@ export const diskRule = {
     .union([diskOperation, z.array(diskOperation)], {
       error: (issue) => unknownName("operation", issue.input, DISK_OPERATIONS),
     })
-    .optional(),
+    .optional()
+    .describe("Only these file system calls; default all"),
   path: name.optional().describe('A glob for the end of the path, such as "orders-0/*.log"'),
   after: count.optional().describe("Matching calls that succeed first; default 0"),
   times: positive.optional().describe("Calls that fail; default 1"),
   sticky: z.boolean().optional().describe("Whether all further calls fail"),
-  at: oneOf("layer", ["call", "device"]).optional(),
+  at: oneOf("layer", ["call", "device"])
+    .optional()
+    .describe("Whether the broker's calls fail (the default), or the device below its page cache"),
 };
+
+/**
+ * The properties of each `ClusterFault` other than `kind`. They are also the input of its control operation.
+ * The caller supplies the schemas of one node and of several, because a plan has more names for nodes.
+ */
+export function clusterFaultShapes<Node extends z.ZodType, Nodes extends z.ZodType>(
+  node: Node,
+  nodes: Nodes,
+) {
+  return {
+    kill: { nodes },
+    "power-off": { nodes },
+    pause: { nodes },
+    resume: { nodes },
+    stop: { nodes },
+    start: {
+      nodes,
+      wait: z.boolean().optional().meta({
+        default: true,
+        description: "Wait until the nodes serve clients, which needs a controller quorum",
+      }),
+    },
+    restart: { nodes },
+    "wipe-disk": { nodes },
+    "disk-fault": { node, ...diskRule },
+    "skew-clock": { nodes, ms: skewMs.describe("The offset; negative for a clock that is behind") },
+    isolate: { node },
+    "partition-network": {
+      groups: z.array(nodes).min(2).describe("Two or more groups of nodes"),
+      oneWay: z
+        .boolean()
+        .optional()
+        .describe("Block only the traffic from each group to later groups"),
+    },
+    degrade: {
+      from: node.describe("The sending node"),
+      to: node.describe("The receiving node"),
+      latencyMs: count.describe("The delay of each message"),
+    },
+    heal: {},
+    "move-leader": {
+      topic: name.describe("The topic"),
+      partition: count.describe("The partition"),
+    },
+    "move-coordinator": {
+      group: name.optional().describe("The consumer group"),
+      transactionalId: name.optional().describe("The transactional id, instead of a group"),
+    },
+    rebalance: { group: name.describe("The consumer group") },
+  } satisfies Record<ClusterFault["kind"], z.ZodRawShape>;
+}

@@ -6,9 +6,8 @@ import { ACTION_NAMES } from "../intercept/faults/actions.ts";
 import {
   actionVariants,
   CLUSTER_FAULT_KINDS,
-  diskRule,
+  clusterFaultShapes,
   selector,
-  skewMs,
 } from "./fault-schemas.ts";
 import { isRequestFault, nodesOf } from "./fault-steps.ts";
 import { CAPABILITIES, CLUSTER_FAULTS } from "./faults.ts";
@@ -39,32 +38,22 @@ const nodes = z
   )
   .min(1);
 
+const shapes = clusterFaultShapes(node, nodes);
+type Shapes = typeof shapes;
+type FaultOf<Kind extends keyof Shapes> = Kind extends unknown
+  ? { kind: Kind } & z.infer<z.ZodObject<Shapes[Kind]>>
+  : never;
+// TypeScript cannot relate each kind to its own shape in a call of `map`.
+const clusterFaults = CLUSTER_FAULT_KINDS.map((kind): z.ZodObject =>
+  input({ kind: z.literal(kind), ...shapes[kind] }),
+) as (z.ZodObject & z.ZodType<FaultOf<keyof Shapes>>)[];
+
 const fault = variants(
   "kind",
   [...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES]), "application-crash"],
   [
-    input({
-      kind: z.enum(["kill", "power-off", "pause", "resume", "stop", "restart", "wipe-disk"]),
-      nodes,
-    }),
-    input({ kind: z.literal("start"), nodes, wait: z.boolean().optional() }),
-    input({ kind: z.literal("skew-clock"), nodes, ms: skewMs }),
-    input({ kind: z.literal("isolate"), node }),
-    input({
-      kind: z.literal("partition-network"),
-      groups: z.array(nodes).min(2),
-      oneWay: z.boolean().optional(),
-    }),
-    input({ kind: z.literal("degrade"), from: node, to: node, latencyMs: count }),
-    input({ kind: z.enum(["heal", "application-crash"]) }),
-    input({ kind: z.literal("disk-fault"), node, ...diskRule }),
-    input({ kind: z.literal("move-leader"), topic: name, partition: count }),
-    input({
-      kind: z.literal("move-coordinator"),
-      group: name.optional(),
-      transactionalId: name.optional(),
-    }),
-    input({ kind: z.literal("rebalance"), group: name }),
+    input({ kind: z.literal("application-crash") }),
+    ...clusterFaults,
     ...actionVariants<RequestFault>(
       "kind",
       ACTION_NAMES.filter((action) => !(action in CLUSTER_FAULTS)),

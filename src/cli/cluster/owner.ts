@@ -1,5 +1,5 @@
 import { ClusterError } from "../../client/errors.ts";
-import type { NodeLogEntry } from "../../cluster/api/operations.ts";
+import type { NodeLogEntry } from "../../cluster/api/messages.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../cluster/api/types.ts";
 import { Supervisor } from "../../cluster/client/supervisor.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";

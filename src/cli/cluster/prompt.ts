@@ -86,7 +86,7 @@ export class Prompt {
       .option("--json", "Print the result as JSON")
       .addHelpText("after", NODES_HELP);
     addOperationCommands(program, () => Promise.resolve(this.#cluster));
-    program.commands.find((command) => command.name() === "down")?.aliases(["quit", "exit"]);
+    program.commands.find((command) => command.name() === "close")?.aliases(["quit", "exit"]);
     return program;
   }
 

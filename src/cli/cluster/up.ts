@@ -7,7 +7,6 @@ import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
 import { addSecurityOptions, type SecurityFlags, securityOf } from "../common/security.ts";
-import { timeoutOption } from "./define.ts";
 import { type ClusterLocation, clusterIn, DEFAULT_DATA_DIR } from "./discovery.ts";
 import { ClusterOwner } from "./owner.ts";
 
@@ -56,7 +55,7 @@ export function upCommand(): Command {
     .option("--control-host <host>", "The control API's address (default: 127.0.0.1)")
     .option("--control-port <port>", "The control API's port (default: a free one)", parseInteger)
     .option("--no-ledger", "Do not record requests for audits, which takes up to 4 GiB per node")
-    .addOption(timeoutOption(60_000));
+    .option("--timeout-ms <ms>", "Time limit", parseInteger, 60_000);
   return addSecurityOptions(command).action((file?: string) => up(file, command.optsWithGlobals()));
 }
 

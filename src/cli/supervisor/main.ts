@@ -2,13 +2,9 @@
 // process that forked it, its owner, and exits when the cluster has closed.
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
-import type {
-  OperationName,
-  OwnerMessage,
-  SupervisorMessage,
-  TargetCall,
-} from "../../cluster/api/operations.ts";
-import { invoke, parseInput, parseSpec } from "../../cluster/api/schemas.ts";
+import type { OwnerMessage, SupervisorMessage, TargetCall } from "../../cluster/api/messages.ts";
+import { invoke, type OperationName, parseInput } from "../../cluster/api/operations.ts";
+import { parseSpec } from "../../cluster/api/schemas.ts";
 import { ClusterLifecycle } from "../../cluster/supervisor/lifecycle.ts";
 import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
 import type { Target, TargetSession } from "../../scenarios/target.ts";

@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { type AuditReport, FINDING_KINDS } from "../../audit/api/types.ts";
 import { faultKind } from "../../scenarios/fault-schemas.ts";
 
 // The runtime form of the audit's report (src/audit/api/types.ts), for the OpenAPI document.
@@ -73,7 +73,7 @@ const partitionChange = z.object({
 });
 
 /** The schema of an AuditReport. */
-export const auditReport = z.object({
+export const auditReport: z.ZodType<AuditReport> = z.object({
   ok: z.boolean().describe("Whether no finding is an error and the audit is complete"),
   incomplete: texts.describe("Why the audit is incomplete; empty if it is complete"),
   findings: z.array(finding),

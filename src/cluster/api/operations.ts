@@ -1,179 +1,469 @@
-import type { AuditOptions, AuditReport, EvidenceDestination } from "../../audit/api/types.ts";
-import type { ClusterErrorBody } from "../../client/errors.ts";
-import type { ScenarioName } from "../../scenarios/built-in.ts";
-import type { DiskFaultRule } from "../../scenarios/disk-faults.ts";
-import type { NodeSelector } from "../../scenarios/faults.ts";
-import type { Target, TargetSession } from "../../scenarios/target.ts";
-import type { ScenarioAim, ScenarioResult } from "../../scenarios/types.ts";
-import type { Acl, CertificateKind, Credentials } from "./security.ts";
-import type {
-  ClusterInfo,
-  ClusterSpec,
-  ClusterStatus,
-  FaultInfo,
-  LinkFault,
-  LoggedRequest,
-  NodeInfo,
-  RequestFaultRule,
-  RequestFilter,
-  StartOptions,
-  TopicOptions,
-  WaitOptions,
-} from "./types.ts";
+// The table of control operations. The types, the HTTP routes, the OpenAPI document, the commands of
+// `holdfast cluster` and their documentation follow from it. To add an operation, add an entry here, and a
+// method of the same name to `Supervisor` (../supervisor/supervisor.ts).
+//
+// This file loads zod. The library, the CLI and the console's pages import only its types, and use catalog.ts.
+import * as z from "zod";
+import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { input, oneOf } from "../../base/schema-builders.ts";
+import { parse } from "../../client/validate.ts";
+import { SCENARIO_NAMES } from "../../scenarios/built-in.ts";
+import { clusterFaultShapes, selector } from "../../scenarios/fault-schemas.ts";
+import { auditReport } from "./audit-schemas.ts";
+import {
+  addresses,
+  affectedNodes,
+  clusterInfo,
+  config,
+  count,
+  faultInfo,
+  links,
+  loggedRequest,
+  name,
+  nodeInfo,
+  positive,
+  processedOffset,
+  requestFaultRule,
+  requestMatch,
+  status,
+  topicOptions,
+  wait,
+} from "./schemas.ts";
+import { CERTIFICATE_KINDS } from "./security-names.ts";
+import { acl, userCredentials } from "./security-schemas.ts";
 
-type NoInput = Readonly<Record<string, never>>;
-/** The nodes that an operation acts on. */
-type Nodes = { readonly nodes: readonly NodeSelector[] };
-/** The brokers that an operation acts on. Default: all. */
-type Brokers = { readonly nodes?: readonly NodeSelector[] | undefined };
-/** A selector that must name exactly one node. */
-type OneNode = { readonly node: NodeSelector };
-type Partition = { readonly topic: string; readonly partition: number };
-type Links = { readonly links: readonly LinkFault[] };
+/** The definition of one operation. It takes and returns one JSON object, and rejects with a ClusterError. */
+export interface Operation {
+  /** The heading under which the CLI's help lists the command. */
+  readonly group: string;
+  /**
+   * How a call is ordered among the others.
+   *
+   * - `query`: changes nothing. It runs concurrently, and never delays a mutation.
+   * - `mutation`: takes effect in the order of the calls, and resolves when the effect is in force.
+   * - `waiting-mutation`: may then wait for a later mutation, as a starting node waits for a quorum.
+   */
+  readonly kind: "query" | "mutation" | "waiting-mutation";
+  readonly summary: string;
+  /** Each property needs a description, which is also its help in the CLI. */
+  readonly input: z.ZodType;
+  readonly output: z.ZodType;
+  /** The properties of the input that are positional arguments in the CLI. All others are options. */
+  readonly arguments?: readonly string[];
+  /** Values that the CLI supplies for an argument or option that the user omits. */
+  readonly commandDefaults?: Readonly<Record<string, string | number>>;
+  /** Whether the route also responds to GET, for curl and browsers. Only for a query without input or secrets. */
+  readonly allowsGet?: boolean;
+  /** The max size of the HTTP request's body. Default: 64 KiB. */
+  readonly maxBodyBytes?: number;
+  /** A valid input, for docs/guide/control-api.md. Required unless `{}` is valid. */
+  readonly example?: object;
+}
 
-/** The state of the nodes that an operation acted on, after it. */
-export type AffectedNodes = { readonly nodes: readonly NodeInfo[] };
+const nodes = z.array(selector).min(1).describe("The nodes");
+const FAULTS = clusterFaultShapes(selector, nodes);
+const nothing = input({});
+const brokers = nodes.optional().describe("Default: all brokers");
+const faultId = count.describe("The fault's id, from the result of its injection");
+const successor = selector.optional().describe("The node to move to; default any other");
+const startInput = input({ ...FAULTS.start, config: config.optional(), ...wait });
+
+const TABLE = {
+  close: {
+    group: "Cluster",
+    kind: "mutation",
+    summary: "Shut down all nodes and the control API; only a temporary data directory is removed",
+    input: nothing,
+    output: nothing,
+  },
+  info: {
+    group: "Cluster",
+    kind: "query",
+    summary: "List the nodes with their addresses and process states",
+    input: nothing,
+    output: clusterInfo,
+    allowsGet: true,
+  },
+  status: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Show the nodes, leaders, in-sync replicas and active faults",
+    input: nothing,
+    output: status,
+    allowsGet: true,
+  },
+  waitUntilHealthy: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Wait until all nodes run and every partition has a leader and a full ISR",
+    input: input(wait),
+    output: status,
+    example: { timeoutMs: 10_000 },
+  },
+  findNode: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Find the node that a selector names, waiting for an election if necessary",
+    input: input({ node: selector, ...wait }),
+    output: nodeInfo,
+    arguments: ["node"],
+    example: { node: "leader:orders/0" },
+  },
+  logs: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Read a node's log output",
+    input: input({ node: selector }),
+    output: z.object({ text: z.string() }),
+    arguments: ["node"],
+    example: { node: 1 },
+  },
+  audit: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Report which records of the application were lost, duplicated, abandoned or skipped",
+    input: input({
+      failOn: z
+        .array(oneOf("kind of finding", FINDING_KINDS))
+        .optional()
+        .describe("The kinds of finding that are errors although they are warnings by default"),
+      processed: z
+        .array(processedOffset)
+        .optional()
+        .describe("The records that the application has processed"),
+      ...wait,
+    }),
+    output: auditReport,
+    // Enough for the offsets of about a million processed records.
+    maxBodyBytes: 128 * 1024 * 1024,
+    example: { failOn: ["duplicated"], processed: [{ topic: "orders", partition: 0, offset: 7 }] },
+  },
+  kill: onNodes("Crash nodes with SIGKILL; written data survives, fsynced or not", FAULTS.kill),
+  powerOff: onNodes(
+    "Simulate a power loss; data that was not fsynced is lost",
+    FAULTS["power-off"],
+  ),
+  pause: onNodes("Freeze nodes with SIGSTOP, like a long GC pause", FAULTS.pause),
+  resume: onNodes("Resume paused nodes", FAULTS.resume),
+  stop: onNodes("Shut nodes down cleanly", FAULTS.stop),
+  start: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Start nodes and wait until they serve clients",
+    input: startInput,
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: ["all"] },
+  },
+  restart: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Shut nodes down cleanly, then start them",
+    input: startInput,
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1], config: { "log.retention.ms": 60_000 } },
+  },
+  wipeDisk: onNodes(
+    "Kill nodes and delete their data, as if their disks were replaced",
+    FAULTS["wipe-disk"],
+  ),
+  skewClock: {
+    group: "Nodes",
+    kind: "mutation",
+    summary: "Set the nodes' wall clocks ahead of the real time, or behind it",
+    input: input(FAULTS["skew-clock"]),
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1], ms: 60_000 },
+  },
+  advertise: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Change the addresses that brokers advertise to clients",
+    input: input({ addresses }),
+    output: affectedNodes,
+    arguments: ["addresses"],
+    example: { addresses: { 1: "localhost:32771" } },
+  },
+  partitionNetwork: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Block traffic between groups of nodes; clients still reach every node",
+    input: input(FAULTS["partition-network"]),
+    output: links,
+    arguments: ["groups"],
+    example: { groups: [[1], [2, 3]] },
+  },
+  isolate: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Block traffic between one node and all others; clients still reach it",
+    input: input(FAULTS.isolate),
+    output: links,
+    arguments: ["node"],
+    example: { node: "controller" },
+  },
+  degrade: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Delay the traffic from one node to another",
+    input: input(FAULTS.degrade),
+    output: links,
+    arguments: ["from", "to"],
+    example: { from: 1, to: "all", latencyMs: 200 },
+  },
+  heal: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Remove all network partitions and delays between nodes",
+    input: input(FAULTS.heal),
+    output: links,
+  },
+  injectRequestFault: {
+    group: "Request and disk faults",
+    kind: "mutation",
+    summary: "Fail, drop or delay client requests that match a rule",
+    input: requestFaultRule,
+    output: faultInfo,
+    arguments: ["action"],
+    example: { api: "Produce", topic: "orders", action: "drop-response", times: 1 },
+  },
+  injectDiskFault: {
+    group: "Request and disk faults",
+    kind: "mutation",
+    summary: "Fail, delay or corrupt a node's file system calls that match a rule",
+    input: input(FAULTS["disk-fault"]),
+    output: faultInfo,
+    arguments: ["node", "kind"],
+    example: { node: 1, operation: "datasync", fault: { kind: "error" } },
+  },
+  faults: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "List the request and disk faults that are in force",
+    input: nothing,
+    output: z.object({ faults: z.array(faultInfo) }),
+  },
+  fault: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "Show a fault and how often it has struck",
+    input: input({ id: faultId }),
+    output: faultInfo,
+    arguments: ["id"],
+    example: { id: 1 },
+  },
+  waitForHit: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "Wait until a fault has struck",
+    input: input({
+      id: faultId,
+      count: positive.optional().describe("The number of hits to wait for; default 1"),
+      ...wait,
+    }),
+    output: faultInfo,
+    arguments: ["id"],
+    example: { id: 1, count: 2 },
+  },
+  removeFault: {
+    group: "Request and disk faults",
+    kind: "mutation",
+    summary: "Remove a request fault or a disk fault",
+    input: input({ id: faultId }),
+    output: faultInfo,
+    arguments: ["id"],
+    example: { id: 1 },
+  },
+  requests: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "List the most recent client requests",
+    input: input({
+      ...requestMatch,
+      fault: count.optional().describe("Only requests that got the fault with this id"),
+      limit: positive.optional().describe("Max number of requests"),
+    }),
+    output: z.object({ requests: z.array(loggedRequest) }),
+    commandDefaults: { limit: 50 },
+    example: { api: "Produce", limit: 10 },
+  },
+  // Scenarios run one at a time. Other mutations take effect between their steps.
+  scenario: {
+    group: "Scenarios",
+    kind: "mutation",
+    summary: "Aim a named sequence of faults at the clients' traffic, then restore the cluster",
+    input: input({
+      name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
+      topic: name.optional().describe("Aim only at this topic"),
+      group: name.optional().describe("Aim only at this consumer group"),
+      seed: z.int().optional().describe("Chooses the details; default 1"),
+      timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
+    }),
+    output: z.object({ name: z.string(), metTraffic: z.boolean(), steps: z.array(z.string()) }),
+    arguments: ["name"],
+    example: { name: "unreplicated-tail", topic: "orders" },
+  },
+  cancelScenarios: {
+    group: "Scenarios",
+    kind: "mutation",
+    summary: "Stop the scenarios that wait for traffic, and wait for the one in progress",
+    input: nothing,
+    output: nothing,
+  },
+  createTopic: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Create a topic and wait until its partitions have leaders",
+    input: input({ topic: name.describe("The topic's name"), ...topicOptions, ...wait }),
+    output: nothing,
+    arguments: ["topic"],
+    example: { topic: "orders", partitions: 3 },
+  },
+  moveLeader: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Move a partition's leadership to another in-sync replica",
+    input: input({ ...FAULTS["move-leader"], to: successor, ...wait }),
+    output: nodeInfo,
+    arguments: ["topic", "partition"],
+    commandDefaults: { partition: 0 },
+    example: { topic: "orders", partition: 0, to: 2 },
+  },
+  moveCoordinator: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Move the coordinator of either a group or a transactional id to another broker",
+    input: input({ ...FAULTS["move-coordinator"], to: successor, ...wait }),
+    output: nodeInfo,
+    arguments: ["group"],
+    example: { group: "billing" },
+  },
+  rebalance: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Make a consumer group rebalance",
+    input: input({ ...FAULTS.rebalance, ...wait }),
+    output: nothing,
+    arguments: ["group"],
+    example: { group: "billing" },
+  },
+  // This and `clientConfig` are the only operations that return secrets.
+  credentials: {
+    group: "Security",
+    kind: "query",
+    summary: "Read the certificate authority, and each user's password and client certificate",
+    input: nothing,
+    output: z.object({ ca: z.string().nullable(), users: z.array(userCredentials) }),
+  },
+  clientConfig: {
+    group: "Security",
+    kind: "query",
+    summary: "Read the properties with which a client connects, including its secrets",
+    input: input({
+      client: oneOf("client", ["librdkafka", "java"]).describe("The kind of client"),
+      user: name.optional().describe("Default: the first user"),
+    }),
+    output: z.record(z.string(), z.string()),
+    example: { client: "librdkafka", user: "shop" },
+  },
+  expireSessions: {
+    group: "Security",
+    kind: "mutation",
+    summary: "Expire SASL sessions, so that their clients must reconnect and authenticate",
+    input: input({ user: name.optional().describe("Only this user's sessions"), nodes: brokers }),
+    output: z.object({ count }),
+    arguments: ["nodes"],
+    example: { user: "shop" },
+  },
+  rotateCertificate: {
+    group: "Security",
+    kind: "mutation",
+    summary: "Give brokers a new TLS certificate; open connections are kept",
+    input: input({
+      to: oneOf("kind of certificate", CERTIFICATE_KINDS)
+        .optional()
+        .describe("The new certificate; default valid"),
+      nodes: brokers,
+    }),
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1], to: "expired" },
+  },
+  grantAcl: {
+    group: "Security",
+    kind: "waiting-mutation",
+    summary: "Add an ACL and wait until the brokers enforce it",
+    input: acl.safeExtend(wait),
+    output: nothing,
+    arguments: ["user", "operations"],
+    example: { user: "shop", operations: ["Write"], topic: "orders" },
+  },
+  revokeAcl: {
+    group: "Security",
+    kind: "waiting-mutation",
+    summary: "Remove an ACL; open connections lose the right too",
+    input: acl.safeExtend(wait),
+    output: nothing,
+    arguments: ["user", "operations"],
+    example: { user: "shop", operations: ["Write"], topic: "orders" },
+  },
+} satisfies Record<string, Operation>;
+
+export type OperationName = keyof typeof TABLE;
+export type InputOf<Name extends OperationName> = DeepReadonly<
+  z.infer<(typeof TABLE)[Name]["input"]>
+>;
+export type OutputOf<Name extends OperationName> = DeepReadonly<
+  z.infer<(typeof TABLE)[Name]["output"]>
+>;
+type DeepReadonly<T> = { readonly [Key in keyof T]: DeepReadonly<T[Key]> };
 
 /**
  * Everything that can be done to a running cluster. The supervisor implements these operations; the
- * TypeScript API, the HTTP control API and the CLI call them. Each takes and returns one JSON
- * object, and rejects with a ClusterError. `Cluster` and `ClusterNode` document what they do.
+ * TypeScript API, the HTTP control API and the CLI call them.
  */
-export interface Operations {
-  // Queries and waits. They run concurrently, and never delay a mutation.
-  info(input: NoInput): Promise<ClusterInfo>;
-  /** This and `clientConfig` are the only operations that return secrets. */
-  credentials(input: NoInput): Promise<Credentials>;
-  clientConfig(input: {
-    readonly client: "librdkafka" | "java";
-    readonly user?: string | undefined;
-  }): Promise<Record<string, string>>;
-  status(input: NoInput): Promise<ClusterStatus>;
-  waitUntilHealthy(input: WaitOptions): Promise<ClusterStatus>;
-  /** Resolves a selector, and waits for an election if necessary. */
-  findNode(input: OneNode & WaitOptions): Promise<NodeInfo>;
-  logs(input: OneNode): Promise<{ readonly text: string }>;
-  requests(input: RequestFilter): Promise<{ readonly requests: readonly LoggedRequest[] }>;
-  audit(input: AuditOptions & WaitOptions): Promise<AuditReport>;
-  fault(input: { readonly id: number }): Promise<FaultInfo>;
-  waitForHit(
-    input: { readonly id: number; readonly count?: number | undefined } & WaitOptions,
-  ): Promise<FaultInfo>;
+export type Operations = {
+  readonly [Name in OperationName]: (input: InputOf<Name>) => Promise<OutputOf<Name>>;
+};
 
-  // Mutations. They take effect in the order of the calls, and resolve when the effect is in force.
-  // A mutation that waits for the cluster, as `start` does, lets later ones run in the meantime.
-  kill(input: Nodes): Promise<AffectedNodes>;
-  powerOff(input: Nodes): Promise<AffectedNodes>;
-  pause(input: Nodes): Promise<AffectedNodes>;
-  resume(input: Nodes): Promise<AffectedNodes>;
-  stop(input: Nodes): Promise<AffectedNodes>;
-  start(input: Nodes & StartOptions): Promise<AffectedNodes>;
-  restart(input: Nodes & StartOptions): Promise<AffectedNodes>;
-  wipeDisk(input: Nodes): Promise<AffectedNodes>;
-  skewClock(input: Nodes & { readonly ms: number }): Promise<AffectedNodes>;
-  advertise(input: {
-    readonly addresses: Readonly<Record<number, string>>;
-  }): Promise<AffectedNodes>;
-  createTopic(input: { readonly topic: string } & TopicOptions & WaitOptions): Promise<NoInput>;
-  moveLeader(
-    input: Partition & { readonly to?: NodeSelector | undefined } & WaitOptions,
-  ): Promise<NodeInfo>;
-  moveCoordinator(
-    input: {
-      readonly group?: string | undefined;
-      readonly transactionalId?: string | undefined;
-      readonly to?: NodeSelector | undefined;
-    } & WaitOptions,
-  ): Promise<NodeInfo>;
-  rebalance(input: { readonly group: string } & WaitOptions): Promise<NoInput>;
-  expireSessions(
-    input: Brokers & { readonly user?: string | undefined },
-  ): Promise<{ readonly count: number }>;
-  rotateCertificate(
-    input: Brokers & { readonly to?: CertificateKind | undefined },
-  ): Promise<AffectedNodes>;
-  grantAcl(input: Acl & WaitOptions): Promise<NoInput>;
-  revokeAcl(input: Acl & WaitOptions): Promise<NoInput>;
-  partitionNetwork(input: {
-    readonly groups: readonly (readonly NodeSelector[])[];
-    readonly oneWay?: boolean | undefined;
-  }): Promise<Links>;
-  isolate(input: OneNode): Promise<Links>;
-  degrade(input: {
-    readonly from: NodeSelector;
-    readonly to: NodeSelector;
-    readonly latencyMs: number;
-  }): Promise<Links>;
-  heal(input: NoInput): Promise<Links>;
-  injectRequestFault(input: RequestFaultRule): Promise<FaultInfo>;
-  injectDiskFault(input: OneNode & DiskFaultRule): Promise<FaultInfo>;
-  removeFault(input: { readonly id: number }): Promise<FaultInfo>;
-  /** Scenarios run one at a time. Other mutations take effect between their steps. */
-  scenario(input: { readonly name: ScenarioName } & ScenarioAim): Promise<ScenarioResult>;
-  cancelScenarios(input: NoInput): Promise<NoInput>;
-  /** Ends all nodes and removes a temporary data directory. The supervisor then exits. */
-  close(input: NoInput): Promise<NoInput>;
+/** The state of the nodes that an operation acted on, after it. */
+export type AffectedNodes = DeepReadonly<z.infer<typeof affectedNodes>>;
+
+export const OPERATIONS: Readonly<Record<OperationName, Operation>> = TABLE;
+
+export const OPERATION_NAMES = Object.keys(TABLE).filter(
+  (key): key is OperationName => key in TABLE,
+);
+
+/** Validates an operation's input. Throws ClusterError with the code INVALID_ARGUMENT. */
+export function parseInput<Name extends OperationName>(
+  operation: Name,
+  value: unknown,
+): InputOf<Name> {
+  // `InputOf` is inferred from this schema.
+  return parse(operation, OPERATIONS[operation].input, value) as InputOf<Name>;
 }
 
-export type OperationName = keyof Operations;
-export type InputOf<Name extends OperationName> = Parameters<Operations[Name]>[0];
-export type OutputOf<Name extends OperationName> = Awaited<ReturnType<Operations[Name]>>;
-
-/** Returns an operation's path in the control API, such as `/v1/power-off` for `powerOff`. */
-export function pathOf(name: OperationName): string {
-  return `/v1/${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+/** Validates the input and calls the operation, synchronously so that calls keep their order. */
+export async function invoke<Name extends OperationName>(
+  operations: Operations,
+  operation: Name,
+  value: unknown,
+): Promise<OutputOf<Name>> {
+  return operations[operation](parseInput(operation, value));
 }
 
-/** A line that a node has logged. */
-export interface NodeLogEntry {
-  readonly node: number;
-  readonly level: "debug" | "info" | "warn" | "error" | "fatal";
-  readonly message: string;
-  readonly fields: Readonly<Record<string, unknown>>;
+/** Defines a mutation that takes only nodes. */
+function onNodes(summary: string, shape: { nodes: typeof nodes }) {
+  return {
+    group: "Nodes",
+    kind: "mutation",
+    summary,
+    input: input(shape),
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1, 2] },
+  } satisfies Operation;
 }
-
-/** A call of a method of `Target`, or of one of its sessions. */
-export type TargetCall =
-  | { readonly method: "capabilities" | "cancel" }
-  | { readonly method: "open"; readonly options: Parameters<Target["open"]>[0] }
-  | {
-      readonly method: "session";
-      readonly sessionId: number;
-      readonly name: keyof TargetSession;
-      readonly args: readonly unknown[];
-    };
-
-/** A message to the supervisor process, over the IPC channel from the process that started it. */
-export type OwnerMessage =
-  /** The first message. It has a response like any call, with an empty output. */
-  | {
-      readonly kind: "start";
-      readonly id: number;
-      readonly spec: ClusterSpec;
-      readonly wantsLogs: boolean;
-    }
-  | {
-      readonly kind: "call";
-      readonly id: number;
-      readonly name: OperationName;
-      readonly input: unknown;
-    }
-  /** Calls the cluster's `Target`. The response to `open` is the id of that message, which then names the session. */
-  | { readonly kind: "target"; readonly id: number; readonly call: TargetCall }
-  /** Audits, and saves the evidence. It is no control operation, because only the owner may name a directory. */
-  | {
-      readonly kind: "audit-and-save";
-      readonly id: number;
-      readonly options: AuditOptions;
-      readonly evidence: EvidenceDestination;
-    }
-  /** Keeps the cluster running when the channel closes. Has a response with an empty output. */
-  | { readonly kind: "detach"; readonly id: number };
-
-/** A message from the supervisor process to the process that started it. */
-export type SupervisorMessage =
-  | { readonly kind: "result"; readonly id: number; readonly output: unknown }
-  | { readonly kind: "error"; readonly id: number; readonly error: ClusterErrorBody }
-  /** Sent whenever the info changes, before the result of the call that changed it. */
-  | { readonly kind: "info"; readonly info: ClusterInfo }
-  | { readonly kind: "log"; readonly entry: NodeLogEntry };

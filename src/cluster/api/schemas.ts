@@ -1,58 +1,52 @@
 import * as z from "zod";
-import { FINDING_KINDS } from "../../audit/api/types.ts";
 import { parse } from "../../client/validate.ts";
 import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
 import { APIS } from "../../protocol/apis.ts";
-import { SCENARIO_NAMES } from "../../scenarios/built-in.ts";
-import { diskRule, requestActionWith, selector, skewMs } from "../../scenarios/fault-schemas.ts";
+import { diskRule, requestActionWith } from "../../scenarios/fault-schemas.ts";
 import { PROFILES } from "../../server/config/profiles.ts";
-import { auditReport } from "./audit-schemas.ts";
-import type { InputOf, OperationName, Operations, OutputOf } from "./operations.ts";
 import { input, oneOf } from "../../base/schema-builders.ts";
-import { CERTIFICATE_KINDS } from "./security-names.ts";
-import { acl, securityInfo, securityOptions, userCredentials } from "./security-schemas.ts";
-import type { ClusterSpec } from "./types.ts";
+import { securityInfo, securityOptions } from "./security-schemas.ts";
+import type {
+  ClusterInfo,
+  ClusterSpec,
+  ClusterStatus,
+  FaultInfo,
+  LoggedRequest,
+  NodeInfo,
+  RequestFaultRule,
+} from "./types.ts";
 
-// The runtime form of types.ts. It validates every input, and produces the OpenAPI document.
+// The runtime form of types.ts. Those types are written by hand, because the package's declarations must not
+// refer to zod. The annotations here keep the two in agreement.
 
-const count = z.int32().min(0);
-const positive = z.int32().min(1);
+export const count = z.int32().min(0);
+export const positive = z.int32().min(1);
 const bytes = z.int().min(0);
 const nodeId = count.describe("A node id");
-const name = z.string().min(1);
+export const name = z.string().min(1);
 const port = z.int().min(1).max(65_535);
-const nothing = input({});
 const role = oneOf("role", ["broker", "controller"]);
 
-const config = z
+export const config = z
   .record(
     z.string(),
     z.union([z.string(), z.number(), z.boolean()], "must be a string, a number or a boolean"),
   )
   .describe("Configs by their Kafka names");
 
-const addresses = z
+export const addresses = z
   .record(
     z.string().regex(/^\d+$/),
     z.string().regex(/^(\[[\da-fA-F:.]+\]|[\w.-]+):\d{1,5}$/, "must be host:port"),
   )
   .describe("The host:port to advertise to clients, by node id");
 
-const nodes = { nodes: z.array(selector).min(1) };
-const brokers = { nodes: nodes.nodes.optional().describe("Default: all brokers") };
-const node = { node: selector };
-const wait = { timeoutMs: count.optional().describe("Time limit in milliseconds; default 30000") };
-const start = {
-  config: config.optional(),
-  wait: z
-    .boolean()
-    .optional()
-    .describe("Whether to wait until the nodes serve clients; default true"),
-  ...wait,
+export const wait = {
+  timeoutMs: count.optional().describe("Time limit in milliseconds; default 30000"),
 };
-const topicOptions = {
-  partitions: positive.optional(),
-  replicationFactor: positive.max(32_767).optional(),
+export const topicOptions = {
+  partitions: positive.optional().describe("Number of partitions"),
+  replicationFactor: positive.max(32_767).optional().describe("Number of replicas"),
   config: config.optional(),
 };
 
@@ -96,39 +90,46 @@ export const clusterSpec = input({
 });
 
 /** Other properties are ignored, so that a test can pass the messages that it has consumed. */
-const processedOffset = z.object({
+export const processedOffset = z.object({
   topic: name,
   partition: count,
   offset: z.union([z.int().min(0), z.string().regex(/^\d{1,15}$/)], "must be an offset"),
   group: z.string().optional(),
 });
 
-const requestMatch = {
-  api: oneOf(
+export const requestMatch = {
+  api: oneOf<string>(
     "API",
     Object.values(APIS).map((api) => api.name),
-  ).optional(),
-  topic: name.optional(),
-  partition: count.optional(),
-  group: z.string().optional(),
-  transactionalId: z.string().optional(),
-  clientId: z.string().optional(),
-  node: nodeId.optional(),
+  )
+    .optional()
+    .describe("Only requests of this API, such as Produce"),
+  topic: name.optional().describe("Only requests for this topic"),
+  partition: count.optional().describe("Only requests for this partition"),
+  group: z.string().optional().describe("Only requests for this consumer group"),
+  transactionalId: z.string().optional().describe("Only requests for this transactional id"),
+  clientId: z.string().optional().describe("Only requests from this client"),
+  node: nodeId.optional().describe("Only requests to the node with this id"),
 };
 
 const requestRule = {
   ...requestMatch,
   skip: count.optional().describe("Matching requests to let through first; default 0"),
   times: positive.optional().describe("Max requests that get the fault; default all"),
-  probability: z.number().min(0).max(1).optional(),
-  seed: z.int().optional(),
+  probability: z
+    .number()
+    .min(0)
+    .max(1)
+    .optional()
+    .describe("The chance that a request gets the fault, 0 to 1"),
+  seed: z.int().optional().describe("The seed for the probability; default 1"),
 };
 
-const requestFaultRule = requestActionWith(requestRule);
+export const requestFaultRule: z.ZodType<RequestFaultRule> = requestActionWith(requestRule);
 
 const nodeIds = z.array(nodeId);
 
-const nodeInfo = z.object({
+export const nodeInfo: z.ZodType<NodeInfo> = z.object({
   id: nodeId,
   roles: z.array(role),
   state: z.enum(["starting", "running", "paused", "stopped", "killed", "powered-off", "crashed"]),
@@ -140,13 +141,13 @@ const nodeInfo = z.object({
   dataDir: z.string(),
 });
 
-const affectedNodes = z.object({ nodes: z.array(nodeInfo) });
+export const affectedNodes = z.object({ nodes: z.array(nodeInfo) });
 
-const links = z.object({
+export const links = z.object({
   links: z.array(z.object({ from: nodeId, to: nodeId, isBlocked: z.boolean(), latencyMs: count })),
 });
 
-const faultInfo = z.discriminatedUnion("kind", [
+export const faultInfo: z.ZodType<FaultInfo> = z.discriminatedUnion("kind", [
   z.object({ id: count, hits: bytes, kind: z.literal("request"), rule: requestFaultRule }),
   z.object({
     id: count,
@@ -157,7 +158,15 @@ const faultInfo = z.discriminatedUnion("kind", [
   }),
 ]);
 
-const status = z.object({
+export const clusterInfo: z.ZodType<ClusterInfo> = z.object({
+  controlUrl: z.string(),
+  dataDir: z.string(),
+  profile,
+  security: securityInfo,
+  ...affectedNodes.shape,
+});
+
+export const status: z.ZodType<ClusterStatus> = z.object({
   profile,
   ...affectedNodes.shape,
   controller: nodeId.nullable(),
@@ -178,7 +187,7 @@ const status = z.object({
   problems: z.array(z.string()).describe("Why the cluster is not healthy; empty if it is"),
 });
 
-const loggedRequest = z.object({
+export const loggedRequest: z.ZodType<LoggedRequest> = z.object({
   timestampMs: z.number(),
   node: nodeId,
   api: z.string(),
@@ -192,264 +201,7 @@ const loggedRequest = z.object({
   fault: z.object({ id: count, action: z.enum(ACTION_NAMES) }).nullable(),
 });
 
-/** The description of one operation. */
-export interface OperationSchema<Name extends OperationName = OperationName> {
-  readonly summary: string;
-  readonly input: z.ZodType<InputOf<Name>>;
-  readonly output: z.ZodType<OutputOf<Name>>;
-}
-
-/** The summary and the schemas of each operation. */
-export const OPERATIONS: { readonly [Name in OperationName]: OperationSchema<Name> } = {
-  info: {
-    summary: "List the nodes with their addresses and process states",
-    input: nothing,
-    output: z.object({
-      controlUrl: z.string(),
-      dataDir: z.string(),
-      profile,
-      security: securityInfo,
-      ...affectedNodes.shape,
-    }),
-  },
-  credentials: {
-    summary: "Read the certificate authority, and each user's password and client certificate",
-    input: nothing,
-    output: z.object({ ca: z.string().nullable(), users: z.array(userCredentials) }),
-  },
-  clientConfig: {
-    summary: "Read the properties with which a client connects, including its secrets",
-    input: input({
-      client: oneOf("client", ["librdkafka", "java"]),
-      user: name.optional().describe("Default: the first user"),
-    }),
-    output: z.record(z.string(), z.string()),
-  },
-  status: {
-    summary: "Show the nodes, leaders, in-sync replicas and active faults",
-    input: nothing,
-    output: status,
-  },
-  waitUntilHealthy: {
-    summary: "Wait until all nodes run and every partition has a leader and a full ISR",
-    input: input(wait),
-    output: status,
-  },
-  findNode: {
-    summary: "Find the node that a selector names, waiting for an election if necessary",
-    input: input({ ...node, ...wait }),
-    output: nodeInfo,
-  },
-  logs: {
-    summary: "Read a node's log output",
-    input: input(node),
-    output: z.object({ text: z.string() }),
-  },
-  requests: {
-    summary: "List the client requests that the nodes have received",
-    input: input({ ...requestMatch, fault: count.optional(), limit: positive.optional() }),
-    output: z.object({ requests: z.array(loggedRequest) }),
-  },
-  audit: {
-    summary: "Report which records of the application were lost, duplicated, abandoned or skipped",
-    input: input({
-      failOn: z
-        .array(oneOf("kind of finding", FINDING_KINDS))
-        .optional()
-        .describe("The kinds of finding that are errors although they are warnings by default"),
-      processed: z
-        .array(processedOffset)
-        .optional()
-        .describe("The records that the application has processed"),
-      ...wait,
-    }),
-    output: auditReport,
-  },
-  fault: {
-    summary: "Show a fault and how often it has struck",
-    input: input({ id: count }),
-    output: faultInfo,
-  },
-  waitForHit: {
-    summary: "Wait until a fault has struck",
-    input: input({ id: count, count: positive.optional(), ...wait }),
-    output: faultInfo,
-  },
-  kill: {
-    summary: "Crash nodes with SIGKILL; written data survives, fsynced or not",
-    input: input(nodes),
-    output: affectedNodes,
-  },
-  powerOff: {
-    summary: "Simulate a power loss; data that was not fsynced is lost",
-    input: input(nodes),
-    output: affectedNodes,
-  },
-  pause: {
-    summary: "Freeze nodes with SIGSTOP, like a long GC pause",
-    input: input(nodes),
-    output: affectedNodes,
-  },
-  resume: { summary: "Resume paused nodes", input: input(nodes), output: affectedNodes },
-  stop: { summary: "Shut nodes down cleanly", input: input(nodes), output: affectedNodes },
-  start: {
-    summary: "Start nodes and wait until they serve clients",
-    input: input({ ...nodes, ...start }),
-    output: affectedNodes,
-  },
-  restart: {
-    summary: "Shut nodes down cleanly, then start them",
-    input: input({ ...nodes, ...start }),
-    output: affectedNodes,
-  },
-  wipeDisk: {
-    summary: "Delete all data of nodes, as if their disks were replaced",
-    input: input(nodes),
-    output: affectedNodes,
-  },
-  skewClock: {
-    summary: "Set the offset of the nodes' wall clocks from the real time",
-    input: input({ ...nodes, ms: skewMs }),
-    output: affectedNodes,
-  },
-  advertise: {
-    summary: "Change the addresses that brokers advertise to clients",
-    input: input({ addresses }),
-    output: affectedNodes,
-  },
-  createTopic: {
-    summary: "Create a topic and wait until its partitions have leaders",
-    input: input({ topic: name, ...topicOptions, ...wait }),
-    output: nothing,
-  },
-  moveLeader: {
-    summary: "Move a partition's leadership to another in-sync replica",
-    input: input({ topic: name, partition: count, to: selector.optional(), ...wait }),
-    output: nodeInfo,
-  },
-  moveCoordinator: {
-    summary: "Move the coordinator of either a group or a transactional id to another broker",
-    input: input({
-      group: name.optional(),
-      transactionalId: name.optional(),
-      to: selector.optional(),
-      ...wait,
-    }),
-    output: nodeInfo,
-  },
-  rebalance: {
-    summary: "Make a consumer group rebalance",
-    input: input({ group: name, ...wait }),
-    output: nothing,
-  },
-  expireSessions: {
-    summary: "Expire SASL sessions, so that their clients must reconnect and authenticate",
-    input: input({ user: name.optional().describe("Default: all users"), ...brokers }),
-    output: z.object({ count }),
-  },
-  rotateCertificate: {
-    summary: "Give brokers a new TLS certificate; open connections are kept",
-    input: input({ to: oneOf("kind of certificate", CERTIFICATE_KINDS).optional(), ...brokers }),
-    output: affectedNodes,
-  },
-  grantAcl: {
-    summary: "Add an ACL and wait until the brokers enforce it",
-    input: acl.safeExtend(wait),
-    output: nothing,
-  },
-  revokeAcl: {
-    summary: "Remove an ACL and wait until the brokers no longer apply it",
-    input: acl.safeExtend(wait),
-    output: nothing,
-  },
-  partitionNetwork: {
-    summary: "Block traffic between groups of nodes; clients still reach every node",
-    input: input({
-      groups: z.array(z.array(selector).min(1)).min(2),
-      oneWay: z
-        .boolean()
-        .optional()
-        .describe("Block only the traffic from each group to later groups"),
-    }),
-    output: links,
-  },
-  isolate: {
-    summary: "Block traffic between one node and all others; clients still reach it",
-    input: input(node),
-    output: links,
-  },
-  degrade: {
-    summary: "Delay the traffic from one node to another",
-    input: input({ from: selector, to: selector, latencyMs: count }),
-    output: links,
-  },
-  heal: {
-    summary: "Remove all network partitions and delays between nodes",
-    input: nothing,
-    output: links,
-  },
-  injectRequestFault: {
-    summary: "Fail, drop or delay client requests that match a rule",
-    input: requestFaultRule,
-    output: faultInfo,
-  },
-  injectDiskFault: {
-    summary: "Fail, delay or corrupt a node's file system calls that match a rule",
-    input: input({ ...node, ...diskRule }),
-    output: faultInfo,
-  },
-  removeFault: {
-    summary: "Remove a request fault or a disk fault",
-    input: input({ id: count }),
-    output: faultInfo,
-  },
-  scenario: {
-    summary: "Aim a named sequence of faults at the clients' traffic, then restore the cluster",
-    input: input({
-      name: oneOf("scenario", SCENARIO_NAMES),
-      topic: name.optional(),
-      group: name.optional(),
-      seed: z.int().optional(),
-      timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
-    }),
-    output: z.object({
-      name: z.string(),
-      metTraffic: z.boolean(),
-      steps: z.array(z.string()),
-    }),
-  },
-  cancelScenarios: {
-    summary: "Stop the scenarios that wait for traffic, and wait for the one in progress",
-    input: nothing,
-    output: nothing,
-  },
-  close: { summary: "End all nodes and the control API", input: nothing, output: nothing },
-};
-
 /** Validates the options of a new cluster. Throws ClusterError with the code INVALID_ARGUMENT. */
 export function parseSpec(value: unknown): ClusterSpec {
   return parse("startCluster", clusterSpec, value);
-}
-
-/** Validates an operation's input. Throws ClusterError with the code INVALID_ARGUMENT. */
-export function parseInput<Name extends OperationName>(
-  operation: Name,
-  value: unknown,
-): InputOf<Name> {
-  return parse(operation, OPERATIONS[operation].input, value);
-}
-
-/** `Operations` in the mapped form that lets TypeScript relate a name to its input and output. */
-type OperationTable = {
-  readonly [Name in OperationName]: (input: InputOf<Name>) => Promise<OutputOf<Name>>;
-};
-
-/** Validates the input and calls the operation, synchronously so that calls keep their order. */
-export async function invoke<Name extends OperationName>(
-  operations: Operations,
-  operation: Name,
-  value: unknown,
-): Promise<OutputOf<Name>> {
-  const table: OperationTable = operations;
-  return table[operation](parseInput(operation, value));
 }

@@ -17,12 +17,14 @@ const password = z
   .regex(/^\P{Cc}{1,1000}$/u, "a password must have 1 to 1000 printable characters");
 
 export const acl = input({
-  user: name.refine((text) => !text.startsWith("User:"), 'omit the prefix "User:"'),
-  operations: z.array(oneOf("operation", ACL_OPERATIONS)).min(1),
-  topic: name.optional(),
-  group: name.optional(),
-  transactionalId: name.optional(),
-  cluster: z.boolean().optional(),
+  user: name
+    .refine((text) => !text.startsWith("User:"), 'omit the prefix "User:"')
+    .describe("The user, or * for all"),
+  operations: z.array(oneOf("operation", ACL_OPERATIONS)).min(1).describe("The ACL's operations"),
+  topic: name.optional().describe("On this topic, or * for all"),
+  group: name.optional().describe("On this consumer group, or * for all"),
+  transactionalId: name.optional().describe("On this transactional id, or * for all"),
+  cluster: z.boolean().optional().describe("On the cluster"),
   prefixed: z.boolean().optional().describe("Whether the resource names are prefixes"),
   deny: z.boolean().optional().describe("Whether the ACL denies the operations"),
 }).refine(

@@ -1,37 +1,11 @@
 import { request } from "node:http";
 import { must } from "../../base/assert.ts";
 import { ClusterError, type ClusterErrorBody } from "../../client/errors.ts";
-import { type InputOf, type OperationName, type OutputOf, pathOf } from "../api/operations.ts";
+import { QUERIES, WAITING_MUTATIONS } from "../api/catalog.ts";
+import { pathOf } from "../api/names.ts";
+import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo } from "../api/types.ts";
 import { type Connection, toJson } from "./connection.ts";
-
-/** The operations that change nothing, and therefore never wait for another call. */
-const QUERIES: readonly OperationName[] = [
-  "info",
-  "credentials",
-  "clientConfig",
-  "status",
-  "waitUntilHealthy",
-  "findNode",
-  "logs",
-  "requests",
-  "audit",
-  "fault",
-  "waitForHit",
-];
-
-/** The mutations that may wait for a later one, as a node that is starting waits for a quorum. */
-const WAITING_MUTATIONS: readonly OperationName[] = [
-  "start",
-  "restart",
-  "advertise",
-  "createTopic",
-  "moveLeader",
-  "moveCoordinator",
-  "rebalance",
-  "grantAcl",
-  "revokeAcl",
-];
 
 /** A connection to a cluster through its HTTP control API. */
 export class HttpConnection implements Connection {

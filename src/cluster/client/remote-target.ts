@@ -1,6 +1,6 @@
 import type { Capability } from "../../scenarios/faults.ts";
 import type { Target, TargetSession } from "../../scenarios/target.ts";
-import type { TargetCall } from "../api/operations.ts";
+import type { TargetCall } from "../api/messages.ts";
 
 /** Sends a call to the supervisor, which responds with the result of the method that was named. */
 type Send = (call: TargetCall) => Promise<unknown>;

@@ -1,6 +1,6 @@
 import { ClusterError } from "../../client/errors.ts";
 import type { Target } from "../../scenarios/target.ts";
-import type { NodeLogEntry } from "../api/operations.ts";
+import type { NodeLogEntry } from "../api/messages.ts";
 import type { ClusterSpec } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import { Cluster } from "./cluster.ts";

@@ -7,14 +7,8 @@ import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { Target } from "../../scenarios/target.ts";
-import type {
-  InputOf,
-  NodeLogEntry,
-  OperationName,
-  OutputOf,
-  OwnerMessage,
-  SupervisorMessage,
-} from "../api/operations.ts";
+import type { NodeLogEntry, OwnerMessage, SupervisorMessage } from "../api/messages.ts";
+import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo, ClusterSpec } from "../api/types.ts";
 import { type Connection, toJson } from "./connection.ts";
 import { remoteTarget } from "./remote-target.ts";

@@ -1,7 +1,7 @@
 import * as z from "zod";
-import { type OperationName, pathOf } from "../api/operations.ts";
-import { OPERATIONS } from "../api/schemas.ts";
-import { ERROR_STATUSES, GET_OPERATIONS, OPERATION_NAMES, READY_PATH } from "./routes.ts";
+import { pathOf } from "../api/names.ts";
+import { OPERATION_NAMES, type OperationName, OPERATIONS } from "../api/operations.ts";
+import { ERROR_STATUSES, READY_PATH } from "./routes.ts";
 
 /** The version of the API, as in the `/v1` of its paths. */
 const API_VERSION = "1";
@@ -38,7 +38,7 @@ export function openApiDocument(needsToken: boolean): object {
 }
 
 function pathItemOf(name: OperationName): object {
-  const { summary, input, output } = OPERATIONS[name];
+  const { summary, input, output, allowsGet = false } = OPERATIONS[name];
   const responses = {
     200: { description: "The operation's result", content: jsonContentOf(output) },
     "4XX": ERROR_RESPONSE,
@@ -46,7 +46,7 @@ function pathItemOf(name: OperationName): object {
   };
   const requestBody = { required: !input.safeParse({}).success, content: jsonContentOf(input) };
   const post = { operationId: name, summary, requestBody, responses };
-  if (!GET_OPERATIONS.includes(name)) return { post };
+  if (!allowsGet) return { post };
   return { get: { operationId: `${name}ByGet`, summary, responses }, post };
 }
 

@@ -1,13 +1,4 @@
 import type { ClusterErrorCode } from "../../client/errors.ts";
-import type { OperationName } from "../api/operations.ts";
-import { OPERATIONS } from "../api/schemas.ts";
-
-export const OPERATION_NAMES = Object.keys(OPERATIONS).filter(
-  (name): name is OperationName => name in OPERATIONS,
-);
-
-/** The queries that take no input. They also respond to GET, for curl and browsers. */
-export const GET_OPERATIONS: readonly OperationName[] = ["info", "status"];
 
 export const READY_PATH = "/readyz";
 export const OPENAPI_PATH = "/openapi.json";

@@ -1,15 +1,12 @@
 import type { FastifyInstance } from "fastify";
 import { ClusterError } from "../../client/errors.ts";
-import { type Operations, pathOf } from "../api/operations.ts";
-import { invoke } from "../api/schemas.ts";
+import { pathOf } from "../api/names.ts";
+import { invoke, OPERATION_NAMES, OPERATIONS, type Operations } from "../api/operations.ts";
+import { OPENAPI_PATH, READY_PATH } from "./routes.ts";
 import type { ControlOptions } from "../api/types.ts";
 import { checkControlOptions } from "./access.ts";
 import { type HttpServer, inputOf, MAX_BODY_BYTES, PUBLIC_ROUTE, startHttpServer } from "./http.ts";
 import { openApiDocument } from "./openapi.ts";
-import { GET_OPERATIONS, OPENAPI_PATH, OPERATION_NAMES, READY_PATH } from "./routes.ts";
-
-/** The input of an audit may list the offsets of about a million processed records. */
-const MAX_AUDIT_BODY_BYTES = 128 * 1024 * 1024;
 
 /**
  * Serves `operations` over HTTP (docs/guide/control-api.md). Rejects with INVALID_ARGUMENT if the
@@ -29,10 +26,11 @@ export async function startControlServer(
 
 function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boolean): void {
   for (const name of OPERATION_NAMES) {
+    const { allowsGet = false, maxBodyBytes = MAX_BODY_BYTES } = OPERATIONS[name];
     app.route({
-      method: GET_OPERATIONS.includes(name) ? ["GET", "POST"] : "POST",
+      method: allowsGet ? ["GET", "POST"] : "POST",
       url: pathOf(name),
-      bodyLimit: name === "audit" ? MAX_AUDIT_BODY_BYTES : MAX_BODY_BYTES,
+      bodyLimit: maxBodyBytes,
       handler: (request) => invoke(operations, name, inputOf(request)),
     });
   }

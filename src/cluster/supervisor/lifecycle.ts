@@ -1,6 +1,6 @@
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { NodeLogEntry } from "../api/operations.ts";
+import type { NodeLogEntry } from "../api/messages.ts";
 import type { ClusterInfo, ClusterSpec, ControlOptions } from "../api/types.ts";
 import { checkControlOptions } from "../control/access.ts";
 import type { HttpServer } from "../control/http.ts";

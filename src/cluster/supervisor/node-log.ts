@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { open } from "node:fs/promises";
-import type { NodeLogEntry } from "../api/operations.ts";
+import type { NodeLogEntry } from "../api/messages.ts";
 
 /** Max bytes that `read` returns. */
 const MAX_READ_BYTES = 16 * 1024 * 1024;

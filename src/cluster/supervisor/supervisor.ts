@@ -238,6 +238,10 @@ export class Supervisor implements Operations {
     return runAudit(job, { dataDir: this.#dataDir, signal: this.#host.signal });
   }
 
+  faults(): Promise<OutputOf<"faults">> {
+    return Promise.resolve({ faults: this.#faults.active });
+  }
+
   fault({ id }: InputOf<"fault">): Promise<FaultInfo> {
     return this.#faults.get(id);
   }
@@ -281,7 +285,7 @@ export class Supervisor implements Operations {
     return this.#forEach(nodes, (node) => node.stop());
   }
 
-  start({ nodes: selectors, ...options }: InputOf<"start">): Promise<AffectedNodes> {
+  start({ nodes: selectors, ...options }: InputOf<"start"> & StartOptions): Promise<AffectedNodes> {
     return this.#launch(selectors, options, async (selection) => {
       // A node that was just killed from outside still looks as if it were running. A call finds out.
       await Promise.all(selection.many(selectors).map((node) => node.view()));
@@ -297,7 +301,10 @@ export class Supervisor implements Operations {
     });
   }
 
-  restart({ nodes: selectors, ...options }: InputOf<"restart">): Promise<AffectedNodes> {
+  restart({
+    nodes: selectors,
+    ...options
+  }: InputOf<"restart"> & StartOptions): Promise<AffectedNodes> {
     return this.#launch(selectors, options, (selection) => {
       const nodes = selection.many(selectors);
       return { nodes, toSpawn: nodes };

@@ -12,8 +12,8 @@ import {
   TRIGGER_APIS,
   type TriggerApi,
 } from "../../scenarios/target.ts";
-import type { OperationName, Operations } from "../api/operations.ts";
-import { invoke } from "../api/schemas.ts";
+import { operationOf } from "../api/names.ts";
+import { invoke, type Operations } from "../api/operations.ts";
 import type { FaultHistory } from "./fault-history.ts";
 import type { GatedRequest, RequestGate } from "./request-gate.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";
@@ -223,12 +223,6 @@ export class ClusterSession implements TargetSession {
       "Expected a request that this run of the scenario has received",
     );
   }
-}
-
-/** Returns the control operation that injects a fault, such as `powerOff` for `power-off`. */
-function operationOf(kind: Exclude<ClusterFault["kind"], "disk-fault">): OperationName {
-  // A unit test checks that each of these operations exists.
-  return kind.replace(/-(.)/g, (_match, letter: string) => letter.toUpperCase()) as OperationName;
 }
 
 /** Finds a request's partition. Returns null if the query excludes the request, or if the node is going to reject it anyway. */

@@ -25,7 +25,7 @@ export type ParameterDefinition = {
 } & (
   | { readonly type: "error-name" }
   /** An int32 that is not negative. The console's field starts with `initial`. */
-  | { readonly type: "count"; readonly unit: string; readonly initial: number }
+  | { readonly type: "count"; readonly initial: number }
 );
 
 /** A request action that takes the parameters `Name`. */

@@ -142,7 +142,6 @@ export const PARAMETERS: Readonly<Record<ParameterName, ParameterDefinition>> = 
   },
   delayMs: {
     type: "count",
-    unit: "ms",
     initial: 1000,
     label: "Delay (ms)",
     help: "The delay or throttle time",

@@ -78,7 +78,7 @@ describe.skipIf(!hasBrowser)("the Faults page", () => {
     await user.submit("Partition the network", { Groups: "1 | 2", Direction: "left to right" });
     await user.sees(active, /Network: 1 → 2 blocked$/);
     await heal();
-    await user.submit("Add latency", { From: "2", "Latency (ms)": "5" });
+    await user.submit("Degrade a link", { From: "2", "Latency (ms)": "5" });
     await user.sees(active, "2 → 1 delayed by 5 ms, 2 → 3 delayed by 5 ms");
     await heal();
     await user.press("Isolate node 3");

@@ -40,8 +40,8 @@ describe("holdfast cluster", () => {
     expect(JSON.parse(await run("status --json"))).toMatchObject({ controller: id, problems: [] });
   });
 
-  test("partition, isolate, degrade and heal", async () => {
-    expect(await run("partition 1 2,3 --one-way")).toBe(
+  test("partition-network, isolate, degrade and heal", async () => {
+    expect(await run("partition-network 1 2,3 --one-way")).toBe(
       "LINK TRAFFIC\n1 -> 2 blocked\n1 -> 3 blocked",
     );
     expect(await run("degrade 2 3 --latency-ms 5")).toContain("2 -> 3 delayed by 5 ms");
@@ -51,16 +51,18 @@ describe("holdfast cluster", () => {
     await cluster.waitUntilHealthy();
   });
 
-  test("inject, wait-for-hit, requests, faults and remove-fault", async () => {
+  test("inject-request-fault, wait-for-hit, requests, faults and remove-fault", async () => {
     const rule = "--error NOT_ENOUGH_REPLICAS --api Produce --topic orders --partition 0 --times 1";
-    const { id } = JSON.parse(await run(`inject error ${rule} --json`)) as { id: number };
+    const { id } = JSON.parse(await run(`inject-request-fault error ${rule} --json`)) as {
+      id: number;
+    };
     await write(kafkaClient(...cluster.brokers), "orders", ["retried"]);
     expect(await run(`wait-for-hit ${id}`)).toContain(`${id} request 1 action=error`);
     expect(await run(`requests --fault ${id}`)).toMatch(
       /FAULT\n\S+ \d \S+ Produce v\d+ orders\/0 NOT_ENOUGH_REPLICAS \d+ \(error\)$/,
     );
     await run(`remove-fault ${id}`);
-    await run("inject-disk 2 delay --ms 1 --operation read,writev --path none/*.log");
+    await run("inject-disk-fault 2 delay --ms 1 --operation read,writev --path none/*.log");
     expect(await run("faults")).toMatch(
       /RULE\n\d+ disk 0 node=2 kind=delay ms=1 operation=read,writev path=none\/\*\.log$/,
     );
@@ -98,23 +100,23 @@ describe("holdfast cluster", () => {
     expect(await run(`resume ${id}`)).toBe(`node ${id}: running`);
     expect(await run("skew-clock 1 --ms -500")).toBe("node 1: running, clock 500 ms behind");
     expect(await run("stop 2")).toBe("node 2: stopped");
-    expect(await attempt("wait --timeout-ms 1")).toMatchObject({
+    expect(await attempt("wait-until-healthy --timeout-ms 1")).toMatchObject({
       code: 1,
       stderr: textWith(/node 2/i),
     });
     expect(await run("wipe-disk 2")).toMatch(/^node 2: \S+, disk wiped$/);
     expect(await run("start 2 --no-wait --config ssl.keystore.type=PEM")).toBe("node 2: starting");
-    await run("wait");
+    await run("wait-until-healthy");
     expect(await run("logs 2")).toContain("ssl.keystore.type");
     const address = cluster.node(3).address.replace("127.0.0.1", "localhost");
     expect(await run(`advertise 3=${address}`)).toBe(`node 3: ${address}`);
-    await run("wait");
+    await run("wait-until-healthy");
   });
 
   test.each([
     ["kill 7", 1, "NOT_FOUND", "1, 2, 3"],
     ["kill leader", 2, "INVALID_ARGUMENT", "leader:TOPIC/PARTITION"],
-    ["inject explode", 2, "INVALID_ARGUMENT", "drop-response"],
+    ["inject-request-fault explode", 2, "INVALID_ARGUMENT", "drop-response"],
     ["kill", 2, "INVALID_ARGUMENT", "missing required argument"],
   ])("%s is an error, also with --json", async (line, exitCode, code, cause) => {
     const message = textWith(cause);

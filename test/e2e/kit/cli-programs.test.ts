@@ -34,3 +34,14 @@ test("holdfast sim rejects an unknown workload", async () => {
       'error: Unknown workload "x". Valid workloads: data, groups, load, node, quorum, transactions',
   });
 });
+
+test("neither the CLI nor the library loads zod when it starts", () => {
+  const files = new Set(["dist/bin/holdfast.js", "dist/lib/index.cjs"]);
+  for (const file of files) {
+    const text = readFileSync(file, "utf8");
+    expect(text.includes("node_modules/zod/"), file).toBe(false);
+    for (const [, chunk] of text.matchAll(/(?:from|^import) "\.\/(chunk-\w+\.js)"/gm))
+      files.add(`dist/bin/${chunk}`);
+  }
+  expect(files.size).toBeGreaterThan(2);
+});

@@ -95,7 +95,7 @@ describe("holdfast cluster up", () => {
       const statuses = urls.map(async (url) => (await fetch(url)).status);
       expect(await Promise.all(statuses)).toEqual(Array(6).fill(200));
 
-      cli.child.stdin.write("inject-disk 1 error --operation datasync --sticky\n");
+      cli.child.stdin.write("inject-disk-fault 1 error --operation datasync --sticky\n");
       cli.child.stdin.write("create-topic t\n");
       await cli.waitFor(/^node 1: crashed: .*metadata log/m);
       cli.child.stdin.write("kil 1\ndown\n");
@@ -139,10 +139,10 @@ describe("holdfast cluster up", () => {
         await mkdir(join(folder, "b"));
         await writeFile(join(folder, "b", "control-url"), controlUrl);
         const results = await Promise.all([
-          run("cluster wait --data-dir a"),
-          run(`cluster wait --url ${controlUrl}`),
-          run("cluster wait", { HOLDFAST_CONTROL_URL: controlUrl }),
-          run("cluster wait --data-dir a", { HOLDFAST_CONTROL_TOKEN: "wrong" }),
+          run("cluster wait-until-healthy --data-dir a"),
+          run(`cluster wait-until-healthy --url ${controlUrl}`),
+          run("cluster wait-until-healthy", { HOLDFAST_CONTROL_URL: controlUrl }),
+          run("cluster wait-until-healthy --data-dir a", { HOLDFAST_CONTROL_TOKEN: "wrong" }),
           run("cluster kill 1 --data-dir b", { HOLDFAST_CONTROL_URL: controlUrl }),
         ]);
         expect(results).toMatchObject([

@@ -1,10 +1,8 @@
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { type OperationName, pathOf } from "../../../src/cluster/api/operations.ts";
-import { OPERATIONS, parseInput } from "../../../src/cluster/api/schemas.ts";
-import { OPERATION_NAMES } from "../../../src/cluster/control/routes.ts";
+import { pathOf } from "../../../src/cluster/api/names.ts";
+import { type OperationName, OPERATIONS } from "../../../src/cluster/api/operations.ts";
 import { type Cluster, connectCluster, startCluster } from "../../../src/index.ts";
 import { closeSharedCluster, startSharedCluster } from "../../../src/runners/shared-cluster.ts";
 
@@ -40,6 +38,7 @@ test.each([{ host: "evil.example" }, { origin: "https://evil.example" }])(
 test.each<[OperationName, object]>([
   ["injectRequestFault", { api: "Produce", topic: "orders", action: "throttle", delayMs: 1 }],
   ["injectDiskFault", { node: 1, path: "none", fault: { kind: "error" } }],
+  ["faults", {}],
   ["info", {}],
   ["status", {}],
   ["findNode", { node: "leader:orders/0" }],
@@ -48,16 +47,6 @@ test.each<[OperationName, object]>([
 ])("the response to %s has exactly the documented properties", async (name, input) => {
   const output: unknown = await (await post(name, input)).json();
   expect(OPERATIONS[name].output.parse(output), JSON.stringify(output)).toEqual(output);
-});
-
-test("the guide has a valid example for each operation", () => {
-  const rows = readFileSync("docs/guide/control-api.md", "utf8").split("\n");
-  for (const name of OPERATION_NAMES) {
-    const label = `\`${pathOf(name).replace("/v1/", "")}\``;
-    const row = rows.find((each) => each.split("|")[1]?.includes(label));
-    expect(row, label).toBeDefined();
-    parseInput(name, JSON.parse(/`(\{.*\})`/.exec(row!)?.[1] ?? "{}"));
-  }
 });
 
 test("off loopback, it does not start without a token", async () => {

@@ -1,11 +1,7 @@
 // Calls to the server: the console's operations, and those of the control API.
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
-import {
-  type InputOf,
-  type OperationName,
-  type OutputOf,
-  pathOf,
-} from "../../../cluster/api/operations.ts";
+import { pathOf } from "../../../cluster/api/names.ts";
+import type { InputOf, OperationName, OutputOf } from "../../../cluster/api/operations.ts";
 import {
   type ConsoleInput,
   type ConsoleOperationName,

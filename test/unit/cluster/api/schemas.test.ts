@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { OperationName } from "../../../../src/cluster/api/operations.ts";
-import { parseInput, parseSpec } from "../../../../src/cluster/api/schemas.ts";
+import { type OperationName, parseInput } from "../../../../src/cluster/api/operations.ts";
+import { parseSpec } from "../../../../src/cluster/api/schemas.ts";
 
 const invalid = (text: string): unknown =>
   expect.objectContaining({

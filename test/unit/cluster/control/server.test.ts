@@ -5,14 +5,15 @@ import { connect, type Socket } from "node:net";
 import { json } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
+import { pathOf } from "../../../../src/cluster/api/names.ts";
 import {
+  OPERATION_NAMES,
   type OperationName,
   type Operations,
-  pathOf,
+  OPERATIONS,
+  parseInput,
 } from "../../../../src/cluster/api/operations.ts";
-import { OPERATIONS, parseInput } from "../../../../src/cluster/api/schemas.ts";
 import type { ControlOptions } from "../../../../src/cluster/api/types.ts";
-import { OPERATION_NAMES } from "../../../../src/cluster/control/routes.ts";
 import { MAX_BODY_BYTES, MAX_CONNECTIONS } from "../../../../src/cluster/control/http.ts";
 import { startControlServer } from "../../../../src/cluster/control/server.ts";
 import { spinUntil } from "../../../support/until.ts";

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { OPERATION_NAMES } from "../../../../src/cluster/control/routes.ts";
+import { OPERATION_NAMES } from "../../../../src/cluster/api/operations.ts";
 
 const FOLDER = "src/console/web";
 
@@ -14,12 +14,13 @@ test("the pages call every operation of the control API that they have no equiva
   // The pages show partitions, coordinators and hits live, and create topics through the console's own API.
   // They show no secrets.
   expect(unused).toEqual([
-    "credentials",
-    "clientConfig",
     "status",
     "findNode",
+    "faults",
     "fault",
     "waitForHit",
     "createTopic",
+    "credentials",
+    "clientConfig",
   ]);
 });

@@ -40,7 +40,7 @@ export const PARTITION_NETWORK: FaultForm = {
 };
 
 export const DEGRADE: FaultForm = {
-  label: "Add latency",
+  label: "Degrade a link",
   description: "Delays the traffic from one node to others.",
   Fields: () => (
     <>

@@ -1,35 +1,18 @@
-import type { ClusterStatus, PartitionStatus, WaitOptions } from "../../cluster/api/types.ts";
+// The tables that the cluster commands print.
+import { kebabCase } from "../../cluster/api/names.ts";
+import type {
+  ClusterStatus,
+  FaultInfo,
+  LinkFault,
+  LoggedRequest,
+  PartitionStatus,
+} from "../../cluster/api/types.ts";
+import { ACTIONS } from "../../intercept/faults/actions.ts";
 import { sections, table } from "../common/output.ts";
-import { type Define, timeoutOption } from "./define.ts";
-import { faultsTable } from "./faults.ts";
-import { linksTable } from "./network.ts";
-import { selectorOf } from "./selectors.ts";
 
 /** A topic with more partitions than this is shown as one summary line. */
 const MAX_ROWS_PER_TOPIC = 12;
 const MAX_PROBLEMS = 5;
-
-/** Defines the commands that show the cluster's state. */
-export function defineStatusCommands(define: Define): void {
-  define("status", "Show the nodes, leaders, in-sync replicas and faults", async (cluster) => {
-    const json = await cluster.call("status", {});
-    return { json, text: statusText(json) };
-  });
-
-  define(
-    "wait",
-    "Wait until all nodes run, and every partition has a leader and a full ISR",
-    async (cluster, options: WaitOptions) => ({
-      json: await cluster.call("waitUntilHealthy", options),
-      text: healthText([]),
-    }),
-  ).addOption(timeoutOption());
-
-  define("logs <node>", "Print what a node has logged", async (cluster, node: string) => {
-    const json = await cluster.call("logs", { node: selectorOf(node) });
-    return { json, text: json.text.trimEnd() };
-  });
-}
 
 /** Formats the output of `status`. */
 export function statusText(status: ClusterStatus): string {
@@ -45,6 +28,45 @@ export function statusText(status: ClusterStatus): string {
     `Profile: ${status.profile}`,
     healthText(status.problems),
   );
+}
+
+/** Formats the faults on the traffic between nodes. Returns "" if there are none. */
+export function linksTable(links: readonly LinkFault[]): string {
+  const rows = links.map(({ from, to, isBlocked, latencyMs }) => [
+    `${from} -> ${to}`,
+    isBlocked ? "blocked" : `delayed by ${latencyMs} ms`,
+  ]);
+  return table(["LINK", "TRAFFIC"], rows);
+}
+
+/** Formats injected faults. Returns "" if there are none. */
+export function faultsTable(faults: readonly FaultInfo[]): string {
+  const rows = faults.map((fault) => [fault.id, fault.kind, fault.hits, ruleText(fault)]);
+  return table(["FAULT", "KIND", "HITS", "RULE"], rows);
+}
+
+/** Formats the request log. Returns "" if it is empty. */
+export function requestsTable(requests: readonly LoggedRequest[]): string {
+  const rows = requests.map((request) => [
+    new Date(request.timestampMs).toISOString().slice(11),
+    request.node,
+    request.clientId ?? "-",
+    `${request.api} v${request.apiVersion}`,
+    [...request.transactionalIds, ...request.groups, ...request.topics.map(topicText)].join(" ") ||
+      "-",
+    request.errors === null ? "no response" : request.errors.join(",") || "ok",
+    request.fault === null ? "" : `${request.fault.id} (${request.fault.action})`,
+  ]);
+  return table(["TIME", "NODE", "CLIENT", "API", "FOR", "RESULT", "FAULT"], rows);
+}
+
+/** Lists the request actions with their options, for the help. */
+export function actionsTable(): string {
+  const rows = Object.entries(ACTIONS).map(([name, { parameters, summary }]) => [
+    [name, ...parameters.map((each) => `--${kebabCase(each)}`)].join(" "),
+    summary,
+  ]);
+  return table(["ACTION", "WHAT HAPPENS TO THE REQUEST"], rows);
 }
 
 function nodesTable({ nodes, controller }: ClusterStatus): string {
@@ -95,4 +117,19 @@ function byTopic(partitions: readonly PartitionStatus[]): Map<string, PartitionS
     else others.push(partition);
   }
   return topics;
+}
+
+function ruleText(info: FaultInfo): string {
+  if (info.kind === "request") return fieldsText(info.rule);
+  const { fault, ...rule } = info.rule;
+  return fieldsText({ node: info.node, ...fault, ...rule });
+}
+
+function fieldsText(fields: object): string {
+  const pairs = Object.entries(fields).map(([name, value]) => `${name}=${String(value)}`);
+  return pairs.join(" ");
+}
+
+function topicText({ topic, partitions }: LoggedRequest["topics"][number]): string {
+  return partitions.length === 0 ? topic : `${topic}/${partitions.join(",")}`;
 }
