@@ -9,7 +9,7 @@ import { CorruptFileError } from "./checkpoint.ts";
 
 /**
  * One entry of a producer snapshot, which describes one retained batch of a producer (see
- * `ProducerState.snapshot`).
+ * `ProducerState.snapshot`), or a transaction whose marker may be above the high watermark.
  */
 export type ProducerSnapshotEntry = ProducerSnapshot["producerEntries"][number];
 

@@ -24,6 +24,10 @@ import { encodeProducerSnapshot, type ProducerSnapshotEntry } from "./producer-s
 const RETAINED_BATCH_COUNT = 5;
 /** Max number of expired producer ids that a log remembers. */
 export const MAX_EXPIRED_IDS = 1_000;
+/** Max number of entries for unreplicated transactions in a snapshot. */
+export const MAX_UNREPLICATED_ENTRIES = 100;
+/** The producer id of a snapshot entry that describes an unreplicated transaction. */
+const UNREPLICATED_ENTRY_ID = -2;
 const INT32_MAX = 0x7fffffff;
 const NO_SEQUENCE = -1;
 /**
@@ -103,6 +107,8 @@ export interface CompletedTransaction {
   readonly isAborted: boolean;
 }
 
+type TransactionRange = Pick<CompletedTransaction, "firstOffset" | "lastOffset">;
+
 /**
  * The idempotent producers and open transactions of one log, like Kafka's ProducerStateManager. The
  * state is derived from the batches alone, so a snapshot plus a replay of the later batches equals
@@ -119,7 +125,7 @@ export class ProducerState {
    */
   readonly #open = new Map<number, WideInt64>();
   /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
-  #unreplicated: CompletedTransaction[] = [];
+  #unreplicated: TransactionRange[] = [];
 
   get producerCount(): number {
     return this.#producers.size;
@@ -278,12 +284,17 @@ export class ProducerState {
 
   /** Returns the contents of a snapshot file. */
   encode(): Buffer {
-    return encodeProducerSnapshot(this.snapshot());
+    return encodeProducerSnapshot([...this.snapshot(), ...unreplicatedEntries(this.#unreplicated)]);
   }
 
   static restore(entries: readonly ProducerSnapshotEntry[], nowMs: number): ProducerState {
     const state = new ProducerState();
     for (const entry of entries) {
+      if (entry.producerId === UNREPLICATED_ENTRY_ID) {
+        const { lastOffset, offsetDelta } = entry;
+        state.#unreplicated.push({ firstOffset: lastOffset - offsetDelta, lastOffset });
+        continue;
+      }
       // Earlier builds wrote an entry with producer id -1, which describes no producer.
       if (entry.producerId < 0) continue;
       const producer = state.#producerOf(entry.producerId, entry.epoch, nowMs);
@@ -339,6 +350,31 @@ export class ProducerState {
     this.#unreplicated.push(completed);
     return completed;
   }
+}
+
+/**
+ * Returns the snapshot entries for transactions whose markers may be above the high watermark.
+ * Recovery does not replay those markers, so without the entries a restart or truncation would expose
+ * the transactions early (invariant `no-precommitted-reads`). Kafka writes no such entries, and
+ * discards them as expired producers.
+ *
+ * Beyond the limit, the oldest transactions share one entry, which can only hide them for longer.
+ */
+function unreplicatedEntries(transactions: readonly TransactionRange[]): ProducerSnapshotEntry[] {
+  const mergedCount = Math.max(0, transactions.length - MAX_UNREPLICATED_ENTRIES);
+  const mergedOffset = transactions
+    .slice(0, mergedCount + 1)
+    .reduce((min, { firstOffset }) => Math.min(min, firstOffset), Infinity);
+  return transactions.slice(mergedCount).map(({ firstOffset, lastOffset }, index) => ({
+    producerId: UNREPLICATED_ENTRY_ID,
+    epoch: -1,
+    lastSequence: NO_SEQUENCE,
+    lastOffset,
+    offsetDelta: Math.min(lastOffset - (index === 0 ? mergedOffset : firstOffset), INT32_MAX),
+    timestamp: -1n,
+    coordinatorEpoch: -1,
+    currentTxnFirstOffset: -1,
+  }));
 }
 
 /**

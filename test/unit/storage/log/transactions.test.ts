@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { MAX_UNREPLICATED_ENTRIES } from "../../../../src/storage/format/producer-state.ts";
 import { decodeTxnIndex } from "../../../../src/storage/format/txn-index.ts";
 import type { Log } from "../../../../src/storage/log/log.ts";
 import { batchOf, CLIENT, DIRECTORY, logWorld } from "../support/log-world.ts";
@@ -68,6 +69,53 @@ describe("firstUnstableOffset", () => {
     expect(again.firstUnstableOffset(end)).toBe(0);
     writer(again).commit(1);
     expect(again.firstUnstableOffset(end + 1)).toBeNull();
+  });
+
+  describe("waits for a marker that a producer snapshot covers", () => {
+    /** Returns a log with a transaction from offset 1 to its marker at 2, and a later segment. */
+    async function withRolledMarker() {
+      const world = await opened();
+      world.append(1, false);
+      world.append(2);
+      world.commit(2);
+      for (let count = 0; count < 2; count += 1) {
+        world.log.rollSegment();
+        world.append(1, false);
+        world.append(1, false);
+      }
+      await world.log.flush();
+      return world;
+    }
+
+    test.each([true, false])("after a restart (clean shutdown: %s)", async (isClean) => {
+      const { log, disk } = await withRolledMarker();
+      if (isClean) await log.close();
+      const options = { isClean, recoveryPoint: log.logEndOffset };
+      const again = await logWorld(disk.clone()).open({}, options);
+      expect(again.firstUnstableOffset(2)).toBe(1);
+      expect(again.firstUnstableOffset(3)).toBeNull();
+    });
+
+    test("after a truncation", async () => {
+      const { log } = await withRolledMarker();
+      await log.truncateTo(log.logEndOffset - 1);
+      expect(log.firstUnstableOffset(2)).toBe(1);
+      expect(log.firstUnstableOffset(3)).toBeNull();
+    });
+
+    test("with more such markers than a snapshot lists", async () => {
+      const { log, append, commit, disk } = await opened();
+      for (let count = 0; count < MAX_UNREPLICATED_ENTRIES + 2; count += 1) {
+        append(2);
+        commit(2);
+      }
+      await log.close();
+      const options = { isClean: true, recoveryPoint: log.logEndOffset };
+      const again = await logWorld(disk.clone()).open({}, options);
+      // The first three transactions share an entry, which ends with the marker at offset 5.
+      const offsets = [1, 5, 6].map((highWatermark) => again.firstUnstableOffset(highWatermark));
+      expect(offsets).toEqual([0, 0, 6]);
+    });
   });
 
   test("ignores an abort marker for a producer without an open transaction", async () => {
