@@ -105,8 +105,13 @@ export class SeededRandom implements Random {
   }
 }
 
-/** Returns the items in a random order. */
+/** Returns the items in a random order (Fisher-Yates), in linear time. */
 export function shuffled<T>(random: Random, items: readonly T[]): T[] {
-  const remaining = [...items];
-  return items.flatMap(() => remaining.splice(randomBelow(random, remaining.length), 1));
+  const result = [...items];
+  for (let last = result.length - 1; last > 0; last -= 1) {
+    const other = randomBelow(random, last + 1);
+    // Both indexes are in range.
+    [result[last], result[other]] = [result[other] as T, result[last] as T];
+  }
+  return result;
 }

@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
-import { type Random, randomBelow, SeededRandom } from "../../base/random.ts";
+import { type Random, randomBelow, SeededRandom, shuffled } from "../../base/random.ts";
 import { type BrokerImage, type MetadataImage, UNASSIGNED_DIRECTORY } from "../metadata/image.ts";
 
 /** The replica list of each partition, with the preferred leader first. */
@@ -64,7 +64,7 @@ export function placeReplicas(image: MetadataImage, params: PlacementSpec): Plac
  */
 class Stripes {
   readonly #random: Random;
-  readonly #racks: Rack[];
+  #racks: Rack[];
   readonly #activeCount: number;
   #firstRack: number;
   #placedCount = 0;
@@ -117,7 +117,7 @@ class Stripes {
   }
 
   #shuffle(): void {
-    shuffle(this.#racks, this.#random);
+    this.#racks = shuffled(this.#random, this.#racks);
     for (const rack of this.#racks) rack.shuffle(this.#random);
   }
 }
@@ -154,7 +154,7 @@ class Rack {
 
 /** A round-robin list of broker ids that returns each broker at most once per partition. */
 class Ring {
-  readonly #ids: number[];
+  #ids: number[];
   readonly #start: number;
   #first = 0;
   #takenCount = 0;
@@ -178,19 +178,7 @@ class Ring {
   }
 
   shuffle(random: Random): void {
-    shuffle(this.#ids, random);
-  }
-}
-
-function shuffle(items: unknown[], random: Random): void {
-  for (let last = items.length - 1; last > 0; last -= 1) {
-    const other = randomBelow(random, last + 1);
-    const [a, b] = [
-      must(items[last], "index must be in range"),
-      must(items[other], "index must be in range"),
-    ];
-    items[last] = b;
-    items[other] = a;
+    this.#ids = shuffled(random, this.#ids);
   }
 }
 

@@ -1,5 +1,5 @@
 import { must } from "../../base/assert.ts";
-import { type Random, randomBelow } from "../../base/random.ts";
+import { type Random, randomBelow, shuffled } from "../../base/random.ts";
 import type { NewFaultRule } from "../../storage/disk/fault-rules.ts";
 import { waitFor } from "./convergence.ts";
 import type { ClusterNode } from "./node.ts";
@@ -109,10 +109,7 @@ export class FaultSchedule {
   }
 
   shuffled<T>(items: readonly T[]): T[] {
-    const left = [...items];
-    const shuffled: T[] = [];
-    while (left.length > 0) shuffled.push(...left.splice(this.below(left.length), 1));
-    return shuffled;
+    return shuffled(this.#random, items);
   }
 
   /**

@@ -1,6 +1,6 @@
 import { DiskError, type DiskFile, isResourceExhausted } from "../../base/disk.ts";
 import { Mailbox } from "../../base/mailbox.ts";
-import { randomBelow, type Random } from "../../base/random.ts";
+import { shuffled, type Random } from "../../base/random.ts";
 import {
   type Extent,
   FileLayers,
@@ -170,7 +170,7 @@ interface Run {
 
 /** Returns the writes that apply a layer to the inner disk. */
 function runsOf(layer: Layer, order: FlushOrder): Run[] {
-  if (order.kind === "writeback") return shuffled(pagesOf(layer), order.random).map(asRun);
+  if (order.kind === "writeback") return shuffled(order.random, pagesOf(layer)).map(asRun);
   const runs: Run[] = [];
   for (const extent of layer.dirty.extents()) {
     const last = runs.at(-1);
@@ -186,13 +186,4 @@ function runsOf(layer: Layer, order: FlushOrder): Run[] {
 
 function asRun({ position, bytes }: Extent): Run {
   return { position, end: position + bytes.length, buffers: [bytes] };
-}
-
-function shuffled<T>(items: T[], random: Random): T[] {
-  for (let index = items.length - 1; index > 0; index -= 1) {
-    const other = randomBelow(random, index + 1);
-    const [a, b] = [items[index], items[other]];
-    if (a !== undefined && b !== undefined) [items[index], items[other]] = [b, a];
-  }
-  return items;
 }
