@@ -300,7 +300,7 @@ test("holdfast run hands its command the credentials, and keeps them out of the 
     join(folder, "security.json"),
     JSON.stringify({ users: { shop: "the-shop-password" } }),
   );
-  const producer = `${process.execPath} ${resolve("test/e2e/kit/sample-producer.mjs")} --count 20`;
+  const producer = `${process.execPath} ${resolve("test/e2e/run/sample-producer.mjs")} --count 20`;
   const options =
     "--tls --sasl plain --security security.json --topic orders --faults lost-ack --json";
   const { code, stdout, stderr } = await holdfast(`run ${options} -- ${producer}`, { folder });

@@ -10,7 +10,7 @@ import { until } from "../../support/until.ts";
 // `exited` waits until stdout is closed. A test in which the producer has `--child` therefore
 // finishes only if that child process, which shares stdout, has been ended too.
 
-const PRODUCER = `${process.execPath} ${resolve("test/e2e/kit/sample-producer.mjs")}`;
+const PRODUCER = `${process.execPath} ${resolve("test/e2e/run/sample-producer.mjs")}`;
 
 function start(line: string) {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-run-"));
