@@ -126,9 +126,10 @@ function filesOf(directory: string) {
 async function checkOwnership(directory: string): Promise<void> {
   const { run, plan, evidence, gitignore } = filesOf(directory);
   const textOf = (path: string) => readFile(path, "utf8").catch(() => "");
-  const hasEvidence = (await textOf(gitignore)) === GITIGNORE;
-  const hasRun = hasEvidence || (await textOf(run)).includes(`"${FORMAT}"`);
-  for (const path of [...(hasRun ? [] : [run, plan]), ...(hasEvidence ? [] : [evidence])]) {
+  // A run that broke has no run.json, and a CI artifact may have no hidden file.
+  if ((await textOf(gitignore)) === GITIGNORE) return;
+  if ((await textOf(run)).includes(`"format": "${FORMAT}"`)) return;
+  for (const path of [run, plan, evidence]) {
     if ((await stat(path).catch(() => null)) === null) continue;
     throw new Error(`it would replace ${path}, which no run has written`);
   }

@@ -1,23 +1,15 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
-import type { RunReport } from "../../../src/report/reporter.ts";
-import { killProcessesIn } from "../../support/child-processes.ts";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
+import { PRODUCER, reportIn, temporaryFolder } from "./support.ts";
 
 // `exited` waits until stdout is closed. A test in which the producer has `--child` therefore
 // finishes only if that child process, which shares stdout, has been ended too.
 
-const PRODUCER = `${process.execPath} ${resolve("test/e2e/run/sample-producer.mjs")}`;
-
 function start(line: string) {
-  const folder = mkdtempSync(join(tmpdir(), "holdfast-run-"));
-  onTestFinished(async () => {
-    await killProcessesIn(folder);
-    rmSync(folder, { recursive: true });
-  });
+  const folder = temporaryFolder();
   const cli = new CliProcess(`run ${line}`, { folder });
   const directory = join(folder, "holdfast-report");
   const finished = async () => {
@@ -30,7 +22,7 @@ function start(line: string) {
       "report.json",
       "run.json",
     ]);
-    const report = JSON.parse(readFileSync(join(directory, "report.json"), "utf8")) as RunReport;
+    const report = reportIn(directory);
     return { ...result, report, kinds: [...new Set(report.findings.map(({ kind }) => kind))] };
   };
   const waitForProgress = (pattern: RegExp) =>
@@ -97,7 +89,9 @@ describe("holdfast run", () => {
     ["sends nothing", `-- ${PRODUCER} --count 0`, 1, "neither produced nor consumed"],
     ["fails", `--faults none -- ${PRODUCER} --count 1 --exit-code 42`, 42, "exited with code 42"],
   ])("is not a pass if the command %s", async ([, line, exitCode, reason]) => {
-    const { code, stdout, report } = await start(line).finished();
+    const { code, stdout, stderr, report } = await start(line).finished();
+    // The scenarios were cancelled, and did not run out of time.
+    expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("No request")]);
     expect([code, report.ok, report.run.failures]).toEqual([exitCode, false, [textWith(reason)]]);
     expect(stdout).toMatch(new RegExp(`^FAILED: .*${reason}`, "m"));
   });

@@ -11,6 +11,8 @@ const { values } = parseArgs({
     acks: { type: "string", default: "-1" },
     retries: { type: "string", default: "1000" },
     "exit-code": { type: "string", default: "0" },
+    // Stays connected, and sends no record.
+    idle: { type: "boolean", default: false },
     // Starts a process that only a signal to the whole process group ends.
     child: { type: "boolean", default: false },
   },
@@ -37,7 +39,11 @@ console.log("connected");
 
 for (let index = 0; index < Number(values.count); index += 1) {
   if (stopSignal !== null) break;
-  const messages = [{ value: `${process.pid}-${index}` }];
+  if (values.idle) {
+    await pause(20);
+    continue;
+  }
+  const messages = [{ value: `value-of-${process.pid}-${index}` }];
   await producer.send({ topic: "orders", acks: Number(values.acks), messages }).catch(() => null);
   if (values.count === "Infinity") await pause(20);
 }

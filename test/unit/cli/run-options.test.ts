@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseDuration } from "../../../src/cli/run/command.ts";
+import { parseDuration, parseSize } from "../../../src/cli/run/command.ts";
 
 describe("the options of holdfast run", () => {
   test.for<[string, number]>([
@@ -10,6 +10,11 @@ describe("the options of holdfast run", () => {
     ["unlimited", Infinity],
   ])("--duration %s is %d ms", ([text, durationMs]) => {
     expect(parseDuration(text)).toBe(durationMs);
+  });
+
+  test("--max-evidence takes bytes or a binary unit", () => {
+    expect(["0", "64KiB", "2GiB"].map(parseSize)).toEqual([0, 65_536, 2 ** 31]);
+    expect(() => parseSize("1TB")).toThrow("Expected a size");
   });
 
   test.for(["0", "-1s", "soon", ""])("--duration rejects %j", (text) => {

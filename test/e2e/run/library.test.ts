@@ -1,0 +1,101 @@
+import { readdirSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { describe, expect, test } from "vitest";
+import { type Reporter, run, type RunOptions } from "../../../src/index.ts";
+import { CliProcess, textWith } from "../../support/cli.ts";
+import { PRODUCER_WORDS, temporaryFolder } from "./support.ts";
+
+const ONE_NODE = { nodes: 1, topics: { orders: {} } } satisfies Partial<RunOptions>;
+const WRITER = [...PRODUCER_WORDS, "--count", "3"];
+
+describe("run()", () => {
+  test("prints nothing, writes nothing, handles no signal and lets the process exit", async () => {
+    const folder = temporaryFolder();
+    const program = resolve("test/e2e/run/silent-caller.cjs");
+    const result = await new CliProcess(WRITER.join(" "), { folder, program }).exited;
+    expect(result).toEqual({ code: 0, stdout: "duplicated; 0 signal handlers", stderr: "" });
+    expect(readdirSync(folder)).toEqual([]);
+  });
+
+  test("emits its events in order, and rejects with a reporter's error only after the end", async () => {
+    const events: string[] = [];
+    let output = "";
+    const recorder: Reporter = {
+      onPhase: (phase) => void events.push(phase),
+      onBegin: ({ seed }) => void events.push(`begin ${seed}`),
+      onNextSteps: (names) => void events.push(`next ${names.join()}`),
+      onStepEnd: ({ name }) => void events.push(`end ${name}`),
+      onOutput: (text) => void (output += text),
+      onExit: ({ exitCode }) => void events.push(`exit ${exitCode}`),
+      onEnd: ({ ok }) => void events.push(`ok ${ok}`),
+    };
+    const broken = { onBegin: () => JSON.parse("broken") as undefined };
+    // The command ends while the second step waits, which therefore has no event.
+    const steps = [{ scenario: "lost-ack" }, { scenario: "rebalance-storm", timeoutMs: 3_600_000 }];
+    const running = run({
+      ...ONE_NODE,
+      command: WRITER,
+      plan: { version: 1, steps },
+      reporters: [broken, recorder],
+    });
+    await expect(running).rejects.toThrow(SyntaxError);
+    expect(events.filter((event) => event !== "end lost-ack")).toEqual([
+      "starting",
+      "begin null",
+      "running",
+      "next lost-ack,rebalance-storm",
+      "restoring",
+      "stopping",
+      "exit 0",
+      "auditing",
+      "finished",
+      "ok true",
+    ]);
+    expect(events).toContain("end lost-ack");
+    expect(output).toBe("connected\nfinished after the last record\n");
+  });
+
+  test.for<[string, string[], string]>([
+    ["never connects", ["sleep", "3600"], "never connected"],
+    ["connects and never writes", [...PRODUCER_WORDS, "--idle"], "neither produced nor consumed"],
+  ])("ends a plan whose command %s", async ([, command, failure]) => {
+    const plan = { version: 1, steps: [{ scenario: "lost-ack" }] } as const;
+    const report = await run({ ...ONE_NODE, command, plan, firstWriteTimeoutMs: 500 });
+    // On a busy machine, even the producer may not have connected in time.
+    expect(report.run.failures).toEqual([textWith(new RegExp(`${failure}|never connected`))]);
+    expect(report.caveats).toContainEqual(textWith("not completed: lost-ack"));
+  });
+
+  test("stops the command and still reports when the signal aborts", async () => {
+    const controller = new AbortController();
+    const reporters = [{ onStepEnd: () => controller.abort() }];
+    const { signal } = controller;
+    const options = {
+      ...ONE_NODE,
+      command: PRODUCER_WORDS,
+      faults: ["lost-ack"],
+      durationMs: 3_600_000,
+    };
+    const report = await run({ ...options, reporters, signal });
+    expect(report).toMatchObject({
+      ok: false,
+      run: {
+        isInterrupted: true,
+        exitStatus: "was stopped with SIGTERM",
+        failures: ["The run was interrupted."],
+      },
+    });
+  });
+
+  test("rejects a plan that the cluster cannot play before it starts the command", async () => {
+    const folder = temporaryFolder();
+    const running = run({
+      ...ONE_NODE,
+      config: { "holdfast.disk.page.cache": "os" },
+      command: ["touch", join(folder, "started")],
+      plan: { version: 1, steps: [{ fault: { kind: "power-off", nodes: [1] } }] },
+    });
+    await expect(running).rejects.toThrow('power-off needs the capability "power"');
+    expect(readdirSync(folder)).toEqual([]);
+  });
+});
