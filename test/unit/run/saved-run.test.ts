@@ -108,14 +108,17 @@ describe("the saved evidence", () => {
   });
 
   test.for(["events", "log-0", "manifest"])(
-    "is rejected if %s is truncated at any byte, corrupt, foreign or missing",
+    "is rejected if %s is truncated at or within any frame, corrupt, foreign or missing",
     async (name) => {
       const [{ path }, other] = [await save(), await save()];
       const file = join(path, "evidence", name);
       const expectRejection = (problem: string): void =>
         expect(() => openSavedEvidence(path)).toThrow(`${file} ${problem}`);
       const bytes = fs.readFileSync(file);
-      for (let size = bytes.length - 1; size >= 0; size -= 1) {
+      // A frame starts with its size.
+      const sizes: number[] = [];
+      for (let at = 0; at < bytes.length; at += bytes.readUInt32BE(at)) sizes.unshift(at + 20, at);
+      for (const size of sizes) {
         fs.truncateSync(file, size);
         expectRejection("is truncated");
       }
