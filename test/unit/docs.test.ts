@@ -52,7 +52,12 @@ function anchorsOf(page: string): string[] {
       .replace(/[^\p{L}\p{N} _-]/gu, "")
       .replaceAll(" ", "-"),
   );
-  return [...explicit, ...headings];
+  // GitHub numbers the repetitions of a heading from 1.
+  const numbered = headings.map((heading, index) => {
+    const count = headings.slice(0, index).filter((each) => each === heading).length;
+    return count === 0 ? heading : `${heading}-${count}`;
+  });
+  return [...explicit, ...numbered];
 }
 
 function relativeLinksOf(page: string): string[] {
