@@ -43,7 +43,9 @@ export function findReordered(
       getOrCreate(lanes, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(landing);
     }
   }
-  for (const { log, offset, first } of new Set([...lanes.values()].flatMap(overtakenIn))) {
+  for (const { log, offset, first } of new Set(
+    [...lanes.values()].flatMap((lane) => overtakenIn(evidence, lane)),
+  )) {
     const tally = findings.tally({
       kind: "reordered",
       severity: "warning",
@@ -74,7 +76,7 @@ function landingOf(history: RecordHistory): Landing[] {
 }
 
 /** Returns the retried records of one connection and partition that a later batch has overtaken. */
-function overtakenIn(lane: Landing[]): Landing[] {
+function overtakenIn(evidence: Evidence, lane: Landing[]): Landing[] {
   // Most recently sent first. Within one send the offsets descend, so its records overtake no other.
   lane.sort(
     (a, b) =>
@@ -83,22 +85,34 @@ function overtakenIn(lane: Landing[]): Landing[] {
       b.offset - a.offset,
   );
   const overtaken: Landing[] = [];
+  // Of the landings so far, the one with the min offset: overall, and by the connection of `first`.
   let lowest: Landing | undefined;
+  const lowestByConnection = new Map<string, Landing>();
   for (const landing of lane) {
-    if (lowest === undefined || landing.offset < lowest.offset) lowest = landing;
-    else if (isRetry(landing) && lowest.stored !== landing.stored && !precedes(lowest, landing))
+    const { connectionId } = landing.first;
+    const lowestOnConnection = lowestByConnection.get(connectionId);
+    const candidates = [lowest, lowestOnConnection];
+    if (isRetry(landing) && candidates.some((each) => each && overtakes(evidence, each, landing)))
       overtaken.push(landing);
+    if (landing.offset < (lowest?.offset ?? Infinity)) lowest = landing;
+    if (landing.offset < (lowestOnConnection?.offset ?? Infinity))
+      lowestByConnection.set(connectionId, landing);
   }
   return overtaken;
 }
 
 /**
- * Whether the sequence numbers show that `a` was sent before `b`. The order of arrival does not, if the
- * first attempt of `a` never reached a broker.
+ * Whether `later`, which arrived after `retried`, was also sent after it and is stored before it. It
+ * may have been sent first, in an attempt that never reached a broker.
  */
-function precedes({ first: a }: Landing, { first: b }: Landing): boolean {
+function overtakes({ cluster }: Evidence, later: Landing, retried: Landing): boolean {
+  if (later.offset >= retried.offset || later.stored === retried.stored) return false;
+  const [a, b] = [later.first, retried.first];
   const isSameProducer = a.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
-  return isSameProducer && a.baseSequence < b.baseSequence;
+  if (isSameProducer && a.baseSequence < b.baseSequence) return false;
+  return (
+    a.connectionId === b.connectionId || !cluster.mayHaveMissedRequest(b.arrivalMs, b.arrivalMs)
+  );
 }
 
 function isRetry({ first, stored }: Landing): boolean {

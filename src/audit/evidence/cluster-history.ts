@@ -34,6 +34,9 @@ export const FAULT_TIME_SLACK_MS = 250;
 /** How long after its end a fault is still blamed: the default broker session timeout, rounded up. */
 const AFTERMATH_MS = 10_000;
 
+/** How long a producer may go on sending to a node that has exited, before it updates its metadata. */
+const STALE_METADATA_MS = 5000;
+
 /** Whether a fault takes records from a node: those in its page cache, or all of them. */
 export function destroysData({ kind }: LedgerFault): boolean {
   return kind === "power-off" || kind === "wipe-disk";
@@ -90,11 +93,39 @@ export class ClusterHistory {
       .filter(({ kind }) => kind === "wipe-disk" || !isFsynced)
       .flatMap(({ nodeIds }) => nodeIds);
     return partitionStates.some((state) => {
-      if (state.timeMs > timeMs && state.isUnclean) return true;
+      const isUnclean = state.timeMs > timeMs && state.isUnclean;
+      if (isUnclean && !this.#hasSoundLeader(state, emptiedNodeIds)) return true;
       const isRelevant = state.timeMs > timeMs || state === this.stateAt(state, timeMs);
       const { isr } = state;
       return isRelevant && isr.length > 0 && isr.every((id) => emptiedNodeIds.includes(id));
     });
+  }
+
+  /**
+   * Whether an elected leader was in the partition's last ISR and has kept its data. After all replicas
+   * have failed, Kafka calls even the election of the last leader unclean (KIP-966).
+   */
+  #hasSoundLeader(elected: PartitionState, emptiedNodeIds: readonly number[]): boolean {
+    const { leader, leaderEpoch } = elected;
+    const before = this.statesOf(elected).findLast(
+      (state) => state.leaderEpoch < leaderEpoch && state.isr.length > 0,
+    );
+    return (
+      leader !== null && before?.isr.includes(leader) === true && !emptiedNodeIds.includes(leader)
+    );
+  }
+
+  /**
+   * Whether a request may have failed between the two times without a trace in the ledger, because it
+   * went to a node that was down or paused.
+   */
+  mayHaveMissedRequest(fromMs: number, toMs: number): boolean {
+    return this.faults.some(
+      ({ kind, startMs, endMs }) =>
+        (NODE_EXITS.has(kind) || kind === "pause") &&
+        startMs <= toMs &&
+        fromMs <= (endMs ?? Infinity) + STALE_METADATA_MS,
+    );
   }
 
   /** Returns the request fault with this id. */

@@ -1,4 +1,4 @@
-import { FAULT_TIME_SLACK_MS, NODE_EXITS } from "./cluster-history.ts";
+import { FAULT_TIME_SLACK_MS } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { HistoryPass, RecordHistory } from "./histories.ts";
@@ -12,7 +12,8 @@ import type { Send } from "./sends.ts";
  * - `retry`: the client cannot have seen the earlier send succeed.
  * - `possible-retry`: the earlier send succeeded, but something near it failed. The client may have
  *   missed the response, or resent a whole call of which another part failed.
- * - `unknown`: something near it failed, but the client has evidently received the response.
+ * - `unknown`: something near it failed, but the client has evidently received the response, or the
+ *   ledger ends too early to tell.
  * - `deliberate`: nothing explains it but the application.
  */
 type Reason = "retry" | "possible-retry" | "unknown" | "deliberate";
@@ -21,8 +22,6 @@ type Reason = "retry" | "possible-retry" | "unknown" | "deliberate";
 const MIN_TIMEOUT_MS = 100;
 /** The requests for one call of a producer's `send` fail within this time of each other. */
 const SAME_CALL_MS = 1000;
-/** How long a producer may go on sending to a node that has exited, before it updates its metadata. */
-const STALE_METADATA_MS = 5000;
 /** The longest time from a success to its repetition by a retry: twice kafkajs's max backoff. */
 const MAX_BACKOFF_MS = 60_000;
 /** The number of records that must be unique before a topic's payloads are taken to be unique. */
@@ -108,7 +107,9 @@ function weakestReason(
     if (reason === "retry" || weakest === "unknown") continue;
     // Responses arrive in order, and the client did not miss the one to the fresh send.
     const wasReceived = (nextFreshSendsMs.get(earlier) ?? Infinity) < send.arrivalMs;
-    weakest = wasReceived ? "unknown" : reason;
+    // The ledger has no responses from after the audit's beginning, so it cannot show that.
+    const isPending = earlier.outcome === "pending" || send.outcome === "pending";
+    weakest = wasReceived || isPending ? "unknown" : reason;
   }
   return weakest;
 }
@@ -155,12 +156,6 @@ function reasonAfterSuccess({ producers, cluster }: Evidence, earlier: Send, lat
   const failure = producers.lastFailureBefore(earlier.clientId, later.arrivalMs);
   if (failure !== undefined && failure.resultMs >= arrivalMs - SAME_CALL_MS)
     return "possible-retry";
-  // A request to a node that is down or paused fails without a trace in the ledger.
-  const isNodeUnreachable = cluster.faults.some(
-    ({ kind, startMs, endMs }) =>
-      (NODE_EXITS.has(kind) || kind === "pause") &&
-      startMs <= Math.min(resultMs + SAME_CALL_MS, later.arrivalMs + FAULT_TIME_SLACK_MS) &&
-      arrivalMs <= (endMs ?? Infinity) + STALE_METADATA_MS,
-  );
-  return isNodeUnreachable ? "possible-retry" : "deliberate";
+  const untilMs = Math.min(resultMs + SAME_CALL_MS, later.arrivalMs + FAULT_TIME_SLACK_MS);
+  return cluster.mayHaveMissedRequest(arrivalMs, untilMs) ? "possible-retry" : "deliberate";
 }

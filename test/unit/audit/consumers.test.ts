@@ -203,7 +203,14 @@ describe("a commit that may have been lost", () => {
   test.each<[string, number | null, (script: Script) => void]>([
     ["a power loss without fsync", null, (script) => script.fault("power-off", [1, 2, 3])],
     ["the loss of all disks", 1, (script) => script.fault("wipe-disk", [1, 2, 3])],
-    ["an unclean election", 1, (script) => script.changeOffsetsPartition({ isUnclean: true })],
+    [
+      "an unclean election",
+      1,
+      (script) => {
+        script.changeOffsetsPartition({ isr: [1] });
+        script.changeOffsetsPartition({ leader: 2, leaderEpoch: 1, isr: [2], isUnclean: true });
+      },
+    ],
     [
       "a power loss of the only in-sync replica",
       null,
@@ -233,6 +240,17 @@ describe("a commit that may have been lost", () => {
     const script = withSkippedAndUnprocessed(flushMessages);
     script.fault(kind, nodeIds);
     expect(await script.findings(options)).toEqual(BOTH);
+  });
+
+  test.each([
+    ["still counts after the last leader is elected uncleanly with its data", "power-off", BOTH],
+    ["proves nothing after the last leader is elected uncleanly without its data", "wipe-disk", []],
+  ] as const)("%s", async (_name, kind, expected) => {
+    const script = withSkippedAndUnprocessed(1);
+    script.fault(kind, [1]);
+    script.changeOffsetsPartition({ leader: null, leaderEpoch: 1, isr: [] });
+    script.changeOffsetsPartition({ leader: 1, leaderEpoch: 2, isr: [1], isUnclean: true });
+    expect(await script.findings(options)).toEqual(expected);
   });
 });
 

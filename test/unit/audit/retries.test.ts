@@ -142,6 +142,15 @@ describe("equal payloads", () => {
       },
     ],
     [
+      "that are sent during the audit while a node is down",
+      (script) => {
+        script.sendUnique(30);
+        script.fault("kill", [3]);
+        for (const key of ["a", "b", "a"])
+          script.send([key], { result: "pending", isStored: true });
+      },
+    ],
+    [
       "in pairs, of which one looks like a retry",
       (script) => {
         for (const key of ["a", "a", "b", "b"]) script.send([key]);
@@ -274,6 +283,17 @@ describe("reordered", () => {
     script.send(["a", "b"]);
     script.send(["c"]);
     expect(await script.findings()).toEqual([]);
+  });
+
+  test.each([
+    ["reports a retry behind a batch on a new connection", false],
+    ["does not report that if a paused node may have swallowed the batch's first attempt", true],
+  ])("%s", async (_name, isPaused) => {
+    const script = new Script();
+    if (isPaused) script.fault("pause", [2]);
+    script.send(["b"], REJECTED);
+    for (const key of ["a", "b"]) script.send([key], { connection: "second" });
+    expect(await script.findings()).toEqual(isPaused ? [] : ["warning reordered orders-0 1 at 1"]);
   });
 
   test("trusts the sequence numbers if an earlier batch's first attempt never arrived", async () => {
