@@ -56,13 +56,14 @@ export function compareFindings(
   return Object.fromEntries(counts);
 }
 
-function recordsOf({ kind, topic, partition, clientId, offsets, sampleKeys }: Finding): string[] {
+function recordsOf(finding: Finding): string[] {
+  const { kind, topic, partition, group, clientId, offsets, sampleKeys } = finding;
   const ids = BY_KEY.has(kind)
     ? sampleKeys
     : offsets.flatMap(({ first, last }) =>
         Array.from({ length: last - first + 1 }, (_, index) => first + index),
       );
   const isOfTransaction = topic === PAYMENTS.name && !OF_CONSUMERS.has(kind);
-  const client = isOfTransaction ? "" : (clientId ?? "");
+  const client = isOfTransaction ? "" : (group ?? clientId ?? "");
   return ids.map((id) => recordName(`${topic}-${partition}`, client, id));
 }

@@ -2,7 +2,7 @@ import type { FindingKind } from "../../../audit/api/types.ts";
 import type { ClientTransaction } from "../../clients/transaction-history.ts";
 import { type Consumption, type ConsumerOptions, MAX_FETCHED_OFFSETS } from "./consumer.ts";
 import { PAYMENTS } from "./plan.ts";
-import { HEARTBEAT, type SentBatch } from "./producer.ts";
+import { type Attempt, HEARTBEAT, type SentBatch } from "./producer.ts";
 import type { StoredLog } from "./stored-log.ts";
 
 // Derives the findings that an audit must and may report from what the applications know and from the
@@ -41,7 +41,7 @@ export interface Expectation {
 
 /**
  * Names a record in a finding: by its key if it is missing from the log, and otherwise by its offset.
- * `client` is the producer or consumer, and is empty for the records of transactions.
+ * `client` is the producer, consumer or group, and is empty for the records of transactions.
  */
 export function recordName(partition: string, client: string, id: string | number): string {
   return `${partition} ${typeof id === "number" ? `offset ${id}` : id}${client && ` (${client})`}`;
@@ -115,20 +115,39 @@ function* duplicates({ log, copies, name, batches }: Sent): Generator<Expectatio
 
 /** The records whose first copy is behind that of a record that the application sent later. */
 function* overtakenRecords({ log, copies, name, batches }: Sent): Generator<Expectation> {
-  const stored = batches.flatMap(({ keys, attempts: [first] }) => {
+  const stored = batches.flatMap(({ keys, attempts }) => {
     const offsets = keys.flatMap((key) => copies.get(key)?.[0] ?? []);
-    // The brokers can tell the order of two batches only if they read both from one connection.
-    const connection = first?.isReceived === true ? first.connection : null;
-    return offsets.length === 0 ? [] : { offsets, connection, offset: Math.min(...offsets) };
+    return offsets.length === 0 ? [] : { offsets, attempts, offset: Math.min(...offsets) };
   });
-  for (const [index, { offsets, connection, offset }] of stored.entries()) {
+  for (const [index, { offsets, attempts, offset }] of stored.entries()) {
     const overtakers = stored.slice(index + 1).filter((later) => later.offset < offset);
-    if (overtakers.length === 0) continue;
-    const isRequired =
-      connection !== null && overtakers.some((later) => later.connection === connection);
+    const seemsOvertaken = stored
+      .slice(0, index)
+      .some((earlier) => earlier.offset < offset && seemsSentLater(earlier.attempts, attempts));
+    if (overtakers.length === 0 && !seemsOvertaken) continue;
+    const isRequired = overtakers.some((later) => wereReadInOrder(attempts[0], later.attempts[0]));
     for (const each of offsets)
       yield { kinds: ["reordered"], record: recordName(log.partition.key, name, each), isRequired };
   }
+}
+
+/**
+ * Whether a broker may have first seen the `earlier` batch behind a failed attempt of the `later` one,
+ * on the same connection, because the attempts before that never arrived.
+ */
+function seemsSentLater(earlier: readonly Attempt[], later: readonly Attempt[]): boolean {
+  return earlier.some(
+    ({ connection, order }, at) =>
+      at > 0 &&
+      earlier.slice(0, at).every(({ isReceived }) => !isReceived) &&
+      later.slice(0, -1).some((failed) => failed.connection === connection && failed.order < order),
+  );
+}
+
+/** Whether a broker has read two attempts from one connection, `earlier` first. */
+function wereReadInOrder(earlier?: Attempt, later?: Attempt): boolean {
+  if (earlier?.isReceived !== true || later?.isReceived !== true) return false;
+  return earlier.connection === later.connection && earlier.order < later.order;
 }
 
 function* transactionalRecords(

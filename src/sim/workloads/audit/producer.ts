@@ -31,6 +31,8 @@ export interface ProducerOptions {
 /** One transmission of a batch, as its producer saw it. */
 export interface Attempt {
   readonly connection: SimClient;
+  /** How many attempts the producer had written before this one. */
+  readonly order: number;
   /** Null if no response arrived. */
   error: ErrorName | null;
   /** Whether the broker has read it: this or a later request on the connection got a response. */
@@ -86,6 +88,7 @@ export class ProducingApplication {
   /** By broker id. */
   readonly #inFlightCounts = new Map<number, number>();
   readonly #attempts = new Map<SimClient, Attempt[]>();
+  #attemptCount = 0;
   #producerId = -1;
 
   constructor(world: ClientWorld, topic: ClientTopic, options: ProducerOptions) {
@@ -218,7 +221,12 @@ export class ProducingApplication {
     const topicData = [{ name: this.#topic, partitionData }];
     const body = { transactionalId: null, acks, timeoutMs: 400, topicData };
     const attempts = batches.map(({ sent }) => {
-      const attempt: Attempt = { connection, error: null, isReceived: false };
+      const attempt: Attempt = {
+        connection,
+        order: this.#attemptCount++,
+        error: null,
+        isReceived: false,
+      };
       sent.attempts.push(attempt);
       return attempt;
     });
