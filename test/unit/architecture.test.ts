@@ -21,10 +21,10 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/server/security": ". < acl, sasl, tls",
   "src/server/api": ". < handlers",
   "src/server/group": "shard < assignors, classic < consumer < .",
-  "src/cluster": "api < client, control < . < security < lab, supervisor",
+  "src/cluster": "api < client, control < . < security < supervisor",
   "src/intercept": ". < faults < ledger",
   "src/audit": "api < source < evidence < checks < .",
-  "src/lab": "matrix < page",
+  "src/lab": "matrix < page, real",
   "src/sim": "checker, runtime < clients < cluster < workloads",
   "src/sim/workloads": "data, matrix, node, quorum < groups, transactions < audit",
   "src/console": "api < server, web",
@@ -78,7 +78,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/execute\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/lab\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/execute\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

@@ -5,12 +5,12 @@ import { fileURLToPath } from "node:url";
 import { SystemClock } from "../../base/clock.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { REAL_CELLS } from "../../cluster/lab/faults.ts";
 import { countText } from "../../lab/matrix/cell-text.ts";
 import { faultText, topicOf } from "../../lab/matrix/cells.ts";
 import { type Cell, CELLS, faultOf, type GroupTask, selectCells } from "../../lab/matrix/grid.ts";
 import type { GroupRun, LabReport } from "../../lab/matrix/results.ts";
 import { type LabPlan, runCells } from "../../lab/matrix/run-cells.ts";
+import { experimentOf, REAL_CELLS } from "../../lab/real/plan.ts";
 import { createDirectories } from "../../report/files.ts";
 import { renderLabPage } from "../../lab/page/page.ts";
 import type { Profile } from "../../server/config/profiles.ts";
@@ -49,7 +49,7 @@ export async function runLab(options: LabOptions, packageUrl: URL): Promise<void
   if (page !== null) await writePage(page, "", "a");
   const runner =
     plan.mode === "real"
-      ? await realRunner(plan, options.jobs ?? 1)
+      ? await realRunner(plan, packageUrl, options.jobs ?? 1)
       : simulatedRunner(packageUrl, options.jobs ?? availableParallelism());
   const report = await runPlan(plan, runner, options).finally(() => runner.close());
   if (page !== null) await writePage(page, renderLabPage(report), "w");
@@ -102,10 +102,13 @@ function simulatedRunner(packageUrl: URL, jobCount: number): Runner {
   });
 }
 
-async function realRunner({ cells }: LabPlan, jobCount: number): Promise<Runner> {
-  const { runOnProcesses } = await import("../../cluster/lab/run.ts");
+async function realRunner({ cells }: LabPlan, packageUrl: URL, jobCount: number): Promise<Runner> {
+  const { runOnProcesses } = await import("./real.ts");
   const limiter = new Limiter(jobCount);
-  return { run: (task) => limiter.run(() => runOnProcesses(task, cells)), close: () => undefined };
+  return {
+    run: (task) => limiter.run(() => runOnProcesses(experimentOf(task, cells), packageUrl)),
+    close: () => undefined,
+  };
 }
 
 /** Formats a run's event log, without the events of the rows that are not selected. */

@@ -4,7 +4,7 @@ import { relative } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { createVitest } from "vitest/node";
 import { WORKLOADS } from "../../../src/cli/sim/workloads.ts";
-import { REAL_CELLS } from "../../../src/cluster/lab/faults.ts";
+import { REAL_CELLS } from "../../../src/lab/real/plan.ts";
 import { partOf } from "../../support/parts.ts";
 import { type Job, testFilesIn, TOOLCHAINS, toolchainsOf } from "../../tiers/checks.ts";
 import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "../../tiers/jobs.ts";

@@ -1,0 +1,54 @@
+// `holdfast lab --real`: each group of cells is one run, with writer.ts as the application.
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { must } from "../../base/assert.ts";
+import { SystemClock } from "../../base/clock.ts";
+import { failedRun, type GroupRun } from "../../lab/matrix/results.ts";
+import { observe, type WriterAck } from "../../lab/real/observe.ts";
+import { clusterOf, type Experiment, planOf } from "../../lab/real/plan.ts";
+import type { Reporter } from "../../report/reporter.ts";
+import { run } from "../../run/run.ts";
+import { openSavedEvidence } from "../../run/saved-run.ts";
+import type { WriterJob } from "./writer.ts";
+
+const clock = new SystemClock();
+
+/** Runs an experiment in a new cluster. A failure of the run itself counts against every cell in it. */
+export async function runOnProcesses(experiment: Experiment, packageUrl: URL): Promise<GroupRun> {
+  const { profile, seed, fault, topics } = experiment;
+  const directory = await mkdtemp(join(tmpdir(), "holdfast-lab-"));
+  const job: WriterJob = { topics, ackFile: join(directory, "acks.jsonl") };
+  const writer = fileURLToPath(new URL("dist/bin/lab-writer.js", packageUrl));
+  const [stepEndsMs, output]: [number[], string[]] = [[], []];
+  const reporter: Reporter = {
+    onStepEnd: () => void stepEndsMs.push(clock.wallMs()),
+    onOutput: (text) => void output.push(text),
+  };
+  try {
+    const report = await run({
+      command: [process.execPath, writer, JSON.stringify(job)],
+      plan: planOf(experiment),
+      durationMs: 0,
+      report: directory,
+      reporters: [reporter],
+      ...clusterOf(profile),
+    });
+    const { failures } = report.run;
+    if (failures.length > 0) throw new Error([...failures, output.join("")].join(" ").trim());
+    const lines = (await readFile(job.ackFile, "utf8")).split("\n").slice(0, -1);
+    return observe(experiment, {
+      evidence: openSavedEvidence(directory).source,
+      // The writer is our own program, so its file needs no validation.
+      acks: lines.map((line) => JSON.parse(line) as WriterAck),
+      // The steps of the fault end together, just before the cluster is restored.
+      faultEndMs: must(stepEndsMs[0], "a run without failures has played its plan"),
+    });
+  } catch (error) {
+    const failure = { seed, variant: fault.variant, violations: [String(error)] };
+    return { events: [], cells: topics.map(({ cell }) => failedRun({ cell, ...failure })) };
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
