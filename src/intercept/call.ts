@@ -13,7 +13,7 @@ export interface CallContext {
   readonly apiVersion: number;
   readonly correlationId: number;
   readonly clientId: string | null;
-  /** Identifies the connection uniquely within this process. */
+  /** Identifies the connection uniquely within this process, in Kafka's format: `LOCAL:PORT-REMOTE:PORT-NUMBER`. */
   readonly connectionId: string;
   /** The identity that the client has authenticated as. */
   readonly principal: { readonly name: string };

@@ -6,7 +6,7 @@ import type { Scenario } from "./types.ts";
 
 /** The names of sets of scenarios, which `--faults` accepts besides those of the scenarios. */
 export const SCENARIO_SETS: ReadonlyMap<string, (scenario: Scenario) => boolean> = new Map([
-  ["default", ({ isDefault }: Scenario) => isDefault === true],
+  ["default", ({ isDefault }: Scenario) => isDefault !== undefined && isDefault !== false],
   ["all", () => true],
   ["none", () => false],
 ]);

@@ -30,6 +30,9 @@ export interface HeldRequest {
   /** Identifies the request within its session. */
   readonly id: number;
   readonly api: TriggerApi;
+  readonly clientId: string | null;
+  /** The client's end of the connection, by which a run finds the process that has sent the request. */
+  readonly clientPort: number;
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
   /** Whether it is a Produce request with acks=all, which cannot succeed while replication is stalled. */

@@ -11,12 +11,28 @@ export interface Scenario {
   /** Whether it takes only a few requests, after which a client needs no time to recover. */
   readonly isBrief?: boolean | undefined;
   /** Whether `--faults default` includes it. */
-  readonly isDefault?: boolean | undefined;
+  readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
+  /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
+  readonly appliesTo?: ((situation: Situation) => boolean) | undefined;
   /**
    * Injects the faults. The triggering request, and all later ones of `apis`, are held until the scenario
    * releases them. Afterwards the faults end and the cluster is restored, even if this rejects.
    */
   play(run: ScenarioRun, request: HeldRequest): Promise<void>;
+}
+
+/** The description of a run, which decides the scenarios that apply to it. */
+export interface Situation {
+  readonly profile: "durable" | "kafka";
+  /** Whether the application may be stopped and restarted. */
+  readonly isService: boolean;
+  /** The max number of instances of one process. */
+  readonly instanceCount: number;
+  /**
+   * Whether a correct application loses no input to SIGKILL, because its source can redeliver (a topic or a
+   * file) or has got a response (HTTP).
+   */
+  readonly survivesKill: boolean;
 }
 
 /** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */

@@ -24,12 +24,29 @@ export type FindingKind = keyof typeof FINDING_TITLES;
 // The keys of an object literal are the ones that its type lists.
 export const FINDING_KINDS = Object.keys(FINDING_TITLES) as readonly FindingKind[];
 
+/**
+ * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates fail
+ * the audit, and `ordered` makes reordering within a partition fail it.
+ */
+export type Guarantee = (typeof GUARANTEES)[number];
+export const GUARANTEES = ["at-least-once", "exactly-once", "ordered"] as const;
+
+/** A reason why neither a pass nor harm is shown. */
+export interface Doubt {
+  /** A sentence. */
+  readonly reason: string;
+  /** The option or change that settles it, as a sentence. */
+  readonly remedy: string;
+}
+
 /** The options of an audit. */
 export interface AuditOptions {
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
   /** The records that the application has processed. Without it there is no `unprocessed` finding. */
   readonly processed?: readonly ProcessedOffset[] | undefined;
+  /** Default: `["at-least-once"]`. */
+  readonly guarantee?: readonly Guarantee[] | undefined;
 }
 
 /** A record that the application has processed. */

@@ -58,7 +58,7 @@ export class RequestFaults {
       nodes.map(async (node) =>
         (await readRequestLog(this.#logPathOf(node)))
           .filter((entry) => entry.timestampMs >= this.#startMs && matches(filter, entry))
-          .map((entry) => ({ node: node.id, ...entry })),
+          .map(({ sender: _sender, ...entry }) => ({ node: node.id, ...entry })),
       ),
     );
     return logs

@@ -1,9 +1,9 @@
-import type { HeldRequestRecord } from "../../intercept/faults/rules.ts";
+import type { RequestRecord } from "../../intercept/faults/rules.ts";
 import type { BrokerMessage } from "../../server/process/parent.ts";
 import type { SupervisedNode } from "./node.ts";
 
 /** A client request that waits in a node, before it has any effect. */
-export interface GatedRequest extends HeldRequestRecord {
+export interface GatedRequest extends RequestRecord {
   readonly node: SupervisedNode;
   readonly holdId: number;
 }

@@ -250,12 +250,14 @@ async function locate(
       named.some((one) => one.topic === each.topic && one.partitions.includes(each.partition)),
   );
   if (view === undefined) return null;
-  const { groups, transactionalIds, isAcksAll } = request;
+  const { groups, transactionalIds, clientId, sender } = request;
   return {
     api,
     groups,
     transactionalIds,
-    isAcksAll,
+    clientId,
+    clientPort: sender.port,
+    isAcksAll: sender.acks === -1,
     topic: view.topic,
     partition: view.partition,
     leader,

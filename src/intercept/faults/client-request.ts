@@ -31,6 +31,7 @@ import {
   type RequestConditions,
   type RequestRecord,
   type RequestRule,
+  type Sender,
 } from "./rules.ts";
 import {
   nameOf,
@@ -57,6 +58,13 @@ const TOP_LEVEL_ERRORS: Readonly<Record<string, readonly ErrorName[]>> = {
     "FETCH_SESSION_TOPIC_ID_ERROR",
   ],
   Metadata: ["REBOOTSTRAP_REQUIRED"],
+};
+
+/** The fields in which a client announces how long it is prepared to wait. */
+const TIMEOUT_FIELDS: Readonly<Record<string, string>> = {
+  Produce: "timeoutMs",
+  JoinGroup: "sessionTimeoutMs",
+  InitProducerId: "transactionTimeoutMs",
 };
 
 /** A decoded request of any API: what it acts on, and how to fail it in whole or in part. */
@@ -86,10 +94,6 @@ export class ClientRequest {
   /** False for a Produce request with acks=0. */
   get expectsResponse(): boolean {
     return this.#call.api !== APIS.produce || this.#call.request["acks"] !== 0;
-  }
-
-  get isAcksAll(): boolean {
-    return this.#call.api === APIS.produce && this.#call.request["acks"] === -1;
   }
 
   /** Returns the batches of idempotent producers, if this is a Produce request. */
@@ -144,6 +148,19 @@ export class ClientRequest {
       groups: [...groups],
       transactionalIds: [...transactionalIds],
       fault: rule === null ? null : { id: rule.id, action: rule.action },
+      sender: this.#sender(),
+    };
+  }
+
+  #sender(): Sender {
+    const { api, context, request } = this.#call;
+    // A producer without transactions fills in that timeout with any value.
+    const isIdempotentOnly = api === APIS.initProducerId && request["transactionalId"] === null;
+    const timeoutField = isIdempotentOnly ? undefined : TIMEOUT_FIELDS[api.name];
+    return {
+      port: Number(/:(\d+)-\d+$/.exec(context.connectionId)?.[1] ?? 0),
+      acks: api === APIS.produce ? Number(request["acks"]) : null,
+      timeoutMs: timeoutField === undefined ? 0 : Number(request[timeoutField]),
     };
   }
 

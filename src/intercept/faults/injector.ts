@@ -126,7 +126,7 @@ export class FaultInjector {
 
     const request = new ClientRequest(call, this.#dependencies);
     if (host.heldApis.includes(call.api.name)) {
-      const onServed = await host.hold({ isAcksAll: request.isAcksAll, ...request.record(null) });
+      const onServed = await host.hold(request.record(null));
       void connection.inFlight.get(call)?.then(onServed, onServed);
     }
     const matching = host.rules.filter((rule) => request.matches(rule));

@@ -30,12 +30,17 @@ export interface RequestRecord {
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
   readonly fault: Pick<RequestRule, "id" | "action"> | null;
+  readonly sender: Sender;
 }
 
-/** A request that waits for the host before it has any effect. */
-export interface HeldRequestRecord extends RequestRecord {
-  /** Whether it is a Produce request with acks=all, which cannot succeed while replication is stalled. */
-  readonly isAcksAll: boolean;
+/** What a request shows about its sender. */
+export interface Sender {
+  /** The client's end of the connection. */
+  readonly port: number;
+  /** The `acks` of a Produce request, which is -1 for all. Null for any other API. */
+  readonly acks: number | null;
+  /** The request, session or transaction timeout that the request announces, or 0. */
+  readonly timeoutMs: number;
 }
 
 /** The services that the program which hosts a broker supplies to enable request faults. */
@@ -50,7 +55,7 @@ export interface RequestFaultHost {
    * Resolves when a request may proceed, with the function to call once it has been served. The host
    * may add rules for the request in the meantime. Never rejects.
    */
-  hold(request: HeldRequestRecord): Promise<() => void>;
+  hold(request: RequestRecord): Promise<() => void>;
   /**
    * Counts a request against the rules that it matches, and resolves with the one whose fault it
    * gets, if any. The host counts across all nodes. Never rejects.

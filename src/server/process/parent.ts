@@ -1,7 +1,7 @@
 import type { LedgerOptions, LedgerSizes } from "../../intercept/ledger/host.ts";
 import type { LinkFault, NodeAddress } from "../../rpc/faulty-rpc.ts";
 import type { Broker } from "../broker.ts";
-import type { HeldRequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
+import type { RequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
 
 // The messages on the IPC channel between a node and its parent process.
 
@@ -105,7 +105,7 @@ export type BrokerMessage =
   /** A disk fault that the supervisor injected has struck once. */
   | { readonly kind: "fault-hit"; readonly faultId: number }
   /** A request waits for `releaseRequest`. */
-  | { readonly kind: "request-held"; readonly holdId: number; readonly request: HeldRequestRecord }
+  | { readonly kind: "request-held"; readonly holdId: number; readonly request: RequestRecord }
   /** A request that was held has succeeded or failed. */
   | { readonly kind: "request-served"; readonly holdId: number }
   /** A request matches these request faults, and waits for `decideClaim`. */

@@ -2,12 +2,7 @@ import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { Logger } from "../../base/logger.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
-import type {
-  HeldRequestRecord,
-  RequestFaultHost,
-  RequestRecord,
-  RequestRule,
-} from "../../intercept/faults/rules.ts";
+import type { RequestFaultHost, RequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
 import { notifyParent } from "./parent.ts";
 import { RequestLogWriter } from "./request-log.ts";
 
@@ -44,7 +39,7 @@ export class RequestFaults implements RequestFaultHost {
     this.rules = this.rules.filter(({ id }) => id !== faultId);
   }
 
-  async hold(request: HeldRequestRecord): Promise<() => void> {
+  async hold(request: RequestRecord): Promise<() => void> {
     const holdId = this.#nextHoldId++;
     notifyParent({ kind: "request-held", holdId, request });
     await new Promise<void>((resolve) => this.#holds.set(holdId, resolve));

@@ -17,7 +17,12 @@ export class FakeTarget implements Target {
 
   constructor(apis: readonly TriggerApi[]) {
     const location = { topic: "orders", partition: 0, leader: 2, replicas: [1, 2, 3] };
-    const names = { groups: ["billing"], transactionalIds: [] };
+    const names = {
+      clientId: "app",
+      clientPort: 40_000,
+      groups: ["billing"],
+      transactionalIds: [],
+    };
     this.#requests = apis.map((api, id) => ({ id, api, isAcksAll: true, ...names, ...location }));
   }
 
