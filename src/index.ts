@@ -28,17 +28,20 @@ export type {
   AuditOptions,
   AuditReport,
   AuditTotals,
+  Doubt,
   FaultEvent,
   Finding,
   FindingKind,
+  Guarantee,
   OffsetRange,
   PartitionChange,
   ProcessedOffset,
   Risk,
   Timeline,
+  Verdict,
 } from "./audit/api/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
-export type { Reporter, RunDetails, RunPhase } from "./report/reporter.ts";
+export type { Reporter, RunDetails, RunPhase, RunProgress } from "./report/reporter.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./scenarios/disk-faults.ts";
 export type { ScenarioName } from "./scenarios/built-in.ts";

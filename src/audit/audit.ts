@@ -2,6 +2,8 @@ import { loadCodec } from "../protocol/records/compression.ts";
 import type { AuditSource } from "./source/source.ts";
 import { CHECKS } from "./checks/all.ts";
 import { findCaveats, listBlindSpots } from "./checks/caveats.ts";
+import { failingKindsOf, findDoubts } from "./checks/doubts.ts";
+import type { Observations } from "./api/observations.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings } from "./checks/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
@@ -10,6 +12,11 @@ import { sortHistories } from "./evidence/retries.ts";
 import { findRisks } from "./checks/risks.ts";
 import type { AuditOptions, AuditReport, Timeline } from "./api/types.ts";
 import { ProcessedOffsets } from "./checks/processed-offsets.ts";
+
+/** The options of an audit, and what a run has observed if there is one. */
+export interface AuditRequest extends AuditOptions {
+  readonly observations?: Observations | undefined;
+}
 
 /** The limits that bound the memory of an audit and the size of its report. Tests change them. */
 export interface AuditLimits {
@@ -25,7 +32,7 @@ export interface AuditLimits {
  */
 export async function auditCluster(
   source: AuditSource,
-  options: AuditOptions = {},
+  { observations, ...options }: AuditRequest = {},
   { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
 ): Promise<AuditReport> {
   await loadCodec("zstd");
@@ -35,17 +42,19 @@ export async function auditCluster(
   const processed =
     options.processed === undefined ? null : new ProcessedOffsets(options.processed);
   const uncheckedGroups = auditConsumers(evidence, processed, collected);
-  const findings = collected.finish(options.failOn ?? []);
-  const incomplete = [...source.incomplete];
+  const findings = collected.finish(failingKindsOf(options));
+  const results = { findings, topicsWithEqualPayloads, uncheckedGroups, processed };
+  const doubts = findDoubts(evidence, options, observations, results);
+  const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
+  const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
   return {
-    ok: incomplete.length === 0 && findings.every(({ severity }) => severity !== "error"),
-    incomplete,
+    verdict,
+    ok: verdict === "passed",
+    scope: (observations?.delivery ?? null) === null ? "brokers" : "end-to-end",
+    doubts,
     findings,
     risks: findRisks(evidence),
-    caveats: [
-      ...findCaveats(evidence, topicsWithEqualPayloads, uncheckedGroups),
-      ...(processed?.caveats() ?? []),
-    ],
+    caveats: findCaveats(evidence, topicsWithEqualPayloads, uncheckedGroups),
     blindSpots: listBlindSpots(evidence, options),
     profile: source.profile,
     totals: {

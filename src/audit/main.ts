@@ -11,10 +11,11 @@ process.on("disconnect", () => process.exit(0));
 process.once("message", (job) => void run(job as AuditJob));
 
 async function run(job: AuditJob): Promise<void> {
-  const { options, evidence } = job;
+  const { options, observations, evidence } = job;
   const source = await openAuditSource(job);
-  const report = await auditCluster(source, options);
-  const problem = evidence === undefined ? null : saveEvidence({ source, options }, evidence);
+  const report = await auditCluster(source, { ...options, observations });
+  const problem =
+    evidence === undefined ? null : saveEvidence({ source, options, observations }, evidence);
   const caveats = problem === null ? report.caveats : [...report.caveats, problem];
   process.send?.({ ...report, caveats }, () => process.exit(0));
 }

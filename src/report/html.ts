@@ -13,7 +13,7 @@ import {
   formatSeconds,
 } from "./text.ts";
 import { renderTimeline } from "./timeline.ts";
-import { type FindingGroup, groupFindings, type Verdict, verdictOf } from "./verdict.ts";
+import { type Conclusion, conclusionOf, type FindingGroup, groupFindings } from "./verdict.ts";
 
 /** The findings of a group beyond this number are collapsed. */
 const MAX_OPEN_FINDINGS = 3;
@@ -23,13 +23,15 @@ const MAX_LISTED_ITEMS = 20;
 
 /** Renders a report as one HTML page that needs no other file and no network. */
 export function renderHtml(report: AuditReport, run?: RunDetails): string {
-  const verdict = verdictOf(report, run);
+  const conclusion = conclusionOf(report, run);
   const groups = groupFindings(report.findings);
+  const notices = (run?.notices ?? []).map(prose);
   const timeline = markup`${renderTimeline(report.timeline, report.findings)}${faultTable(report.timeline)}`;
   return renderPage({
-    title: `${verdict.headline} - Holdfast audit`,
-    body: markup`${renderVerdict(verdict, groups, report, run)}
+    title: `${conclusion.headline} - Holdfast audit`,
+    body: markup`${renderVerdict(conclusion, groups, report, run)}
 ${renderTotals(report)}
+${section("Notices", notices.length === 0 ? [] : [card(list(notices))])}
 ${section("Timeline", [card(timeline)])}
 ${section(
   "Findings",
@@ -42,7 +44,7 @@ ${section("About this audit", [card(renderAbout(report, run))])}
 }
 
 function renderVerdict(
-  { status, headline, reasons }: Verdict,
+  { verdict, headline, failures, widening }: Conclusion,
   groups: readonly FindingGroup[],
   report: AuditReport,
   run: RunDetails | undefined,
@@ -60,10 +62,14 @@ function renderVerdict(
     );
     return markup`Fix for ${links}: ${prose(advice)}`;
   });
-  return markup`<header class="verdict ${status}">
-<span class="badge">${status}</span> <span class="muted">${context}</span>
+  const doubts = report.doubts.map(
+    ({ reason, remedy }) => markup`${prose(reason)}<br><strong>Remedy:</strong> ${prose(remedy)}`,
+  );
+  return markup`<header class="verdict ${verdict}">
+<span class="badge">${verdict}</span> <span class="muted">${context}</span>
 <h1>${headline}</h1>
-${list([...reasons, ...fixes])}
+${widening !== null && markup`<p>${prose(widening)}</p>`}
+${list([...failures, ...doubts, ...fixes])}
 ${report.caveats.map((caveat) => markup`<p class="muted">${caveat}</p>`)}
 </header>`;
 }

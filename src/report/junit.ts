@@ -2,30 +2,38 @@ import { type AuditReport, FINDING_KINDS, type FindingKind } from "../audit/api/
 import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
-import { groupFindings, titlesOf } from "./verdict.ts";
+import { conclusionOf, groupFindings, titlesOf } from "./verdict.ts";
 
 interface TestCase {
   readonly name: string;
   /** Empty if the test case passed. */
   readonly failure: string;
+  readonly element: "failure" | "error";
   readonly details: readonly string[];
 }
 
 /**
  * Renders a report as JUnit XML. Every report has the same test cases, so that a CI server can track
- * them across runs: one for the run, one for completeness, and one for each kind of finding. A test
- * case with only warnings passes, and has them as its output.
+ * them across runs: one for the run, one for the doubts, and one for each kind of finding. A test
+ * case with only warnings passes, and has them as its output. Harm is a `failure`; a doubt or a run that
+ * broke is an `error`, as for a test that could not be carried out.
  */
 export function renderJunit(report: AuditReport, run?: RunDetails): string {
   const cases = [
     ...(run === undefined ? [] : [reasonsCase("the application ran", run.failures)]),
-    reasonsCase("the audit is complete", report.incomplete),
+    reasonsCase(
+      "the audit is conclusive",
+      report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
+    ),
     ...FINDING_KINDS.map((kind) => findingsCase(kind, report)),
   ];
-  const failures = cases.filter(({ failure }) => failure !== "").length;
+  const count = (element: TestCase["element"]): number =>
+    cases.filter((each) => each.failure !== "" && each.element === element).length;
   const seconds = (report.timeline.endMs - report.timeline.startMs) / 1000;
-  const counts = `tests="${cases.length}" failures="${failures}" errors="0" time="${seconds.toFixed(3)}"`;
+  const counts = `tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" time="${seconds.toFixed(3)}"`;
   const properties = Object.entries({
+    verdict: conclusionOf(report, run).verdict,
+    scope: report.scope,
     profile: report.profile,
     command: run?.command.join(" "),
     seed: run?.seed?.toString(),
@@ -47,7 +55,7 @@ ${cases.map(renderCase).join("\n")}
 }
 
 function reasonsCase(name: string, reasons: readonly string[]): TestCase {
-  return { name, failure: reasons[0] ?? "", details: reasons };
+  return { name, failure: reasons[0] ?? "", element: "error", details: reasons };
 }
 
 function findingsCase(kind: FindingKind, report: AuditReport): TestCase {
@@ -55,17 +63,18 @@ function findingsCase(kind: FindingKind, report: AuditReport): TestCase {
   return {
     name: `no ${kind} records`,
     failure: titlesOf(findings.filter(({ severity }) => severity === "error")),
+    element: "failure",
     details: groupFindings(findings).flatMap((group) => formatGroup(group, report).split("\n")),
   };
 }
 
-function renderCase({ name, failure, details }: TestCase): string {
+function renderCase({ name, failure, element, details }: TestCase): string {
   const start = `    <testcase classname="holdfast.audit" name="${name}"`;
   if (details.length === 0) return `${start}/>`;
   const content =
     failure === ""
       ? `<system-out>${escapeLines(details)}</system-out>`
-      : `<failure message="${escapeMarkup(failure)}">${escapeLines(details)}</failure>`;
+      : `<${element} message="${escapeMarkup(failure)}">${escapeLines(details)}</${element}>`;
   return `${start}>\n      ${content}\n    </testcase>`;
 }
 

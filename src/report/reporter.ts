@@ -2,14 +2,14 @@
 import type { AuditReport } from "../audit/api/types.ts";
 import type { ScenarioResult } from "../scenarios/types.ts";
 
-/** The result of {@link run}, and the content of report.json. Its `ok` is also false if the run has a failure. */
+/** The result of {@link run}, and the content of report.json. A run with a failure is at best `inconclusive`. */
 export interface RunReport extends AuditReport {
   readonly run: RunDetails;
 }
 
 /** The run that an audit belongs to. */
 export interface RunDetails {
-  /** The application's program and arguments. */
+  /** The application's program and arguments. Of several processes, the first one's. */
   readonly command: readonly string[];
   /** The seed that chose the plan, or null if the plan was given. */
   readonly seed: number | null;
@@ -24,16 +24,38 @@ export interface RunDetails {
   /** Whether the option `signal` ended the run before its time. */
   readonly isInterrupted: boolean;
   /**
-   * The reasons why the run is not a pass, whatever the audit found. Each is a sentence, such as
+   * The reasons why the run broke, whatever the audit found. Each is a sentence, such as
    * "The command never connected to the cluster."
    */
   readonly failures: readonly string[];
+  /** What the user should know although it does not change the verdict, such as a restart. Each is a sentence. */
+  readonly notices: readonly string[];
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
 }
 
-/** The phases of a run, in their order. `running` lasts while faults are injected. */
-export type RunPhase = "starting" | "running" | "restoring" | "stopping" | "auditing" | "finished";
+/** The phases of a run, in their order. */
+export type RunPhase =
+  | "starting"
+  | "baseline"
+  | "faults"
+  | "recovery"
+  | "stopping"
+  | "auditing"
+  | "finished";
+
+/** How far a run has come. A count is null if the run cannot know it. */
+export interface RunProgress {
+  readonly phase: RunPhase;
+  /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
+  readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;
+  /** The number of ids that the application has accepted. */
+  readonly accepted: number | null;
+  /** The number of accepted ids that are in a sink. */
+  readonly arrived: number | null;
+  /** The number of records that the application's groups have not committed yet. */
+  readonly lag: number | null;
+}
 
 /**
  * Receives the events of a run. Every method is optional, and only `onEnd` is awaited. A method that
@@ -48,6 +70,10 @@ export interface Reporter {
   onNextSteps?(names: readonly string[]): void;
   /** A scenario or fault has ended. */
   onStepEnd?(result: ScenarioResult): void;
+  /** Called about twice a second. */
+  onProgress?(progress: RunProgress): void;
+  /** Something has happened that `RunDetails.notices` will list. */
+  onNotice?(sentence: string): void;
   /** The command has written text. It is called only with `stdio: "pipe"`. */
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
   /** The command has ended for good. */

@@ -1,5 +1,5 @@
 /**
- * The styles that all pages share. The classes `passed`, `failed`, `incomplete`, `error` and `warning`
+ * The styles that all pages share. The classes `passed`, `failed`, `inconclusive`, `error` and `warning`
  * set `--tone` and `--tone-background` for the element and its children.
  */
 export const STYLES = `
@@ -27,7 +27,7 @@ export const STYLES = `
 }
 .passed { --tone: var(--good); --tone-background: var(--good-background); }
 .failed, .error { --tone: var(--error); --tone-background: var(--error-background); }
-.incomplete, .warning { --tone: var(--warning); --tone-background: var(--warning-background); }
+.inconclusive, .warning { --tone: var(--warning); --tone-background: var(--warning-background); }
 
 * { box-sizing: border-box; }
 body { margin: 0; background: var(--background); color: var(--text); font: 15px/1.5 system-ui, sans-serif; }

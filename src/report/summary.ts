@@ -10,7 +10,7 @@ import {
   formatSeconds,
   printable,
 } from "./text.ts";
-import { type FindingGroup, groupFindings, verdictOf } from "./verdict.ts";
+import { type FindingGroup, conclusionOf, groupFindings } from "./verdict.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
@@ -24,7 +24,7 @@ const MAX_FINDINGS_PER_GROUP = 3;
 const STYLES = {
   passed: "1;32",
   failed: "1;31",
-  incomplete: "1;33",
+  inconclusive: "1;33",
   error: "1;31",
   warning: "1;33",
   heading: "1",
@@ -42,6 +42,7 @@ export function formatSummary(report: AuditReport, { color, run }: SummaryOption
   const paragraphs = [
     verdictLines(report, run),
     ...groupFindings(report.findings).map((group) => groupLines(group, report)),
+    section("Notices", (run?.notices ?? []).map(bullet)),
     section("Risks", report.risks.flatMap(riskLines)),
     section("Caveats", report.caveats.map(bullet)),
     section(
@@ -71,7 +72,7 @@ function formatLines(lines: readonly Line[], hasColor: boolean): string {
 }
 
 function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
-  const { status, headline, reasons } = verdictOf(report, run);
+  const { verdict, headline, failures, widening } = conclusionOf(report, run);
   const { totals, timeline, profile } = report;
   const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
     (name) => `${formatCount(totals[name])} ${name}`,
@@ -79,8 +80,13 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
   const duration = formatSeconds(timeline.endMs - timeline.startMs);
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
-    { text: `${status.toUpperCase()}: ${headline}`, style: status },
-    ...reasons.map(bullet),
+    { text: `${verdict.toUpperCase()}: ${headline}`, style: verdict },
+    ...(widening === null ? [] : [{ text: `  ${widening}` }]),
+    ...failures.map(bullet),
+    ...report.doubts.flatMap(({ reason, remedy }): Line[] => [
+      bullet(reason),
+      { text: `    Remedy: ${remedy}`, style: "fix" },
+    ]),
     { text: `  Records: ${traffic.join(", ")}` },
     {
       text: `  ${countOf(timeline.faults.length, "fault")} in ${duration}, profile ${profile}${seed}`,

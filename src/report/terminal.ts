@@ -14,10 +14,9 @@ export interface Terminal {
   showActivity(activity: string): () => void;
 }
 
-/** `running` has no activity: a line that is redrawn would garble the command's own output. */
+/** The other phases have no activity: a line that is redrawn would garble the command's own output. */
 const ACTIVITIES: Readonly<Partial<Record<RunPhase, string>>> = {
   starting: "Starting the cluster",
-  restoring: "Restoring the cluster",
   stopping: "Stopping the command",
   auditing: "Auditing",
 };
@@ -46,6 +45,7 @@ export function terminalReporter(terminal: Terminal, htmlPath: string): Reporter
       if (steps.length > 0) log(`${name}: ${steps.join(" ")}`);
       else if (!metTraffic) log(`${name}: No request to aim at arrived.`);
     },
+    onNotice: log,
     onExit: ({ exitStatus }) => log(`The command ${exitStatus}.`),
     onEnd(report) {
       const { run } = report;

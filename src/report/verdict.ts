@@ -1,16 +1,26 @@
 import { groupBy } from "../base/group-by.ts";
-import { type AuditReport, type Finding, FINDING_TITLES } from "../audit/api/types.ts";
-import type { RunDetails } from "./reporter.ts";
+import {
+  type AuditReport,
+  type Finding,
+  FINDING_TITLES,
+  type Verdict,
+} from "../audit/api/types.ts";
+import type { RunDetails, RunReport } from "./reporter.ts";
 import { countOf } from "./text.ts";
 
-/** The overall result of an audit and of its run. */
-export interface Verdict {
-  readonly status: "passed" | "failed" | "incomplete";
+/** The overall result of an audit and of its run, in words. */
+export interface Conclusion {
+  readonly verdict: Verdict;
   /** The most important fact, such as "12 acknowledged records lost". */
   readonly headline: string;
-  /** Why the run failed and why the audit is incomplete, without repeating the headline. */
-  readonly reasons: readonly string[];
+  /** Why the run broke, without repeating the headline. */
+  readonly failures: readonly string[];
+  /** For a pass at the brokers only, the sentence that names the options that would widen it. */
+  readonly widening: string | null;
 }
+
+const WIDENING =
+  "To check end to end, give `holdfast run` the application's input with --feed or --accepted, and its output with --expect.";
 
 /** Findings of one kind and severity that the same change prevents. */
 export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
@@ -19,19 +29,25 @@ export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix">
   readonly findings: readonly Finding[];
 }
 
-export function verdictOf(report: AuditReport, run?: RunDetails): Verdict {
+/** Joins an audit with its run. A run that broke cannot pass. */
+export function runReportOf(report: AuditReport, run: RunDetails): RunReport {
+  const verdict = report.ok && run.failures.length > 0 ? "inconclusive" : report.verdict;
+  return { ...report, verdict, ok: verdict === "passed", run };
+}
+
+export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {
+  const { verdict } = run === undefined ? report : runReportOf(report, run);
   const failures = run?.failures ?? [];
-  const reasons = [...failures, ...report.incomplete];
-  const errors = report.findings.filter(({ severity }) => severity === "error");
-  if (errors.length > 0) return { status: "failed", headline: titlesOf(errors), reasons };
-  const [failure] = failures;
-  if (failure !== undefined) {
-    return { status: "failed", headline: failure.replace(/\.$/, ""), reasons: reasons.slice(1) };
+  if (verdict === "passed") {
+    const widening = report.scope === "brokers" ? WIDENING : null;
+    return { verdict, headline: passingHeadline(report), failures, widening };
   }
-  if (!report.ok) {
-    return { status: "incomplete", headline: "The audit cannot rule out data loss", reasons };
+  if (verdict === "failed") {
+    const errors = report.findings.filter(({ severity }) => severity === "error");
+    return { verdict, headline: titlesOf(errors), failures, widening: null };
   }
-  return { status: "passed", headline: passingHeadline(report), reasons };
+  const [failure = "Data loss is neither shown nor ruled out", ...others] = failures;
+  return { verdict, headline: failure.replace(/\.$/, ""), failures: others, widening: null };
 }
 
 /** Groups the findings, and keeps their order. */
@@ -53,8 +69,10 @@ export function titlesOf(findings: readonly Finding[]): string {
   return titles.join(", ");
 }
 
-function passingHeadline({ findings, totals }: AuditReport): string {
-  if (findings.length > 0) return `No acknowledged record lost, but ${titlesOf(findings)}`;
-  if (totals.sent + totals.delivered === 0) return "No record was produced or consumed";
-  return "No acknowledged record lost";
+function passingHeadline({ findings, totals, scope }: AuditReport): string {
+  const but = findings.length > 0 ? `, but ${titlesOf(findings)}` : "";
+  if (scope === "end-to-end") return `Every accepted record arrived (end to end)${but}`;
+  const isIdle = findings.length + totals.sent + totals.delivered === 0;
+  const fact = isIdle ? "No record was produced or consumed" : "No acknowledged record lost";
+  return `${fact} (at the brokers only)${but}`;
 }

@@ -4,10 +4,10 @@ import { formatSummary } from "../report/summary.ts";
 /** The matchers that `holdfast/matchers` adds to an assertion on a value of type `Received`. */
 export interface HoldfastMatchers<Received> {
   /**
-   * Asserts that an audit is complete and that none of its findings is an error. For a cluster, it
+   * Asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. The failure message is the audit's summary.
    *
-   * With `.not`, it asserts that a finding is an error. An incomplete audit alone satisfies neither.
+   * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    */
   toHaveNoDataLoss(
     options?: Received extends AuditReport ? never : AuditOptions,
@@ -63,7 +63,7 @@ export function toHaveNoDataLoss(
 function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
   if (!isNegated) return { pass: report.ok, message: () => formatSummary(report) };
   return {
-    pass: report.findings.every(({ severity }) => severity !== "error"),
+    pass: report.verdict !== "failed",
     message: () => `Expected the audit to find an error.\n\n${formatSummary(report)}`,
   };
 }

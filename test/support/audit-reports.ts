@@ -66,11 +66,14 @@ export const RUN: RunDetails = {
   exitCode: 0,
   isInterrupted: false,
   failures: [],
+  notices: [],
 };
 
 /** A report of 10 s in which the leader of orders-0 is killed. It passes unless a finding is an error. */
 export function auditReport(changes: Partial<AuditReport> = {}): AuditReport {
-  const { findings = [], incomplete = [] } = changes;
+  const { findings = [], doubts = [] } = changes;
+  const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
+  const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
   const change = (afterMs: number, leader: number | null, leaderEpoch: number, isr: number[]) => ({
     timeMs: START_MS + afterMs,
     topic: "orders",
@@ -81,8 +84,10 @@ export function auditReport(changes: Partial<AuditReport> = {}): AuditReport {
     isUnclean: false,
   });
   return {
-    ok: incomplete.length === 0 && findings.every(({ severity }) => severity !== "error"),
-    incomplete,
+    verdict,
+    ok: verdict === "passed",
+    scope: "brokers",
+    doubts,
     findings,
     risks: [],
     caveats: [],
@@ -115,7 +120,7 @@ export function auditReport(changes: Partial<AuditReport> = {}): AuditReport {
 
 /** A failing report and run with {@link HOSTILE} in every string that is free text. */
 export function hostileAudit(): [AuditReport, RunDetails] {
-  const isFreeText = (key: string): boolean => !/^(kind|severity|scope|profile)$/.test(key);
+  const isFreeText = (key: string): boolean => !/^(verdict|kind|severity|scope|profile)$/.test(key);
   const poison = <T>(value: T): T =>
     JSON.parse(JSON.stringify(value), (key, each: unknown) =>
       typeof each === "string" && isFreeText(key) ? HOSTILE : each,
@@ -123,8 +128,8 @@ export function hostileAudit(): [AuditReport, RunDetails] {
   const report = auditReport({
     findings: [{ ...LOST, group: "" }, DUPLICATED],
     risks: [{ kind: "no-fsync", message: "", topics: [""], clientIds: [""], fix: LOST.fix }],
-    incomplete: [""],
+    doubts: [{ reason: "", remedy: "" }],
     caveats: [""],
   });
-  return [poison(report), poison({ ...RUN, failures: [""], replay: "" })];
+  return [poison(report), poison({ ...RUN, failures: [""], notices: [""], replay: "" })];
 }

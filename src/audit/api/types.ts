@@ -59,12 +59,23 @@ export interface ProcessedOffset {
   readonly group?: string | undefined;
 }
 
+/**
+ * The result of an audit. `failed`: there is evidence of harm. `passed`: every check that was asked for
+ * could be made, and held. `inconclusive`: neither is shown.
+ */
+export type Verdict = (typeof VERDICTS)[number];
+export const VERDICTS = ["passed", "failed", "inconclusive"] as const;
+
 /** The verdict on an application, from what the brokers saw and what their logs hold in the end. */
 export interface AuditReport {
-  /** True if no finding is an error and the audit is complete. */
+  /** `failed` if a finding is an error, or else `inconclusive` if there is a doubt. */
+  readonly verdict: Verdict;
+  /** Whether the verdict is `passed`. */
   readonly ok: boolean;
-  /** The reasons why the audit is incomplete, such as an unreadable ledger. Empty if it is complete. */
-  readonly incomplete: readonly string[];
+  /** `end-to-end` if accepted ids were compared with a sink. `brokers` covers only what reached a broker. */
+  readonly scope: "end-to-end" | "brokers";
+  /** The reasons why the audit cannot pass even without an error, such as an unreadable ledger. */
+  readonly doubts: readonly Doubt[];
   /** Errors first. */
   readonly findings: readonly Finding[];
   readonly risks: readonly Risk[];

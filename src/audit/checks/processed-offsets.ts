@@ -1,4 +1,4 @@
-import type { ProcessedOffset } from "../api/types.ts";
+import type { Doubt, ProcessedOffset } from "../api/types.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import { OffsetSet } from "../evidence/offset-set.ts";
@@ -36,14 +36,17 @@ export class ProcessedOffsets {
     return offsets;
   }
 
-  /** Returns a caveat for each topic and group that `of` has not matched, as with a misspelled name. */
-  caveats(): string[] {
+  /** Returns a doubt for each topic and group that `of` has not matched, as with a misspelled name. */
+  doubts(): Doubt[] {
     return [...this.#topics].flatMap(([topic, groups]) =>
       [...groups]
         .filter(([, partitions]) => !this.#compared.has(partitions))
         .map(([group]) => {
           const committer = group === undefined ? "any group" : `group ${quote(group)}`;
-          return `The processed offsets of topic ${quote(topic)} were not checked: the audit found no offset commit by ${committer} to compare them with. Check the names.`;
+          return {
+            reason: `The processed offsets of topic ${quote(topic)} were not checked: the audit found no offset commit by ${committer} to compare them with.`,
+            remedy: "Check the names of the topic and the group.",
+          };
         }),
     );
   }

@@ -1,3 +1,4 @@
+import type { Observations } from "../api/observations.ts";
 import type { AuditOptions, EvidenceDestination } from "../api/types.ts";
 import type { LedgerManifest } from "./reader.ts";
 import type { AuditSource } from "./source.ts";
@@ -20,6 +21,7 @@ export interface AuditJob extends Pick<AuditSource, "startMs" | "profile" | "nod
   /** How long to wait for the partitions whose logs are not final yet. */
   readonly timeoutMs: number;
   readonly options: AuditOptions;
+  readonly observations?: Observations | undefined;
   /** Where to save the evidence, if at all. */
   readonly evidence?: EvidenceDestination | undefined;
 }

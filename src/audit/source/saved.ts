@@ -1,14 +1,16 @@
-// An AuditSource in files, for an audit without a cluster. All three kinds of file are made of the
+// An AuditSource in files, for an audit without a cluster. All kinds of file are made of the
 // ledger's frames, which have checksums. Their first frame names the run and the file.
 //
-//   events    the events of all nodes by time, with the produced batches as payloads
-//   log-N     the batches of the Nth final log
-//   manifest  the rest of the source, the audit's options, and the sizes of the other files. Written last.
+//   events        the events of all nodes by time, with the produced batches as payloads
+//   log-N         the batches of the Nth final log
+//   observations  what the run has observed, if there was a run
+//   manifest      the rest of the source, the audit's options, and the sizes of the other files. Written last.
 import { closeSync, openSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { type Frame, FrameEncoder } from "../../intercept/ledger/frames.ts";
+import type { Observations } from "../api/observations.ts";
 import type { AuditOptions, EvidenceDestination } from "../api/types.ts";
 import { readFrames } from "./frame-reader.ts";
 import { eventOf } from "./reader.ts";
@@ -18,6 +20,7 @@ import type { AuditSource, FinalBatch, FinalLog } from "./source.ts";
 export interface SavedEvidence {
   readonly source: AuditSource;
   readonly options: AuditOptions;
+  readonly observations?: Observations | undefined;
 }
 
 type Manifest =
@@ -38,7 +41,7 @@ type Entry = readonly [value: object, payload?: readonly Buffer[]];
  * sentence that says why it was not saved. Never throws: the audit's report is worth more than its evidence.
  */
 export function saveEvidence(
-  { source, options }: SavedEvidence,
+  { source, options, observations }: SavedEvidence,
   destination: EvidenceDestination,
 ): string | null {
   const writer = new EvidenceWriter(destination);
@@ -47,6 +50,7 @@ export function saveEvidence(
     for (const [index, log] of source.finalLogs.entries()) {
       writer.write(`log-${index}`, entriesOfLog(log));
     }
+    if (observations !== undefined) writer.write("observations", [[observations]]);
     // The source knows what is missing only after a pass over its events. JSON leaves out the methods.
     const { finalLogs: logs, ...rest } = source;
     const manifest: Manifest = { kind: "saved", source: rest, logs, options, sizes: writer.sizes };
@@ -93,7 +97,10 @@ export function openEvidence(directory: string, runId: string): SavedEvidence {
       }
     },
   }));
-  return { source: { ...source, finalLogs, events }, options };
+  const [observed] = "observations" in sizes ? [...read("observations")] : [];
+  // The value is what `saveEvidence` has written.
+  const observations = observed?.value as Observations | undefined;
+  return { source: { ...source, finalLogs, events }, options, observations };
 }
 
 /** Writes files of frames up to a total size. */

@@ -1,16 +1,17 @@
 import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { AuditOptions, AuditReport, FindingKind } from "../../audit/api/types.ts";
+import type { AuditOptions, AuditReport, FindingKind, Guarantee } from "../../audit/api/types.ts";
 import { formatSummary } from "../../report/summary.ts";
 import { readProcessedFile } from "../../run/processed-file.ts";
-import { failOnOption, hasColor, processedOption } from "../common/audit.ts";
-import { EXIT_CODES } from "../common/exit-codes.ts";
+import { failOnOption, guaranteeOption, hasColor, processedOption } from "../common/audit.ts";
+import { VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
 import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
   readonly from?: string;
   readonly failOn?: readonly FindingKind[];
+  readonly guarantee?: readonly Guarantee[];
   readonly processed?: string;
   readonly report?: string;
   readonly json?: true;
@@ -24,7 +25,7 @@ export function auditCommand(): Command {
     )
     .description(
       "Compare what the brokers of a running cluster acknowledged and delivered with what their " +
-        "logs contain now. Exits with 3 if a finding is an error, and with 1 if the audit is incomplete.",
+        "logs contain now. Exits with 0 if the audit passes, 3 if it fails, and 4 if it is inconclusive.",
     );
   return addLocationOptions(command)
     .addOption(
@@ -33,6 +34,7 @@ export function auditCommand(): Command {
         "Audit the evidence that a run has saved in this directory, without a cluster",
       ).conflicts(["url", "dataDir"]),
     )
+    .addOption(guaranteeOption())
     .addOption(failOnOption())
     .addOption(processedOption())
     .option(
@@ -46,7 +48,7 @@ export function auditCommand(): Command {
 async function audit(options: Options): Promise<void> {
   const processed =
     options.processed === undefined ? undefined : await readProcessedFile(options.processed);
-  const given = { failOn: options.failOn, processed };
+  const given = { failOn: options.failOn, guarantee: options.guarantee, processed };
   const report =
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
@@ -54,20 +56,20 @@ async function audit(options: Options): Promise<void> {
   const text = formatSummary(report, { color: hasColor() });
   printResult({ json: report, text }, options.json === true);
   if (options.report !== undefined) await save(report, options.report);
-  if (report.findings.some(({ severity }) => severity === "error")) {
-    process.exitCode = EXIT_CODES.violation;
-  } else if (!report.ok) {
-    process.exitCode = EXIT_CODES.failure;
-  }
+  process.exitCode = VERDICT_EXIT_CODES[report.verdict];
 }
 
 /** The options of the run's own audit apply, unless others are given. */
 async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {
   const { openSavedEvidence } = await import("../../run/saved-run.ts");
   const { auditCluster } = await import("../../audit/audit.ts");
-  const { source, options } = openSavedEvidence(directory);
-  const { failOn = options.failOn, processed = options.processed } = given;
-  return auditCluster(source, { failOn, processed });
+  const { source, options, observations } = openSavedEvidence(directory);
+  const {
+    failOn = options.failOn,
+    guarantee = options.guarantee,
+    processed = options.processed,
+  } = given;
+  return auditCluster(source, { failOn, guarantee, processed, observations });
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {

@@ -1,3 +1,4 @@
+import type { Verdict } from "../../audit/api/types.ts";
 import type { ClusterErrorCode } from "../../client/errors.ts";
 
 /** The exit codes of `holdfast`. 78 is EX_CONFIG from sysexits.h. */
@@ -6,8 +7,16 @@ export const EXIT_CODES = {
   failure: 1,
   usage: 2,
   violation: 3,
+  inconclusive: 4,
   badConfiguration: 78,
 } as const;
+
+/** The exit code of each verdict. */
+export const VERDICT_EXIT_CODES: Readonly<Record<Verdict, number>> = {
+  passed: EXIT_CODES.success,
+  failed: EXIT_CODES.violation,
+  inconclusive: EXIT_CODES.inconclusive,
+};
 
 /** Returns the exit code of a command that failed with this error. */
 export function exitCodeOf(code: ClusterErrorCode): number {

@@ -11,7 +11,7 @@ import type { RunOptions } from "../../run/options.ts";
 import { run } from "../../run/run.ts";
 import { readSavedRun } from "../../run/saved-run.ts";
 import { hasColor } from "../common/audit.ts";
-import { EXIT_CODES } from "../common/exit-codes.ts";
+import { EXIT_CODES, VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
 import { exitAfterOutput, printDiagnostic, printResult, showActivity } from "../common/output.ts";
 import { Interruption } from "./interruption.ts";
 
@@ -39,13 +39,11 @@ export async function runInTerminal(
       reporters,
       signal,
     });
-    if (report.findings.some(({ severity }) => severity === "error")) {
-      process.exitCode = EXIT_CODES.violation;
-    } else if (report.run.isInterrupted) {
-      process.exitCode = signalExitCode();
-    } else if (!report.ok) {
-      process.exitCode = report.run.exitCode === 0 ? EXIT_CODES.failure : report.run.exitCode;
-    }
+    const { verdict, run: details } = report;
+    if (verdict !== "failed" && details.isInterrupted) process.exitCode = signalExitCode();
+    else if (verdict !== "failed" && details.failures.length > 0)
+      process.exitCode = EXIT_CODES.failure;
+    else process.exitCode = VERDICT_EXIT_CODES[verdict];
   } catch (error) {
     if (!signal.aborted || error !== signal.reason) throw error;
     process.exitCode = signalExitCode();

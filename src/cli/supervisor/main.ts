@@ -56,7 +56,11 @@ async function handle(message: OwnerMessage): Promise<unknown> {
     case "call":
       return call(started(), message.name, message.input);
     case "audit-and-save":
-      return started().audit(parseInput("audit", message.options), message.evidence);
+      return started().audit(
+        parseInput("audit", message.options),
+        message.evidence,
+        message.observations,
+      );
     case "target":
       return callTarget(started().target, message.call, message.id);
   }

@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { type AuditReport, FINDING_KINDS } from "../../audit/api/types.ts";
+import { type AuditReport, FINDING_KINDS, VERDICTS } from "../../audit/api/types.ts";
 import { faultKind } from "../../scenarios/fault-schemas.ts";
 
 // The runtime form of the audit's report (src/audit/api/types.ts), for the OpenAPI document.
@@ -74,8 +74,12 @@ const partitionChange = z.object({
 
 /** The schema of an AuditReport. */
 export const auditReport: z.ZodType<AuditReport> = z.object({
-  ok: z.boolean().describe("Whether no finding is an error and the audit is complete"),
-  incomplete: texts.describe("Why the audit is incomplete; empty if it is complete"),
+  verdict: z.enum(VERDICTS),
+  ok: z.boolean().describe("Whether the verdict is passed"),
+  scope: z.enum(["end-to-end", "brokers"]),
+  doubts: z
+    .array(z.object({ reason: z.string(), remedy: z.string() }))
+    .describe("Why the audit cannot pass even without an error"),
   findings: z.array(finding),
   risks: z.array(risk),
   caveats: texts,

@@ -1,4 +1,5 @@
 // The messages on the IPC channel between a supervisor and the process that started it.
+import type { Observations } from "../../audit/api/observations.ts";
 import type { AuditOptions, EvidenceDestination } from "../../audit/api/types.ts";
 import type { ClusterErrorBody } from "../../client/errors.ts";
 import type { Target, TargetSession } from "../../scenarios/target.ts";
@@ -46,7 +47,8 @@ export type OwnerMessage =
       readonly kind: "audit-and-save";
       readonly id: number;
       readonly options: AuditOptions;
-      readonly evidence: EvidenceDestination;
+      readonly evidence: EvidenceDestination | undefined;
+      readonly observations: Observations | undefined;
     }
   /** Keeps the cluster running when the channel closes. Has a response with an empty output. */
   | { readonly kind: "detach"; readonly id: number };

@@ -4,7 +4,7 @@
 //
 // This file loads zod. The library, the CLI and the console's pages import only its types, and use catalog.ts.
 import * as z from "zod";
-import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../audit/api/types.ts";
 import { input, oneOf } from "../../base/schema-builders.ts";
 import { parse } from "../../client/validate.ts";
 import { SCENARIO_NAMES } from "../../scenarios/built-in.ts";
@@ -127,6 +127,12 @@ const TABLE = {
         .array(oneOf("kind of finding", FINDING_KINDS))
         .optional()
         .describe("The kinds of finding that are errors although they are warnings by default"),
+      guarantee: z
+        .array(oneOf("guarantee", GUARANTEES))
+        .optional()
+        .describe(
+          "The application's promises: exactly-once makes duplicates errors, and ordered reordering",
+        ),
       processed: z
         .array(processedOffset)
         .optional()

@@ -86,7 +86,7 @@ export interface ClusterSpec {
   /**
    * Whether the brokers record the clients' requests in `dataDir`, as {@link Cluster.audit} needs. The
    * ledger takes about as much space as one replica of the records. A node that reaches `maxBytes`
-   * (default: 4 GiB) stops recording, and audits are then incomplete. Default: true.
+   * (default: 4 GiB) stops recording, and audits are then inconclusive. Default: true.
    */
   readonly ledger?: boolean | { readonly maxBytes?: number | undefined } | undefined;
   /** Max time for the cluster to become healthy, in milliseconds. Default: 60,000. */

@@ -354,7 +354,7 @@ export class Cluster {
    * records that were lost, duplicated, abandoned or skipped. It changes nothing in the cluster.
    *
    * It waits up to `timeoutMs` for each partition to have a leader that has committed its records, and
-   * otherwise reports itself as incomplete. Nodes may be down and clients may still be running.
+   * is otherwise inconclusive. Nodes may be down and clients may still be running.
    *
    * @example expect((await cluster.audit()).findings).toEqual([]);
    */

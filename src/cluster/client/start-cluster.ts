@@ -74,7 +74,7 @@ export async function startTarget(options: ClusterOptions): Promise<OwnedCluster
     return {
       cluster: await Cluster.open(supervisor),
       target: supervisor.target,
-      auditAndSave: (audit, evidence) => supervisor.auditAndSave(audit, evidence),
+      auditAndSave: (...parameters) => supervisor.auditAndSave(...parameters),
     };
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.

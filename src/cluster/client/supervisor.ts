@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import { dirname, join } from "node:path";
+import type { Observations } from "../../audit/api/observations.ts";
 import type { AuditOptions, AuditReport, EvidenceDestination } from "../../audit/api/types.ts";
 import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
@@ -106,14 +107,19 @@ export class Supervisor implements Connection {
     return remoteTarget((call) => this.#request((id) => ({ kind: "target", id, call })));
   }
 
-  /** Audits the cluster, and saves the evidence. If that fails, a caveat of the report says why. */
-  async auditAndSave(options: AuditOptions, evidence: EvidenceDestination): Promise<AuditReport> {
+  /** Audits with a run's observations, and saves the evidence. If that fails, a caveat of the report says why. */
+  async auditAndSave(
+    options: AuditOptions,
+    evidence: EvidenceDestination | undefined,
+    observations?: Observations,
+  ): Promise<AuditReport> {
     // The supervisor responds with the report.
     return (await this.#request((id) => ({
       kind: "audit-and-save",
       id,
       options,
       evidence,
+      observations,
     }))) as AuditReport;
   }
 

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
+import type { Observations } from "../../audit/api/observations.ts";
 import type { EvidenceDestination } from "../../audit/api/types.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
 import { SCENARIOS } from "../../scenarios/built-in.ts";
@@ -221,6 +222,7 @@ export class Supervisor implements Operations {
   async audit(
     { timeoutMs, ...options }: InputOf<"audit">,
     evidence?: EvidenceDestination,
+    observations?: Observations,
   ): Promise<OutputOf<"audit">> {
     const deadline = this.#deadline({ timeoutMs });
     const faults = this.#history.faults;
@@ -234,6 +236,7 @@ export class Supervisor implements Operations {
       timeoutMs: deadline.remainingMs,
       options,
       evidence,
+      observations,
     };
     return runAudit(job, { dataDir: this.#dataDir, signal: this.#host.signal });
   }

@@ -57,11 +57,14 @@ export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult
     const { truth, faultyMs } = scenario;
     const summary = { ...run, plan, faultyMs, faults };
     if (truth === null) return { ...summary, storedCount: 0, coverage: {} };
+    const source = supervisor.source(plan.profile, truth.logs);
     const report = await auditCluster(
-      supervisor.source(plan.profile, truth.logs),
+      source,
       { processed: truth.groups.flatMap(processedBy) },
       { sampleKeyCount: Infinity },
     );
+    const { incomplete } = source;
+    world.result.check("audit-no-miss", incomplete.length === 0, () => incomplete.join(" "));
     const coverage = checkReport(world, plan, report, truth);
     if (plan.isSafe) await checkSafeRun(world, supervisor, plan, truth);
     const { findings } = world.result;
@@ -82,11 +85,10 @@ function processedBy({ partition, processed, options }: GroupTruth): ProcessedOf
 function checkReport(
   { result }: ClusterWorld,
   { deletesRecords }: AuditPlan,
-  { findings, incomplete }: AuditReport,
+  { findings }: AuditReport,
   truth: Truth,
 ): Record<string, number> {
   for (const { message, cause } of findings) result.logEvent(`finding: ${message} ${cause}`);
-  result.check("audit-no-miss", incomplete.length === 0, () => incomplete.join(" "));
   // Only safe runs delete records, which the expectations would take for lost.
   return compareFindings(result, findings, deletesRecords ? [] : expectationsOf(truth));
 }

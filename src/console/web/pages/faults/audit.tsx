@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { AuditReport, Finding } from "../../../../audit/api/types.ts";
 import { formatAdvice, formatList, formatOffsets, printable } from "../../../../report/text.ts";
-import { type FindingGroup, groupFindings, verdictOf } from "../../../../report/verdict.ts";
+import { type FindingGroup, conclusionOf, groupFindings } from "../../../../report/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";
@@ -12,7 +12,7 @@ import { useAction } from "../../data/use-action.ts";
 import { formatNumber, formatTime, UNKNOWN } from "../../text/format.ts";
 
 const TIMEOUT_MS = 120_000;
-const TONES = { passed: "good", failed: "error", incomplete: "warning" } as const;
+const TONES = { passed: "good", failed: "error", inconclusive: "warning" } as const;
 
 const FINDING_COLUMNS: readonly Column<Finding>[] = [
   { title: "Finding", layout: "prose", cell: ({ message }) => printable(message) },
@@ -65,13 +65,14 @@ export function AuditCard() {
 }
 
 function Report({ report }: { report: AuditReport }) {
-  const { status, headline, reasons } = verdictOf(report);
+  const { verdict, headline, widening } = conclusionOf(report);
+  const doubts = report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
   const { totals, findings, risks, caveats, blindSpots } = report;
   return (
     <>
-      <Notice tone={TONES[status]} title={headline}>
-        {[...reasons, ...caveats].map((text) => (
-          <p key={text}>{text}</p>
+      <Notice tone={TONES[verdict]} title={`${verdict.toUpperCase()}: ${headline}`}>
+        {[...doubts, ...caveats, ...(widening === null ? [] : [widening])].map((text) => (
+          <p key={text}>{printable(text)}</p>
         ))}
       </Notice>
       <Tiles>

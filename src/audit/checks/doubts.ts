@@ -1,0 +1,81 @@
+import type { Observations } from "../api/observations.ts";
+import type { AuditOptions, Doubt, Finding, FindingKind } from "../api/types.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { ProcessedOffsets } from "./processed-offsets.ts";
+import { agree, list, quote, records } from "./text.ts";
+
+/** What the checks have found, and where they could not look. */
+export interface CheckResults {
+  readonly findings: readonly Finding[];
+  readonly topicsWithEqualPayloads: ReadonlySet<string>;
+  /** The groups whose last commit may have been lost. */
+  readonly uncheckedGroups: ReadonlySet<string>;
+  readonly processed: ProcessedOffsets | null;
+}
+
+/** Returns the kinds of finding that the options turn into errors. */
+export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): FindingKind[] {
+  const kinds = new Set(failOn);
+  if (guarantee.includes("exactly-once")) kinds.add("duplicated");
+  if (guarantee.includes("ordered")) kinds.add("reordered");
+  return [...kinds];
+}
+
+/** Returns the reasons why the absence of an error is not a pass. */
+export function findDoubts(
+  { source }: Evidence,
+  options: AuditOptions,
+  observations: Observations | undefined,
+  results: CheckResults,
+): Doubt[] {
+  const hasDelivery = (observations?.delivery ?? null) !== null;
+  return [
+    ...(observations?.doubts ?? []),
+    ...source.incomplete.map((reason) => ({
+      reason,
+      remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
+    })),
+    ...(hasDelivery ? [] : doubtAbandoned(results.findings)),
+    ...(hasDelivery ? [] : doubtEqualPayloads(options, results.topicsWithEqualPayloads)),
+    ...doubtCommits(options, results.uncheckedGroups),
+    ...(results.processed?.doubts() ?? []),
+  ];
+}
+
+function doubtAbandoned(findings: readonly Finding[]): Doubt[] {
+  const count = findings
+    .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
+    .reduce((sum, finding) => sum + finding.count, 0);
+  if (count === 0) return [];
+  return [
+    {
+      reason: `${records(count)} failed and ${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller.`,
+      remedy:
+        "Describe the application with --feed or --accepted, and --expect. If no write may fail, use --fail-on abandoned.",
+    },
+  ];
+}
+
+function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>): Doubt[] {
+  const kinds = failingKindsOf(options).filter((kind) =>
+    ["duplicated", "reordered", "abandoned"].includes(kind),
+  );
+  if (kinds.length === 0 || topics.size === 0) return [];
+  return [
+    {
+      reason: `The check for ${list(kinds)} records could not be made in ${list([...topics].sort())}: records with equal key, value and headers cannot be told from retries.`,
+      remedy:
+        "Add a unique id to each record, or describe the application with --feed or --accepted, and --expect.",
+    },
+  ];
+}
+
+function doubtCommits(options: AuditOptions, groups: ReadonlySet<string>): Doubt[] {
+  const isRequested =
+    options.processed !== undefined ||
+    failingKindsOf(options).some((kind) => kind === "skipped" || kind === "unprocessed");
+  return (isRequested ? [...groups].sort() : []).map((group) => ({
+    reason: `Group ${quote(group)} could not be checked for skipped or unprocessed records: a fault may have destroyed its last offset commit.`,
+    remedy: "Let the group commit again before the audit.",
+  }));
+}
