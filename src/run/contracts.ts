@@ -41,36 +41,3 @@ export interface DeliveryProgress {
   /** Why a sink could not be read this time. */
   readonly sinkError: string | null;
 }
-
-/** `class Application` in src/run/processes/application.ts; `new Application(dependencies)` starts nothing. */
-export interface ApplicationDependencies {
-  readonly options: RunOptions;
-  readonly bootstrapServers: string;
-  /** The variables with which a client connects, and the run's own. */
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /** Every complete line. The class itself passes the output on as `options.stdio` says. */
-  readonly onLine: (line: OutputLine) => void;
-  readonly onOutput: (text: string, stream: "stdout" | "stderr") => void;
-  /** A sentence for the report, such as that a service exited and was restarted, or needed SIGKILL. */
-  readonly onNotice: (sentence: string) => void;
-}
-export interface Application {
-  /** Runs `reset`. Rejects with a ClusterError if it fails. */
-  reset(): Promise<void>;
-  /** Starts the processes, waits for their readiness checks, then starts the drivers. Resolves with null, or with why one is not ready in time. */
-  start(timeoutMs: number, signal: AbortSignal): Promise<string | null>;
-  /** Resolves when nothing runs any more for good: a command's own end, a failed repetition, a service that cannot start or keeps exiting on a healthy cluster, or `stop`. */
-  readonly exited: Promise<{ status: string; code: number; hasStarted: boolean }>;
-  /** The names of the instances that are not drivers. */
-  readonly names: readonly string[];
-  /** The instance that owns the client end of a connection to a broker, or null if that cannot be found out. Cached, and cheap with one instance and no driver. */
-  instanceAt(clientPort: number): Promise<{ name: string; isDriver: boolean } | null>;
-  writeStdin(line: string): Promise<boolean>;
-  /** While true, exits of a service do not count as "keeps exiting". */
-  isUnderFaults: boolean;
-  /** Lets the current repetition be the last. */
-  stopRepeating(): void;
-  stopDrivers(): Promise<void>;
-  requestStop(signal: NodeJS.Signals): void;
-  stop(): Promise<{ status: string; code: number; hasStarted: boolean }>;
-}

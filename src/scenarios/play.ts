@@ -1,6 +1,7 @@
 import { delay, SystemClock } from "../base/clock.ts";
 import { randomBelow, SeededRandom } from "../base/random.ts";
 import { DEFAULT_TIMEOUT_MS } from "../client/wait.ts";
+import type { ApplicationControl } from "./application.ts";
 import type { HeldRequest, TargetSession } from "./target.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 
@@ -10,7 +11,7 @@ const clock = new SystemClock();
 export interface Stage {
   readonly session: TargetSession;
   /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
-  readonly crashApplication: (() => void | Promise<void>) | null;
+  readonly application: ApplicationControl | null;
   readonly log: (sentence: string) => void;
 }
 
@@ -33,7 +34,7 @@ export async function playScenario(
 
 /** Builds the steps of a scenario from the operations of a session. */
 export function scenarioRunOf(
-  { session, crashApplication, log }: Stage,
+  { session, application, log }: Stage,
   { topic, group, seed = 1 }: ScenarioAim,
 ): ScenarioRun {
   const random = new SeededRandom(seed);
@@ -58,8 +59,10 @@ export function scenarioRunOf(
     },
     async crashApplication() {
       await session.recordApplicationCrash();
-      if (crashApplication === null) return;
-      await crashApplication();
+      const instance = await application?.instanceAt(null);
+      if (!instance) return;
+      await instance.interrupt("SIGKILL");
+      await instance.resume();
       log("The application crashed.");
     },
     async waitForFailover(request: HeldRequest) {

@@ -2,6 +2,7 @@ import { must } from "../base/assert.ts";
 import { ignore } from "../base/ignore.ts";
 import { ClusterError } from "../client/errors.ts";
 import { sleep } from "../client/wait.ts";
+import type { ApplicationControl } from "./application.ts";
 import { capabilityFor, playFaultSteps } from "./fault-steps.ts";
 import type { Capability } from "./faults.ts";
 import type { FaultStep, PlanStep, ScenarioStep } from "./plan.ts";
@@ -17,8 +18,8 @@ const UNLIMITED_MS = 2 ** 31 - 1;
 export interface PlayerDependencies {
   readonly target: Target;
   readonly scenarios: Scenarios;
-  /** Kills and restarts the application. Null if the caller cannot. */
-  readonly crashApplication: (() => void | Promise<void>) | null;
+  /** Null if the caller cannot inject faults into the application. */
+  readonly application: ApplicationControl | null;
   /** Called with the names of the scenarios and faults that follow next, without a gap. */
   readonly onNext: (names: readonly string[]) => void;
   /** Called when one of them has ended, in the order of the plan. */
@@ -55,9 +56,9 @@ export class PlanPlayer {
 
   /** Rejects with INVALID_ARGUMENT if a step names an unknown scenario, or needs what the target cannot do. */
   async check(steps: readonly PlanStep[]): Promise<void> {
-    const { target, scenarios, crashApplication } = this.#dependencies;
+    const { target, scenarios, application } = this.#dependencies;
     const capabilities = new Set<Capability>(await target.capabilities());
-    if (crashApplication !== null) capabilities.add("application");
+    if (application !== null) capabilities.add("application");
     for (const step of steps) {
       const name = "scenario" in step ? step.scenario : step.fault.kind;
       const needs = "scenario" in step ? scenarios.get(name)?.needs : [capabilityFor(step.fault)];
@@ -111,7 +112,7 @@ export class PlanPlayer {
   }
 
   async #play(act: Act, onOpen: () => void): Promise<void> {
-    const { target, crashApplication, onResult } = this.#dependencies;
+    const { target, application, onResult } = this.#dependencies;
     const session = await target.open({ scenario: act.scenario, apis: act.apis });
     onOpen();
     const steps: string[] = [];
@@ -120,7 +121,7 @@ export class PlanPlayer {
     try {
       if (!this.#stopped.signal.aborted) this.played.push(...act.steps);
       const log = (sentence: string): void => void steps.push(sentence);
-      metTraffic = await act.play({ session, crashApplication, log });
+      metTraffic = await act.play({ session, application, log });
     } catch (error) {
       this.#stopped.abort();
       // The sessions behind this one are cancelled at once, but close only after it.

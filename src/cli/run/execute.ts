@@ -5,7 +5,7 @@ import { ClusterError } from "../../client/errors.ts";
 import { reportPathsOf } from "../../report/files.ts";
 import { type Terminal, terminalReporter } from "../../report/terminal.ts";
 import { printable, shellQuoted } from "../../report/text.ts";
-import { exitCodeOfSignal } from "../../run/application.ts";
+import { exitCodeOfSignal } from "../../run/processes/exit.ts";
 import { isModuleList } from "../../run/config.ts";
 import type { RunOptions } from "../../run/options.ts";
 import { run } from "../../run/run.ts";

@@ -497,7 +497,7 @@ export class Supervisor implements Operations {
       const log = (sentence: string): void => void steps.push(sentence);
       const metTraffic = await playScenario(scenario, aim, {
         session,
-        crashApplication: null,
+        application: null,
         log,
       });
       return { name, metTraffic, steps };

@@ -1,0 +1,151 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { finished } from "node:stream/promises";
+import { delay, SystemClock } from "../../base/clock.ts";
+import { ignore } from "../../base/ignore.ts";
+import { within } from "../../client/wait.ts";
+import { Watchdog } from "../../cluster/supervisor/watchdog.ts";
+import type { Outcome } from "./exit.ts";
+import { LineSplitter } from "./lines.ts";
+import { hasOnlyZombies, localPortsOf } from "./process-table.ts";
+
+const POLL_MS = 20;
+/** How long the system may take to end the processes after SIGKILL. */
+const KILL_TIMEOUT_MS = 5_000;
+/** How long to read on after the last process has exited. One that left the group may keep a pipe open. */
+const DRAIN_TIMEOUT_MS = 1_000;
+
+const clock = new SystemClock();
+
+export type Stream = "stdout" | "stderr";
+
+export interface ProcessGroupOptions {
+  readonly command: readonly string[];
+  /** Variables to add to this process's environment. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly stdin: "pipe" | "inherit" | "ignore";
+  readonly onText?: (text: string, stream: Stream) => void;
+  readonly onLine?: (text: string, stream: Stream) => void;
+}
+
+/**
+ * One execution of a command. It has a process group of its own, so that a signal also reaches the children
+ * of a wrapper such as `npm run`. No process of that group outlives this one.
+ */
+export class ProcessGroup {
+  /** Resolves when the first process has exited. Never rejects. */
+  readonly exited: Promise<Outcome>;
+  /** The last signal that requested the processes to exit. */
+  stopSignal: NodeJS.Signals | null = null;
+  hasExited = false;
+  readonly #options: ProcessGroupOptions;
+  readonly #watchdog = new Watchdog(null);
+  readonly #lines = { stdout: new LineSplitter(), stderr: new LineSplitter() };
+  #child: ChildProcess | undefined;
+  /** Undefined if the group has no process. */
+  #id: number | undefined;
+  #killDeadlineMs = Infinity;
+  #closed: Promise<boolean> | undefined;
+
+  /** Spawns the command. Call `close` in the end, even if it has exited. */
+  constructor(options: ProcessGroupOptions) {
+    this.#options = options;
+    this.exited = this.#spawn()
+      .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))))
+      .finally(() => (this.hasExited = true));
+  }
+
+  /** Returns whether the group still has a process. Signal 0 only checks that. */
+  signal(signal: NodeJS.Signals | 0): boolean {
+    if (this.#id === undefined) return false;
+    try {
+      return process.kill(-this.#id, signal);
+    } catch {
+      // The group is empty, and the system may now reuse its id.
+      this.#id = undefined;
+      return false;
+    }
+  }
+
+  /** Requests the processes to exit. After the first call, only SIGKILL has an effect. */
+  requestStop(signal: NodeJS.Signals): void {
+    if (this.stopSignal !== null && signal !== "SIGKILL") return;
+    if (!this.hasExited) this.stopSignal = signal;
+    this.signal(signal);
+    // A frozen process handles no signal, and one that reads its input may wait for the end of it.
+    this.signal("SIGCONT");
+    this.#child?.stdin?.end();
+  }
+
+  /**
+   * Stops all processes, kills them after `graceMs`, and reads their remaining output. Resolves with whether
+   * they had to be killed. A further call can shorten the time.
+   */
+  close(graceMs: number): Promise<boolean> {
+    this.#killDeadlineMs = Math.min(this.#killDeadlineMs, clock.nowMs() + graceMs);
+    return (this.#closed ??= this.#close());
+  }
+
+  /** Resolves with whether the line has been written to stdin. */
+  writeLine(line: string): Promise<boolean> {
+    const stdin = this.#child?.stdin;
+    if (stdin?.writable !== true) return Promise.resolve(false);
+    return new Promise((resolve) => void stdin.write(`${line}\n`, (error) => resolve(!error)));
+  }
+
+  localPorts(): Promise<readonly number[]> {
+    return this.#id === undefined ? Promise.resolve([]) : localPortsOf(this.#id);
+  }
+
+  #spawn(): Promise<Outcome> {
+    const { command, env, stdin, onText, onLine } = this.#options;
+    const [program = "", ...args] = command;
+    return new Promise((resolve, reject) => {
+      const child = spawn(program, args, {
+        stdio: [stdin, "pipe", "pipe"],
+        detached: true,
+        env: { ...process.env, ...env },
+      });
+      child.once("error", reject).once("exit", (code, signal) => resolve(signal ?? code ?? 1));
+      this.#child = child;
+      this.#id = child.pid;
+      if (child.pid !== undefined) this.#watchdog.watch([-child.pid]);
+      child.stdin?.on("error", ignore);
+      for (const stream of ["stdout", "stderr"] as const) {
+        child[stream]?.setEncoding("utf8").on("data", (text: string) => {
+          onText?.(text, stream);
+          for (const line of this.#lines[stream].push(text)) onLine?.(line, stream);
+        });
+      }
+    });
+  }
+
+  async #close(): Promise<boolean> {
+    this.requestStop("SIGTERM");
+    const needsKill = !(await this.#waitUntilEmpty(() => this.#killDeadlineMs));
+    if (needsKill) {
+      this.requestStop("SIGKILL");
+      const deadlineMs = clock.nowMs() + KILL_TIMEOUT_MS;
+      await this.#waitUntilEmpty(() => deadlineMs);
+    }
+    const outcome = await this.exited;
+    this.#id = undefined;
+    const pipes = [this.#child?.stdout, this.#child?.stderr].flatMap((pipe) => pipe ?? []);
+    await within(DRAIN_TIMEOUT_MS, Promise.allSettled(pipes.map((pipe) => finished(pipe))));
+    for (const pipe of [...pipes, this.#child?.stdin]) pipe?.destroy();
+    // A signal can end buffered output in the middle of an id, and its first digits would read as another id.
+    for (const stream of typeof outcome === "number" ? (["stdout", "stderr"] as const) : []) {
+      for (const line of this.#lines[stream].end()) this.#options.onLine?.(line, stream);
+    }
+    await this.#watchdog.close();
+    return needsKill;
+  }
+
+  async #waitUntilEmpty(deadlineMs: () => number): Promise<boolean> {
+    while (this.#id !== undefined && this.signal(0)) {
+      if (this.hasExited && hasOnlyZombies(this.#id)) break;
+      if (clock.nowMs() >= deadlineMs()) return false;
+      await delay(clock, POLL_MS);
+    }
+    return true;
+  }
+}

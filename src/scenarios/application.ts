@@ -1,0 +1,21 @@
+// What scenarios need of the application's processes. src/run/processes implements it.
+
+/** The application, as the target of faults. */
+export interface ApplicationControl {
+  /**
+   * Returns the instance that owns the client end of a connection. Returns any running instance if the owner
+   * is unknown or `clientPort` is null. Returns null if the owner is a driver or no longer runs.
+   */
+  instanceAt(clientPort: number | null): Promise<InstanceControl | null>;
+}
+
+/** One instance of the application. */
+export interface InstanceControl {
+  readonly name: string;
+  /** Returns the local ports of its open connections. */
+  clientPorts(): Promise<readonly number[]>;
+  /** Sends a signal, and resolves when the instance has exited or is frozen. It stays so until `resume`. */
+  interrupt(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP"): Promise<void>;
+  /** Lets it continue or start again. Resolves with null when it is ready, or with why it is not in time. */
+  resume(): Promise<string | null>;
+}
