@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import * as z from "zod";
-import { FINDING_KINDS } from "../audit/api/types.ts";
+import { FINDING_KINDS, GUARANTEES } from "../audit/api/types.ts";
 import { randomBelow, SystemRandom } from "../base/random.ts";
 import { input, oneOf } from "../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../client/errors.ts";
@@ -16,15 +16,17 @@ import { SCENARIOS } from "../scenarios/built-in.ts";
 import { parsePlan, parseScenarios } from "../scenarios/plan-schema.ts";
 import type { Plan } from "../scenarios/plan.ts";
 import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../scenarios/rounds.ts";
-import type { Scenario } from "../scenarios/types.ts";
+import type { Scenario, Situation } from "../scenarios/types.ts";
+import { deliverySpecOf } from "./delivery/spec.ts";
 import type { RunOptions } from "./options.ts";
+import { DEFAULT_START_TIMEOUT_MS, instancesOf, isService, processesOf } from "./processes/spec.ts";
 
-const DEFAULT_DURATION_MS = 25_000;
-const MIN_FIRST_WRITE_TIMEOUT_MS = 60_000;
+const DEFAULT_COMMAND_TIMEOUT_MS = 60_000;
+const MAX_INSTANCE_COUNT = 100;
 const DEFAULT_SCENARIO_TIMEOUT_MS = 120_000;
 const MAX_RANDOM_SEED = 100_000;
 
-/** The faults of a run: a plan that is played once, or rounds of scenarios without end. */
+/** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
 export type Schedule =
   | { readonly kind: "plan"; readonly plan: Plan }
   | { readonly kind: "rounds"; readonly names: readonly string[]; readonly seed: number };
@@ -35,8 +37,12 @@ export interface RunConfig {
   /** The built-in scenarios and the user's. */
   readonly scenarios: Scenarios;
   readonly schedule: Schedule;
+  /** Whether the application runs until it is stopped, and may be restarted. */
+  readonly isService: boolean;
+  readonly situation: Situation;
   readonly durationMs: number;
-  readonly firstWriteTimeoutMs: number;
+  readonly startTimeoutMs: number;
+  readonly commandTimeoutMs: number;
 }
 
 const path = z.string().min(1, "must not be empty");
@@ -48,9 +54,40 @@ const object = z.custom<object>((value) => typeof value === "object" && value !=
 const COMMAND = 'must be a list of a program and its arguments, such as ["node", "app.js"]';
 const REPORTER = "must be an object with methods such as onEnd";
 
+const command = z.array(z.string(), COMMAND).refine(([program = ""]) => program !== "", COMMAND);
+const strings = z.record(z.string(), z.string());
+const instances = z.int().min(1).max(MAX_INSTANCE_COUNT);
+const processName = z.string().regex(/^[\w.-]+$/, "a name may have only letters, digits and _.-");
+const processOptions = input({
+  command,
+  env: strings.optional(),
+  instances: instances.optional(),
+  ready: z.string().optional(),
+  driver: z.boolean().optional(),
+});
+
 const schema = input({
-  command: z.array(z.string(), COMMAND).refine(([program = ""]) => program !== "", COMMAND),
-  env: z.record(z.string(), z.string()).optional(),
+  command: command.optional(),
+  instances: instances.optional(),
+  processes: z
+    .record(processName, processOptions)
+    .refine(
+      (all) => Object.values(all).some(({ driver }) => driver !== true),
+      "must have a process that is not a driver",
+    )
+    .optional(),
+  service: z.boolean().optional(),
+  repeat: z.boolean().optional(),
+  reset: path.optional(),
+  feed: z.string().optional(),
+  key: z.string().optional(),
+  value: z.string().optional(),
+  headers: strings.optional(),
+  rate: z.number().positive().optional(),
+  accepted: z.string().optional(),
+  expect: z.array(z.string()).optional(),
+  guarantee: z.array(oneOf("guarantee", GUARANTEES)).optional(),
+  env: strings.optional(),
   stdio: oneOf("stdio", ["pipe", "inherit", "stderr"]).optional(),
   faults: z.array(z.string()).optional(),
   seed: z.int().optional(),
@@ -60,7 +97,9 @@ const schema = input({
     .optional(),
   scenarioTimeoutMs: timeMs.optional(),
   durationMs: timeMs.optional(),
-  firstWriteTimeoutMs: timeMs.optional(),
+  startTimeoutMs: timeMs.optional(),
+  recoveryTimeoutMs: timeMs.optional(),
+  commandTimeoutMs: timeMs.optional(),
   failOn: z.array(oneOf("kind of finding", FINDING_KINDS)).optional(),
   processed: path.optional(),
   report: path.optional(),
@@ -71,6 +110,22 @@ const schema = input({
   signal: z.instanceof(AbortSignal, { error: "must be an AbortSignal" }).optional(),
   ...clusterSpec.shape,
 })
+  .refine((options) => (options.command ?? options.processes) !== undefined, {
+    error: "there is no application to run. Pass command or processes.",
+  })
+  .refine((options) => options.command === undefined || options.processes === undefined, {
+    error: "command and processes exclude each other. Pass only one of them.",
+  })
+  .refine((options) => options.instances === undefined || options.processes === undefined, {
+    error: "instances applies only to command. Set the instances of each process instead.",
+  })
+  .refine((options) => options.service !== false || !isService(options), {
+    error: "feed, instances and processes describe a service. Remove service: false.",
+  })
+  .refine((options) => options.repeat !== true || !isService(options), {
+    error:
+      "repeat is for a command that ends by itself, but service, feed, instances and processes describe a service. Remove one of them.",
+  })
   .refine(({ plan, faults }) => plan === undefined || faults === undefined, {
     error: "plan and faults exclude each other. Pass only one of them.",
   })
@@ -89,8 +144,10 @@ export function checkOptions(subject: string, options: unknown): asserts options
 /** Throws INVALID_ARGUMENT if an option, the plan or a scenario is invalid. */
 export function configOf(options: RunOptions): RunConfig {
   checkOptions("run", options);
-  const { durationMs = DEFAULT_DURATION_MS, scenarioTimeoutMs = DEFAULT_SCENARIO_TIMEOUT_MS } =
-    options;
+  // These two are called for their errors, which must come before anything starts.
+  deliverySpecOf(options);
+  instancesOf(options, "", {});
+  const { durationMs = 0, scenarioTimeoutMs = DEFAULT_SCENARIO_TIMEOUT_MS } = options;
   const own = ownScenariosOf(options.scenarios ?? {});
   const scenarios = new Map<string, Scenario>(Object.entries(SCENARIOS));
   for (const [name, scenario] of own) {
@@ -108,9 +165,11 @@ export function configOf(options: RunOptions): RunConfig {
       scenarios,
       own.map(([name]) => name),
     ),
+    isService: isService(options),
+    situation: situationOf(options),
     durationMs,
-    firstWriteTimeoutMs:
-      options.firstWriteTimeoutMs ?? Math.max(durationMs, MIN_FIRST_WRITE_TIMEOUT_MS),
+    startTimeoutMs: options.startTimeoutMs ?? DEFAULT_START_TIMEOUT_MS,
+    commandTimeoutMs: options.commandTimeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS,
   };
 }
 
@@ -134,6 +193,20 @@ function specOf(options: RunOptions): ClusterSpec {
   return Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape));
 }
 
+function situationOf(options: RunOptions): Situation {
+  const { profile = "durable", feed } = options;
+  const processes = processesOf(options).map(([, each]) => each);
+  const targets = processes.filter(({ driver }) => driver !== true);
+  return {
+    profile,
+    isService: isService(options),
+    instanceCount: Math.max(...targets.map((each) => each.instances ?? 1)),
+    // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.
+    survivesKill:
+      feed === undefined ? targets.length < processes.length : /^(topic|file|https?):/.test(feed),
+  };
+}
+
 function scheduleOf(
   { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) }: RunOptions,
   scenarios: Scenarios,
@@ -145,7 +218,9 @@ function scheduleOf(
   }
   if (plan !== undefined) return { kind: "plan", plan: parsePlan("run: plan", plan) };
   const names = faults ?? (ownNames.length > 0 ? ownNames : ["default"]);
-  return { kind: "rounds", names: selectScenarios(names, scenarios), seed };
+  // This only validates the names. The members of a set depend on the application's traffic.
+  selectScenarios(names, scenarios);
+  return { kind: "rounds", names, seed };
 }
 
 function ownScenariosOf(option: NonNullable<RunOptions["scenarios"]>): [string, Scenario][] {

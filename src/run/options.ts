@@ -44,7 +44,8 @@ export interface RunOptions extends ClusterSpec {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**
    * Where the command's output goes: with `"pipe"` to the reporters' `onOutput`, with `"inherit"` to this
-   * process's stdout and stderr, and with `"stderr"` all to its stderr. The last two also pass on stdin.
+   * process's stdout and stderr, and with `"stderr"` all to its stderr. The last two also pass on stdin to a
+   * single instance. With several instances, each line starts with the name of its instance.
    * Default: `"pipe"`.
    */
   readonly stdio?: "pipe" | "inherit" | "stderr" | undefined;

@@ -25,6 +25,37 @@ const PRIVATE_DIRECTORY_MODE = 0o700;
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
+/** The options that are saved as they are. They are listed, so that a new one is not saved by accident. */
+const SAVED_OPTIONS = [
+  "command",
+  "instances",
+  "service",
+  "repeat",
+  "reset",
+  "feed",
+  "key",
+  "value",
+  "rate",
+  "accepted",
+  "expect",
+  "guarantee",
+  "scenarioTimeoutMs",
+  "durationMs",
+  "startTimeoutMs",
+  "recoveryTimeoutMs",
+  "commandTimeoutMs",
+  "failOn",
+  "processed",
+  "maxEvidenceBytes",
+  "profile",
+  "topics",
+  "basePort",
+  "host",
+  "advertise",
+  "ledger",
+  "timeoutMs",
+] as const satisfies readonly (keyof RunOptions)[];
+
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
   readonly options: RunOptions & { readonly plan: Plan };
@@ -154,34 +185,46 @@ function readRunFile(directory: string) {
   return withRemedy(() => parse(path, body, value));
 }
 
-/** Picks what a replay needs. The options are listed one by one, so that a new one is not saved by accident. */
-function savedOptionsOf({ options, durationMs }: RunConfig) {
-  const { command, scenarios, scenarioTimeoutMs, firstWriteTimeoutMs, failOn, processed } = options;
-  const { maxEvidenceBytes, profile, topics, basePort, host, advertise, ledger, timeoutMs } =
-    options;
+/** Picks what a replay needs. */
+function savedOptionsOf({ options }: RunConfig) {
+  const { scenarios } = options;
   const omitted: string[] = (["env", "dataDir", "control"] as const).filter(
     (name) => options[name] !== undefined,
   );
   if (scenarios !== undefined && !isModuleList(scenarios)) omitted.push("scenarios (functions)");
   const saved: RunOptions = {
-    command,
+    ...Object.fromEntries(SAVED_OPTIONS.map((name) => [name, options[name]])),
     scenarios: isModuleList(scenarios) ? scenarios : undefined,
-    scenarioTimeoutMs,
-    durationMs,
-    firstWriteTimeoutMs,
-    failOn,
-    processed,
-    maxEvidenceBytes,
-    profile,
-    topics,
-    basePort,
-    host,
-    advertise,
-    ledger,
-    timeoutMs,
+    processes: processesWithoutEnv(options, omitted),
+    headers: publicHeadersOf(options, omitted),
     ...withoutSecrets(options, omitted),
   };
   return { options: saved, omitted };
+}
+
+function processesWithoutEnv(
+  { processes }: RunOptions,
+  omitted: string[],
+): RunOptions["processes"] {
+  if (processes === undefined) return undefined;
+  return Object.fromEntries(
+    Object.entries(processes).map(([name, { env, ...rest }]) => {
+      if (env !== undefined) omitted.push(`processes.${name}.env`);
+      return [name, rest];
+    }),
+  );
+}
+
+/** A credential can have any name, so only templates and the headers that describe the content are saved. */
+function publicHeadersOf({ headers }: RunOptions, omitted: string[]): RunOptions["headers"] {
+  if (headers === undefined) return undefined;
+  return Object.fromEntries(
+    Object.entries(headers).filter(([name, value]) => {
+      const isPublic = value.includes("{id}") || /^(content-?type|accept|__TypeId__)$/i.test(name);
+      if (!isPublic) omitted.push(`headers ${name}`);
+      return isPublic;
+    }),
+  );
 }
 
 /** Returns the options that can hold secrets, without those. Adds the names of the secrets to `omitted`. */

@@ -1,40 +1,26 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import type { RunOptions } from "../../run/options.ts";
+import { GUARANTEES } from "../../audit/api/types.ts";
+import { ClusterError } from "../../client/errors.ts";
 import { SCENARIO_NAMES } from "../../scenarios/built-in.ts";
 import { SCENARIO_SETS } from "../../scenarios/rounds.ts";
-import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
-import { failOnOption, processedOption } from "../common/audit.ts";
 import {
-  addSecurityOptions,
-  type SecurityFlags,
-  securityFileOption,
-  securityOf,
-} from "../common/security.ts";
+  collectPair,
+  collectTopic,
+  parseInteger,
+  parseNumber,
+  profileOption,
+} from "../common/arguments.ts";
+import { failOnOption, processedOption } from "../common/audit.ts";
+import { printDiagnostic } from "../common/output.ts";
+import { addSecurityOptions, securityFileOption } from "../common/security.ts";
+import { mergeFlags, optionsOf, type RunFlags } from "./flags.ts";
+import { parseDuration, parseSize } from "./quantities.ts";
 
 const FAULT_NAMES = [...SCENARIO_SETS.keys(), ...SCENARIO_NAMES].join(", ");
-const UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-const UNITS_BYTES: Readonly<Record<string, number>> = {
-  B: 1,
-  KiB: 1024,
-  MiB: 1024 ** 2,
-  GiB: 1024 ** 3,
-};
+const DEFAULT_REPORT_DIRECTORY = "holdfast-report";
 
-/** The options that `run` and `replay` share. */
-interface SharedFlags extends Pick<RunOptions, "config">, SecurityFlags {
-  readonly scenario?: readonly string[];
-  readonly json?: true;
-}
-
-interface RunFlags
-  extends SharedFlags, Pick<RunOptions, "faults" | "seed" | "profile" | "failOn" | "processed"> {
-  readonly plan?: string;
-  readonly duration: number;
-  readonly scenarioTimeout?: number;
-  readonly topic?: RunOptions["topics"];
-  readonly report: string;
-  readonly maxEvidence?: number;
-}
+/** The flags, including those that holdfast.yaml cannot hold. */
+type Flags = RunFlags & { readonly file?: string; readonly json?: true };
 
 /** Builds `holdfast run`. */
 export function runCommand(): Command {
@@ -42,54 +28,32 @@ export function runCommand(): Command {
     .summary("Run an application under faults, and report whether it loses data")
     .description(
       "Start a cluster, run a command with KAFKA_BOOTSTRAP_SERVERS set, aim faults at its traffic, " +
-        "and report the records that were lost, duplicated, abandoned or skipped.",
+        "and report the records that were lost, duplicated, abandoned or skipped. " +
+        "holdfast.yaml can hold the same options, and the flags override it.",
     )
     .usage("[options] -- <command...>")
-    .argument("<command...>", "The application's program and its arguments")
-    .addOption(
-      new Option(
-        "--faults <names>",
-        `Comma-separated scenarios to inject: ${FAULT_NAMES} (default: those of --scenario, or else default)`,
-      ).argParser((text) => text.split(",").map((name) => name.trim())),
-    )
-    .addOption(
-      new Option(
-        "--plan <file>",
-        "Play the steps of this JSON file once, instead of rounds of --faults",
-      ).conflicts(["faults", "seed"]),
-    )
-    .addOption(scenarioOption())
-    .option(
-      "--scenario-timeout <time>",
-      "How long a scenario of your own may take (default: 2m)",
-      parseDuration,
-    )
-    .option("--seed <seed>", "Chooses the fault plan (default: random)", parseInteger)
-    .addOption(
-      new Option(
-        "--duration <time>",
-        "Stop the command this long after its first write, such as 90s, 5m or unlimited",
-      )
-        .argParser(parseDuration)
-        .default(25_000, "25s"),
-    )
-    .addOption(profileOption())
-    .addOption(configOption())
-    .option("--topic <name[:partitions]>", "Create a topic; may be repeated", collectTopic)
+    .argument("[command...]", "The application's program and its arguments; {brokers} is replaced")
+    .addOption(fileOption());
+  addApplicationOptions(runner.optionsGroup("Describing the application:"));
+  addFaultOptions(runner.optionsGroup("Faults and time limits:"));
+  addClusterOptions(runner.optionsGroup("The cluster:"));
+  return runner
+    .optionsGroup("The report:")
     .addOption(failOnOption())
     .addOption(processedOption())
     .option(
       "--report <directory>",
       "Where to write report.html, report.json and junit.xml, and to save the run",
-      "holdfast-report",
+      DEFAULT_REPORT_DIRECTORY,
     )
     .option(
       "--max-evidence <size>",
       "Save the evidence only up to this size, such as 1GiB or 0 (default: 256MiB)",
       parseSize,
     )
-    .addOption(jsonOption());
-  return addSecurityOptions(runner).action(run);
+    .addOption(jsonOption())
+    .optionsGroup("Options:")
+    .action(run);
 }
 
 /** Builds `holdfast replay`. */
@@ -105,58 +69,183 @@ export function replayCommand(): Command {
     .addOption(scenarioOption())
     .addOption(configOption())
     .addOption(securityFileOption())
+    .addOption(headerOption())
+    .addOption(fileOption())
     .addOption(jsonOption())
-    .action(async (directory: string, flags: SharedFlags & Pick<RunOptions, "report">) => {
-      const { replayInTerminal } = await import("./execute.ts");
-      const { report, scenario: scenarios, config, security, json = false } = flags;
-      await replayInTerminal(directory, { report, scenarios, config, security }, json);
-    });
+    .action(replay);
 }
 
-/** Returns a size in bytes. */
-export function parseSize(text: string): number {
-  const [, amount, unit = "B"] = /^(\d+)(B|KiB|MiB|GiB)?$/.exec(text) ?? [];
-  if (amount !== undefined) return Number(amount) * (UNITS_BYTES[unit] ?? 1);
-  throw new InvalidArgumentError("Expected a size such as 4096, 64KiB, 500MiB or 2GiB.");
+function addApplicationOptions(command: Command): void {
+  command
+    .option(
+      "--feed <source>",
+      "Supply numbered input: topic:NAME, an HTTP URL, file:PATH, stdin or tcp:PORT",
+    )
+    .option("--key <template>", "The key of an input, with {id} (default: the id)")
+    .option("--value <template>", 'The value of an input, with {id} (default: {"id":{id}})')
+    .addOption(headerOption())
+    .option("--rate <count>", "Inputs per second (default: 20)", parseNumber)
+    .option(
+      "--accepted <from>",
+      "Instead of --feed, the ids that the application has accepted: stdout:REGEX or file:PATH",
+    )
+    .option(
+      "--expect <sink>",
+      "Where each id must arrive: topic:NAME, file:PATH, stdout:REGEX, exec:COMMAND or an HTTP URL; if repeated, any one suffices",
+      collect,
+    )
+    .option(
+      "--guarantee <list>",
+      `What the application promises, comma-separated: ${GUARANTEES.join(", ")} (default: at-least-once)`,
+      collectNames,
+    )
+    .option(
+      "--instances <count>",
+      "Copies of the command, each with HOLDFAST_INSTANCE",
+      parseInteger,
+    )
+    .option(
+      "--service",
+      "The command runs until it is stopped, and may be restarted; implied by --feed and --instances",
+    )
+    .option("--repeat", "Run a short command again until the plan is complete")
+    .option("--reset <command>", "A shell command that clears outside state before the run");
 }
 
-/** Returns a duration in milliseconds. A number without a unit is in seconds. */
-export function parseDuration(text: string): number {
-  if (text === "unlimited") return Infinity;
-  const [, amount, unit = "s"] = /^(\d*\.?\d+)(ms|s|m|h)?$/.exec(text) ?? [];
-  const durationMs = Number(amount) * (UNITS_MS[unit] ?? 0);
-  if (durationMs > 0) return durationMs;
-  throw new InvalidArgumentError('Expected a time above 0 such as 90s, 5m or 1h, or "unlimited".');
+function addFaultOptions(command: Command): void {
+  command
+    .option(
+      "--faults <names>",
+      `Comma-separated scenarios to inject: ${FAULT_NAMES} (default: those of --scenario, or else default)`,
+      collectNames,
+    )
+    .addOption(
+      new Option(
+        "--plan <file>",
+        "Play the steps of this JSON file once, instead of rounds of --faults",
+      ).conflicts(["faults", "seed"]),
+    )
+    .addOption(scenarioOption())
+    .option(
+      "--scenario-timeout <time>",
+      "How long a scenario of your own may take (default: 2m)",
+      parseDuration,
+    )
+    .option("--seed <seed>", "Chooses the fault plan (default: random)", parseInteger)
+    .option(
+      "--duration <time>",
+      "Add rounds of faults for this long, such as 90s, 5m or unlimited (default: one round)",
+      parseDuration,
+    )
+    .option(
+      "--start-timeout <time>",
+      "How long the application may take to be ready and to send a request (default: 1m)",
+      parseDuration,
+    )
+    .option(
+      "--recovery-timeout <time>",
+      "How long it may make no progress on a healthy cluster (default: beyond its clients' timeouts, at least 30s)",
+      parseDuration,
+    )
+    .option(
+      "--timeout <time>",
+      "How long a command that is not a service may run on after the recovery (default: 1m)",
+      parseDuration,
+    );
 }
 
-async function run(command: readonly string[], flags: RunFlags): Promise<void> {
+function addClusterOptions(command: Command): void {
+  command
+    .addOption(profileOption())
+    .addOption(configOption())
+    .option("--topic <name[:partitions]>", "Create a topic; may be repeated", collectTopic)
+    .option(
+      "--base-port <port>",
+      "Client port of the first node; each further node adds 100 (default: free ports)",
+      parseInteger,
+    )
+    .option("--host <host>", "The address on which brokers accept clients (default: 127.0.0.1)")
+    .option(
+      "--advertise <id=host:port>",
+      "The address that a broker advertises to clients; may be repeated",
+      collectPair,
+    );
+  addSecurityOptions(command);
+}
+
+async function run(
+  command: readonly string[],
+  { file, json, ...flags }: Flags,
+  runner: Command,
+): Promise<void> {
+  const given: RunFlags = Object.fromEntries(
+    Object.entries(flags).filter(([name]) => runner.getOptionValueSource(name) !== "default"),
+  );
+  const options = optionsOf(
+    mergeFlags(await flagsInFile(file), command.length === 0 ? given : { ...given, command }),
+  );
+  if ((options.command ?? options.processes) === undefined) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      'There is no command to run. Pass it after "--", or set command or processes in holdfast.yaml.',
+    );
+  }
   const { runInTerminal } = await import("./execute.ts");
-  const { faults, seed, plan, profile, config, failOn, processed, report, json = false } = flags;
-  const options = {
-    command,
-    faults,
-    seed,
-    plan,
-    scenarios: flags.scenario,
-    scenarioTimeoutMs: flags.scenarioTimeout,
-    durationMs: flags.duration,
-    profile,
-    config,
-    topics: flags.topic,
-    security: securityOf(flags),
-    failOn,
-    processed,
-    report,
-    maxEvidenceBytes: flags.maxEvidence,
-  };
-  await runInTerminal(options, json);
+  await runInTerminal({ report: DEFAULT_REPORT_DIRECTORY, ...options }, json === true);
+}
+
+async function replay(directory: string, { file, json, ...flags }: Flags): Promise<void> {
+  const { env, processes, header } = await flagsInFile(file);
+  const { replayInTerminal } = await import("./execute.ts");
+  const given = optionsOf(mergeFlags({ env, processes, header }, flags));
+  await replayInTerminal(directory, given, json === true);
+}
+
+async function flagsInFile(given: string | undefined): Promise<RunFlags> {
+  const { findRunFile, readRunFile } = await import("./run-file.ts");
+  const path = findRunFile(given);
+  if (path === undefined) return {};
+  if (given === undefined) printDiagnostic(`holdfast: Using ${path}`);
+  return readRunFile(path);
+}
+
+function collect(text: string, texts: readonly string[] = []): string[] {
+  return [...texts, text];
+}
+
+function collectNames(text: string, names: readonly string[] = []): string[] {
+  return [...names, ...text.split(",").map((name) => name.trim())];
+}
+
+/** Accepts `NAME: VALUE`, as curl does, and `NAME=VALUE`, as kcat does. */
+export function collectHeader(
+  text: string,
+  headers: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  const [, name, value = ""] = /^([^\s:=]+)\s*[:=]\s*(.*)$/s.exec(text) ?? [];
+  if (name === undefined) throw new InvalidArgumentError('Expected NAME=VALUE or "NAME: VALUE".');
+  return { ...headers, [name]: value };
+}
+
+function headerOption(): Option {
+  return new Option(
+    "--header <name=template>",
+    "A record header or HTTP header of an input; may be repeated",
+  ).argParser(collectHeader);
+}
+
+function fileOption(): Option {
+  return new Option(
+    "--file <file>",
+    "A YAML file with options (default: holdfast.yaml, if it exists)",
+  );
 }
 
 function scenarioOption(): Option {
   return new Option(
     "--scenario <file>",
     "Load scenarios of your own from this JavaScript module; may be repeated",
-  ).argParser((file, files: readonly string[] | undefined) => [...(files ?? []), file]);
+  ).argParser(collect);
 }
 
 function configOption(): Option {

@@ -9,6 +9,7 @@ import { exitCodeOfSignal } from "../../run/processes/exit.ts";
 import { isModuleList } from "../../run/config.ts";
 import type { RunOptions } from "../../run/options.ts";
 import { run } from "../../run/run.ts";
+import { processesOf } from "../../run/processes/spec.ts";
 import { readSavedRun } from "../../run/saved-run.ts";
 import { hasColor } from "../common/audit.ts";
 import { EXIT_CODES, VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
@@ -56,19 +57,28 @@ export async function runInTerminal(
 /** Says what it is about to run, and runs a saved plan. `given` supplies the options that were not saved. */
 export async function replayInTerminal(
   directory: string,
-  given: Pick<RunOptions, "report" | "scenarios" | "config" | "security">,
+  given: RunOptions,
   isJson: boolean,
 ): Promise<void> {
   const { options: saved, omitted } = readSavedRun(directory);
   const options = {
     ...saved,
+    ...restoredSecrets(saved, given),
     report: replayDirectoryOf(directory, given.report),
     scenarios: given.scenarios ?? saved.scenarios,
     config: { ...saved.config, ...given.config },
     security:
       given.security === undefined ? saved.security : { ...saved.security, ...given.security },
   };
-  const lines = [`Replaying ${directory}: ${options.command.map(shellQuoted).join(" ")}`];
+  const lines = processesOf(options).map(
+    ([, { command }]) => `Replaying ${directory}: ${command.map(shellQuoted).join(" ")}`,
+  );
+  // A saved run may come from someone else, so everything that it executes or empties is shown first.
+  const checks = processesOf(options).map(([, { ready }]) => ready);
+  const { reset, feed, accepted, expect = [] } = options;
+  for (const [name, values] of Object.entries({ reset, feed, accepted, expect, ready: checks }))
+    for (const value of [values].flat())
+      if (value !== undefined) lines.push(`With ${name}: ${value}`);
   if (isModuleList(options.scenarios))
     lines.push(`Loading scenarios: ${options.scenarios.join(", ")}`);
   if (options.processed !== undefined)
@@ -76,6 +86,22 @@ export async function replayInTerminal(
   if (omitted.length > 0) lines.push(`These options were not saved: ${omitted.join(", ")}`);
   for (const line of lines) printDiagnostic(`holdfast: ${printable(line)}`);
   await runInTerminal(options, isJson);
+}
+
+/** Returns the variables and headers that a run does not save, from the flags and holdfast.yaml. */
+function restoredSecrets({ processes, headers }: RunOptions, given: RunOptions): RunOptions {
+  return {
+    env: given.env,
+    headers: headers && { ...given.headers, ...headers },
+    processes:
+      processes &&
+      Object.fromEntries(
+        Object.entries(processes).map(([name, each]) => [
+          name,
+          { ...each, env: given.processes?.[name]?.env },
+        ]),
+      ),
+  };
 }
 
 function replayDirectoryOf(source: string, requested: string | undefined): string {

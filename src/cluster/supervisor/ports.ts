@@ -89,6 +89,18 @@ export function hostAndPort(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
+/** Rejects with START_FAILED if the port cannot be bound. */
+export async function checkPortIsFree(host: string, port: number): Promise<void> {
+  const server = await listen(host, port);
+  if (server === null) {
+    throw new ClusterError(
+      "START_FAILED",
+      `Port ${port} is already in use. Stop the process that uses it, or choose another port.`,
+    );
+  }
+  await once(server.close(), "close");
+}
+
 function portsFrom(port: number): NodePorts {
   return { client: port, controller: port + 1, admin: port + 2 };
 }

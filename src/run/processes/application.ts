@@ -9,6 +9,7 @@ import { Instance } from "./instance.ts";
 import type { Stream } from "./process-group.ts";
 import { runShell } from "./shell.ts";
 import {
+  DEFAULT_START_TIMEOUT_MS,
   type Environment,
   type InstanceSpec,
   instancesOf,
@@ -19,7 +20,6 @@ import {
 
 export type { ApplicationExit };
 
-export const DEFAULT_START_TIMEOUT_MS = 60_000;
 /** The number of exits in a row, on a healthy cluster, after which a service is not restarted. */
 const MAX_EXIT_COUNT = 4;
 /** An exit after this much uptime does not continue a series. */

@@ -11,7 +11,9 @@ export class LineSplitter {
     lines[0] =
       this.#partial.length < MAX_LINE_LENGTH ? `${this.#partial}${lines[0]}` : this.#partial;
     this.#partial = (lines.pop() ?? "").slice(0, MAX_LINE_LENGTH);
-    return lines.map((line) => line.slice(0, line.endsWith("\r") ? -1 : undefined).slice(0, MAX_LINE_LENGTH));
+    return lines.map((line) =>
+      line.slice(0, line.endsWith("\r") ? -1 : undefined).slice(0, MAX_LINE_LENGTH),
+    );
   }
 
   /** Returns the last line if it had no line ending. */

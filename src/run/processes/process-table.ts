@@ -53,7 +53,11 @@ function pidsOf(groupId: number): string[] {
     if (!/^\d+$/.test(name)) return false;
     const stat = textOf(`/proc/${name}/stat`);
     // The program's name is in parentheses, and may contain any character.
-    const { 0: state, 2: group, 17: threadCount } = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    const {
+      0: state,
+      2: group,
+      17: threadCount,
+    } = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     // The main thread is a zombie while the others are still exiting, and the files are still open.
     return Number(group) === groupId && (state !== "Z" || Number(threadCount) > 1);
   });

@@ -13,7 +13,8 @@ export type Readiness =
 
 /** Parses the option `ready`. Throws INVALID_ARGUMENT with a message that starts with `subject`. */
 export function parseReadiness(subject: string, text: string): Readiness {
-  const invalid = (problem: string) => new ClusterError("INVALID_ARGUMENT", `${subject}: ${problem}`);
+  const invalid = (problem: string) =>
+    new ClusterError("INVALID_ARGUMENT", `${subject}: ${problem}`);
   const [, kind, rest = ""] = /^(\w+):(.+)$/s.exec(text) ?? [];
   if (/^https?:\/\//.test(text) && URL.canParse(text)) return { kind: "http", url: text };
   if (kind === "exec") return { kind, command: rest };

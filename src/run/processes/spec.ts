@@ -2,6 +2,8 @@
 import type { ProcessOptions, RunOptions } from "../options.ts";
 import { parseReadiness, type Readiness } from "./readiness.ts";
 
+export const DEFAULT_START_TIMEOUT_MS = 60_000;
+
 /** The variables from which frameworks read the brokers' addresses. */
 const BROKER_VARIABLES = [
   // Quarkus and Micronaut read this one.

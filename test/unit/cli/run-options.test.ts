@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseDuration, parseSize } from "../../../src/cli/run/command.ts";
+import { parseDuration, parseSize } from "../../../src/cli/run/quantities.ts";
 
 describe("the options of holdfast run", () => {
   test.for<[string, number]>([
