@@ -31,6 +31,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
+  "src/run/delivery": "common < feeds, sinks < .",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
 };
 
@@ -83,7 +84,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?(net|tls)$/,
     files:
-      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|cluster\/|client\/|cli\/doctor\/)/,
+      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|cluster\/|client\/|cli\/doctor\/|run\/)/,
   },
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {
@@ -92,13 +93,13 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   },
   {
     module: /^(node:)?child_process$/,
-    files: /^src\/(cluster\/|cli\/|run\/application\.ts)/,
+    files: /^src\/(cluster\/|cli\/|run\/)/,
   },
   {
     module: /^(node:)?http$/,
-    files: /^src\/(server\/(http\/limited-server|security\/sasl\/jwks)\.ts|cluster\/)/,
+    files: /^src\/(server\/(http\/limited-server|security\/sasl\/jwks)\.ts|cluster\/|run\/)/,
   },
-  { module: /^(node:)?https$/, files: /^src\/server\/security\/sasl\/jwks\.ts$/ },
+  { module: /^(node:)?https$/, files: /^src\/(server\/security\/sasl\/jwks\.ts$|run\/)/ },
   { module: /^(node:)?(worker_threads|cluster|dgram|http2)$/, files: /^$/ },
   { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },
   { module: /^protobufjs/, files: /^src\/rpc\/protobuf\.ts$/ },

@@ -1,4 +1,5 @@
 // The operations that read and write records.
+import { partitionForKey } from "../../client/partitioner.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../client/send-request.ts";
@@ -6,7 +7,7 @@ import type { ConsoleOperations } from "../api/operations.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "../api/records.ts";
 import type { Attachment } from "./attachment.ts";
 import { checked } from "./kafka/errors.ts";
-import { bytesOf, partitionForKey, sendRecord } from "./records/produce.ts";
+import { bytesOf, sendRecord } from "./records/produce.ts";
 import { readRecords } from "./records/read.ts";
 import { TopicSource } from "./records/topic-source.ts";
 

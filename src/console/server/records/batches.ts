@@ -1,15 +1,12 @@
-// Turns the bytes of a Fetch response into records.
+// Turns the batches of a Fetch response into records.
 import {
-  batchBaseOffset,
   batchCompression,
-  batchNextOffset,
   batchProducerId,
-  batchSizeBytes,
-  completeBatchesBytes,
   isBatchCrcValid,
   isControl,
   isTransactional,
 } from "../../../protocol/records/batch.ts";
+import type { Batch } from "../../../protocol/records/fetched-batches.ts";
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import { decompressSync, loadCodec } from "../../../protocol/records/compression.ts";
 import { ABORT, COMMIT } from "../../../protocol/records/marker-batch.ts";
@@ -27,60 +24,14 @@ export const MAX_BATCH_ITEMS = 200_000;
 /** The cost of a decoded record or header in a page's budget, in addition to its bytes. */
 const ITEM_OVERHEAD_BYTES = 100;
 
-/** A record batch that has been fetched. */
-export interface Batch {
-  readonly bytes: Buffer;
-  readonly baseOffset: number;
-  readonly nextOffset: number;
-  /** The outcome of the batch's transaction, if it has one. */
-  readonly outcome: "committed" | "aborted" | "pending";
-}
-
 /** A record with what its batch says about it. Its buffers are slices of the batch. */
 export interface DecodedRecord
   extends LogRecord, Pick<TopicRecord, "compression" | "producerId" | "transaction"> {}
-
-/** An entry in the list of aborted transactions of a Fetch response. */
-export interface AbortedTransaction {
-  readonly producerId: number;
-  readonly firstOffset: number;
-}
 
 const MARKERS: Readonly<Record<number, TopicRecord["transaction"]>> = {
   [ABORT]: "abort-marker",
   [COMMIT]: "commit-marker",
 };
-
-/**
- * Returns the complete batches in `bytes`. `aborted` is null for bytes at or after the last stable offset.
- * As in a consumer, a producer's batches are aborted from the transaction's first offset to the next marker.
- */
-export function splitBatches(
-  bytes: Buffer,
-  aborted: readonly AbortedTransaction[] | null,
-): Batch[] {
-  const upcoming = (aborted ?? []).toSorted((a, b) => b.firstOffset - a.firstOffset);
-  const abortingProducers = new Set<number>();
-  const batches: Batch[] = [];
-  const end = completeBatchesBytes(bytes);
-  for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
-    const batch = bytes.subarray(position, position + batchSizeBytes(bytes, position));
-    const [nextOffset, producerId] = [batchNextOffset(batch), batchProducerId(batch)];
-    for (
-      let next = upcoming.at(-1);
-      next && next.firstOffset < nextOffset;
-      next = upcoming.at(-1)
-    ) {
-      abortingProducers.add(next.producerId);
-      upcoming.pop();
-    }
-    const decided = abortingProducers.has(producerId) ? "aborted" : "committed";
-    const outcome = aborted === null ? "pending" : decided;
-    batches.push({ bytes: batch, baseOffset: batchBaseOffset(batch), nextOffset, outcome });
-    if (isControl(batch)) abortingProducers.delete(producerId);
-  }
-  return batches;
-}
 
 /**
  * Returns a batch's records, and about how much memory they take. Throws KafkaError CORRUPT_MESSAGE if the

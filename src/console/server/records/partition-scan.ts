@@ -1,12 +1,10 @@
-import { isCorruptMessage } from "../../../protocol/errors/kafka-error.ts";
 import {
   type AbortedTransaction,
   type Batch,
-  decodeBatch,
-  type DecodedRecord,
-  MAX_BATCH_BYTES,
   splitBatches,
-} from "./batches.ts";
+} from "../../../protocol/records/fetched-batches.ts";
+import { isCorruptMessage } from "../../../protocol/errors/kafka-error.ts";
+import { decodeBatch, type DecodedRecord, MAX_BATCH_BYTES } from "./batches.ts";
 import type { Direction } from "./cursor.ts";
 
 /** The offsets that a scan may read. */

@@ -7,7 +7,7 @@ import {
 } from "../../../../src/console/server/records/batches.ts";
 import { MAX_PAYLOAD_BYTES, payloadOf } from "../../../../src/console/server/records/format.ts";
 import { MAX_SCAN_BYTES } from "../../../../src/console/server/records/merge.ts";
-import { partitionForKey } from "../../../../src/console/server/records/produce.ts";
+import { partitionForKey } from "../../../../src/client/partitioner.ts";
 import { readRecords } from "../../../../src/console/server/records/read.ts";
 import { TopicSource } from "../../../../src/console/server/records/topic-source.ts";
 import { COMPRESSION_TYPES } from "../../../../src/protocol/records/batch.ts";

@@ -1,0 +1,42 @@
+import { type IncomingMessage, request as requestHttp, type RequestOptions } from "node:http";
+import { request as requestHttps } from "node:https";
+import { SystemClock } from "../../../base/clock.ts";
+import { excerptOf, textOf } from "./text.ts";
+
+const clock = new SystemClock();
+
+/** Sends a request, and resolves with the body of a 2xx response. `timeoutMs` limits the whole exchange. */
+export async function httpRequest(
+  url: string,
+  {
+    body,
+    timeoutMs,
+    ...options
+  }: RequestOptions & {
+    readonly body?: string;
+    readonly timeoutMs: number;
+    readonly signal: AbortSignal;
+  },
+): Promise<string> {
+  const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options);
+  let isTimedOut = false;
+  const timer = clock.after(timeoutMs, () => {
+    isTimedOut = true;
+    request.destroy();
+  });
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.on("response", resolve).on("error", reject).end(body);
+    });
+    const text = await textOf(response);
+    // Closing the connection also ends a response that has no length.
+    if (isTimedOut) throw new Error("The response is incomplete");
+    const { statusCode = 0 } = response;
+    if (statusCode >= 200 && statusCode < 300) return text;
+    throw new Error(`HTTP ${statusCode}${excerptOf(text)}`);
+  } catch (cause) {
+    throw isTimedOut ? new Error(`no complete response within ${timeoutMs} ms`, { cause }) : cause;
+  } finally {
+    timer.cancel();
+  }
+}

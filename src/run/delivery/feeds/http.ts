@@ -1,0 +1,52 @@
+import { setMaxListeners } from "node:events";
+import type { Receipt } from "../common/accepted-ids.ts";
+import { httpRequest } from "../common/http-request.ts";
+import { render, type Templates } from "../common/templates.ts";
+import type { Feed } from "./feed.ts";
+
+const TIMEOUT_MS = 10_000;
+
+/** Sends each input as a POST request. A 2xx response accepts it. */
+export class HttpFeed implements Feed {
+  readonly maxInFlight = 8;
+  readonly #url: string;
+  readonly #templates: Templates;
+  readonly #closed = new AbortController();
+  #startedCount = 0;
+  #inFlightCount = 0;
+
+  constructor(url: string, templates: Templates) {
+    this.#url = url;
+    this.#templates = templates;
+    // Each request listens to the signal.
+    setMaxListeners(0, this.#closed.signal);
+  }
+
+  async send(id: string): Promise<Receipt> {
+    const body = render(this.#templates.value, id);
+    const headers = { "content-type": /^\s*[[{]/.test(body) ? "application/json" : "text/plain" };
+    for (const [name, template] of Object.entries(this.#templates.headers)) {
+      Object.assign(headers, { [name.toLowerCase()]: render(template, id) });
+    }
+    const wasIdle = this.#inFlightCount === 0;
+    const number = ++this.#startedCount;
+    this.#inFlightCount += 1;
+    try {
+      const { signal } = this.#closed;
+      await httpRequest(render(this.#url, id), {
+        method: "POST",
+        headers,
+        body,
+        timeoutMs: TIMEOUT_MS,
+        signal,
+      });
+      return { lane: wasIdle && number === this.#startedCount ? 0 : -1 };
+    } finally {
+      this.#inFlightCount -= 1;
+    }
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+}
