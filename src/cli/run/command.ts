@@ -160,6 +160,10 @@ function addClusterOptions(command: Command): void {
     .addOption(configOption())
     .option("--topic <name[:partitions]>", "Create a topic; may be repeated", collectTopic)
     .option(
+      "--data-dir <directory>",
+      "Keep the cluster's data and logs in this directory (default: a temporary one)",
+    )
+    .option(
       "--base-port <port>",
       "Client port of the first node; each further node adds 100 (default: free ports)",
       parseInteger,

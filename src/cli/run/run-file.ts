@@ -91,6 +91,7 @@ const schema = input({
         ? Object.fromEntries([value].flat().flatMap((each) => Object.entries(collectTopic(each))))
         : value,
   ).describe("Topics to create: a list of NAME[:PARTITIONS], or options by name"),
+  "data-dir": text.describe("The directory in which to keep the cluster's data and logs"),
   "base-port": z.int().min(0).max(65_535).describe("The client port of the first node"),
   host: host.describe("The address on which brokers accept clients"),
   advertise,
