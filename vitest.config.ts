@@ -86,6 +86,7 @@ export default defineConfig({
         globalSetup: [STOCK_CLIENTS, "test/e2e/deploy/setup.ts"],
       }),
       project("e2e/ecosystem", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
+      project("field", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
       project("compat", {
         ...SERIAL,
         globalSetup: [BUILD, STOCK_CLIENTS, "test/support/compat-clients.ts"],

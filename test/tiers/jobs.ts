@@ -1,6 +1,14 @@
 // What runs on every commit, and what runs nightly. test/unit/tiers/jobs.test.ts fails if a test
 // file, a test program or a simulator workload is in neither tier.
-import { type Check, type Job, job, program, suite, testFilesIn } from "./checks.ts";
+import {
+  type Check,
+  type Job,
+  job,
+  program,
+  suite,
+  testFilesIn,
+  type Toolchain,
+} from "./checks.ts";
 
 const TSX = "node --import tsx";
 const PITFALLS = "test/e2e/package/pitfalls.test.ts";
@@ -139,6 +147,8 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     suite("monitoring", { needs: ["prometheus"] }),
   ),
   only(suite("ecosystem", { needs: ["kafka"] })),
+  ...["connect", "faststream", "rsyslog", "spring", "streams"].map((name) => field(name)),
+  field("watermill", "go"),
   compat(
     "clients",
     testFilesIn("test/compat", [...COMPAT_TOOLS, ...COMPAT_TRANSACTIONS, ...COMPAT_FAILOVER]),
@@ -234,6 +244,11 @@ function lab(profile: string, options: string): Check {
 
 function compat(name: string, files: readonly string[], env = ""): Job {
   return only(suite("compat", { name: `compat-${name}`, files, env, needs: ["kafka", "go"] }));
+}
+
+function field(name: string, ...needs: readonly Toolchain[]): Job {
+  const files = [`test/field/${name}.test.ts`];
+  return only(suite("field", { name: `field-${name}`, files, needs: ["kafka", ...needs] }));
 }
 
 function kill(name: string, files: readonly string[]): Job {

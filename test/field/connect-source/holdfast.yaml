@@ -1,0 +1,11 @@
+command:
+  - java
+  - org.apache.kafka.connect.cli.ConnectStandalone
+  - worker.properties
+  - connector.properties
+env:
+  CLASSPATH: software/libs/*
+  JAVA_TOOL_OPTIONS: -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
+topic: [logs:3]
+feed: file:app.log
+expect: [topic:logs]

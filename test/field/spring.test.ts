@@ -1,0 +1,43 @@
+import { freePorts } from "../support/ports.ts";
+import {
+  type FieldApplication,
+  idsInText,
+  observePipeline,
+  setProperty,
+} from "./support/application.ts";
+import { startHttpRecorder } from "./support/http-recorder.ts";
+import { describeApplication } from "./support/suite.ts";
+
+const lossy: NonNullable<FieldApplication["lossy"]> = {
+  harm: "missing",
+  needsAdvisedConfig: true,
+  apply(file, { scope, name, value }) {
+    const property = name.startsWith("spring.") ? name : `spring.kafka.${scope}.properties.${name}`;
+    setProperty(file, property, value);
+  },
+};
+
+describeApplication({
+  name: "spring-gateway",
+  configFile: "application.properties",
+  lossy,
+  async observe() {
+    const [port] = await freePorts(1);
+    const { url, acceptedBodies } = await startHttpRecorder(port!);
+    return {
+      flags: ["--feed", `${url}/orders`],
+      env: { SERVER_PORT: String(port) },
+      read: async (idsIn) => ({
+        accepted: acceptedBodies.flatMap((body) => idsInText(body)),
+        arrived: await idsIn("orders"),
+      }),
+    };
+  },
+});
+
+describeApplication({
+  name: "spring-listener",
+  configFile: "application.properties",
+  lossy,
+  observe: observePipeline,
+});

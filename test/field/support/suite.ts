@@ -1,0 +1,153 @@
+// The tests that every application gets. README.md describes them.
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { extname, join, resolve } from "node:path";
+import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import type { AuditReport } from "../../../src/audit/api/types.ts";
+import { startCluster } from "../../../src/index.ts";
+import { holdfast } from "../../support/cli.ts";
+import { START_TIMEOUT_MS } from "../../support/clusters.ts";
+import { outputOf } from "../../support/programs.ts";
+import { PEERS_FOLDER } from "../../support/python.ts";
+import { type FieldApplication, idsInText, type Observer } from "./application.ts";
+
+const SEED = process.env["HOLDFAST_SEED"] ?? "1";
+/** One run may show only one of an application's mistakes, so the advice may take several runs. */
+const MAX_REPAIRS = 3;
+
+/** What happened to the accepted ids, according to the test's own record. */
+interface Truth {
+  readonly accepted: number;
+  readonly missing: number;
+  /** The arrivals beyond the first of each id. */
+  readonly duplicated: number;
+}
+
+interface Outcome {
+  readonly code: number | string;
+  readonly report: AuditReport;
+  readonly truth: Truth;
+  readonly configFile: string;
+}
+
+/** Declares the tests of an application. */
+export function describeApplication(application: FieldApplication): void {
+  const { name, lossy } = application;
+  const variant = (base: string) => `test/field/${name}/${base}${extname(application.configFile)}`;
+
+  describe(name, () => {
+    beforeAll(async () => {
+      await outputOf("bash", ["test/field/install.sh", name]);
+    });
+
+    test("safe config: the run passes, and no record is harmed", async () => {
+      expectPass(await runWith(application, variant("safe")), application);
+    });
+
+    if (lossy === undefined) return;
+    test("lossy config: the run fails with the true counts, and its advice repairs the application", async () => {
+      let outcome = await runWith(application, variant("lossy"));
+      expect(outcome.truth[lossy.harm], "the faults must cause the harm").toBeGreaterThan(0);
+      expectTrueCounts(outcome);
+      expect([outcome.report.verdict, outcome.code]).toEqual(["failed", 3]);
+      if (!lossy.needsAdvisedConfig && advisedConfigs(outcome).length === 0) return;
+
+      for (
+        let repairs = 0;
+        repairs < MAX_REPAIRS && outcome.report.verdict === "failed";
+        repairs++
+      ) {
+        expect(advisedConfigs(outcome), "the configs that the errors advise").not.toEqual([]);
+        for (const config of advisedConfigs(outcome)) lossy.apply(outcome.configFile, config);
+        outcome = await runWith(application, outcome.configFile);
+        expectTrueCounts(outcome);
+      }
+      expectPass(outcome, application);
+    });
+  });
+}
+
+function expectPass(outcome: Outcome, { lossy }: FieldApplication): void {
+  const { code, report, truth } = outcome;
+  expectTrueCounts(outcome);
+  expect(truth.missing).toBe(0);
+  if (lossy !== undefined) expect(truth[lossy.harm]).toBe(0);
+  expect([report.verdict, report.scope, code]).toEqual(["passed", "end-to-end", 0]);
+}
+
+function expectTrueCounts({ report, truth }: Outcome): void {
+  const count = (kind: string) =>
+    report.findings.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
+  expect(truth.accepted).toBeGreaterThan(0);
+  expect({ missing: count("missing"), duplicated: count("duplicated") }).toEqual({
+    missing: truth.missing,
+    duplicated: truth.duplicated,
+  });
+}
+
+function advisedConfigs({ report }: Outcome) {
+  return report.findings.flatMap(({ severity, fix }) => (severity === "error" ? fix.configs : []));
+}
+
+/** Runs `holdfast run` in a copy of the application's folder, with a copy of `config` as its config file. */
+async function runWith(application: FieldApplication, config: string): Promise<Outcome> {
+  const folder = mkdtempSync(join(tmpdir(), `holdfast-${application.name}-`));
+  onTestFinished(({ task }) => {
+    const isKept = task.result?.state === "fail" || process.env["HOLDFAST_FIELD_KEEP"] === "1";
+    if (!isKept) rmSync(folder, { recursive: true });
+  });
+  const configFile = join(folder, application.configFile);
+  cpSync(join("test/field", application.name), folder, { recursive: true });
+  cpSync(config, configFile);
+  symlinkSync(resolve(PEERS_FOLDER, "field", application.name), join(folder, "software"));
+
+  const observer = await application.observe(folder);
+  const line = ["run", "--seed", SEED, "--data-dir", "cluster", ...(observer.flags ?? [])].join(
+    " ",
+  );
+  const env = { PWD: folder, ...observer.env };
+  const { code, stdout, stderr } = await holdfast(line, { folder, env });
+  writeFileSync(join(folder, "run.log"), `${stderr}\n${stdout}\n`);
+  const reportFile = join(folder, "holdfast-report/report.json");
+  expect(existsSync(reportFile), `the run exited with ${code}:\n${stderr.slice(-4000)}`).toBe(true);
+  const report = JSON.parse(readFileSync(reportFile, "utf8")) as AuditReport;
+  const truth = await truthOf(observer, join(folder, "cluster"));
+  console.info(`${folder}: ${report.verdict}; the truth is ${JSON.stringify(truth)}`);
+  return { code, report, truth, configFile };
+}
+
+/** Starts the run's cluster again, so that kcat can read the committed records of its topics. */
+async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
+  const cluster = await startCluster({ dataDir, ledger: false, timeoutMs: START_TIMEOUT_MS });
+  try {
+    const kcat = [
+      "-b",
+      cluster.bootstrapServers,
+      "-C",
+      "-e",
+      "-X",
+      "isolation.level=read_committed",
+    ];
+    const ids = await observer.read(async (topic) =>
+      idsInText(await outputOf("kcat", [...kcat, "-t", topic])),
+    );
+    const accepted = new Set(ids.accepted);
+    const arrivals = ids.arrived.filter((id) => accepted.has(id));
+    const arrived = new Set(arrivals).size;
+    return {
+      accepted: accepted.size,
+      missing: accepted.size - arrived,
+      duplicated: arrivals.length - arrived,
+    };
+  } finally {
+    await cluster.close();
+  }
+}

@@ -1,0 +1,58 @@
+// A Watermill router that writes an invoice for each order.
+// Usage: router BROKERS CONFIG_FILE. The file holds fields of sarama.Config as JSON, which override Watermill's defaults.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+
+	"github.com/ThreeDotsLabs/watermill"
+	"github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
+	"github.com/ThreeDotsLabs/watermill/message"
+	"github.com/ThreeDotsLabs/watermill/message/router/plugin"
+)
+
+func main() {
+	brokers := strings.Split(os.Args[1], ",")
+	overrides, err := os.ReadFile(os.Args[2])
+	check(err)
+	consumerConfig, producerConfig := kafka.DefaultSaramaSubscriberConfig(), kafka.DefaultSaramaSyncPublisherConfig()
+	check(json.Unmarshal(overrides, consumerConfig))
+	check(json.Unmarshal(overrides, producerConfig))
+
+	logger := watermill.NewStdLogger(false, false)
+	subscriber, err := kafka.NewSubscriber(kafka.SubscriberConfig{
+		Brokers:               brokers,
+		Unmarshaler:           kafka.DefaultMarshaler{},
+		ConsumerGroup:         "billing",
+		OverwriteSaramaConfig: consumerConfig,
+	}, logger)
+	check(err)
+	publisher, err := kafka.NewPublisher(kafka.PublisherConfig{
+		Brokers:               brokers,
+		Marshaler:             kafka.DefaultMarshaler{},
+		OverwriteSaramaConfig: producerConfig,
+	}, logger)
+	check(err)
+
+	router, err := message.NewRouter(message.RouterConfig{}, logger)
+	check(err)
+	router.AddPlugin(plugin.SignalsHandler)
+	router.AddHandler("billing", "orders", subscriber, "invoices", publisher, bill)
+	check(router.Run(context.Background()))
+}
+
+func bill(order *message.Message) ([]*message.Message, error) {
+	invoice := fmt.Sprintf(`{"order":%s}`, order.Payload)
+	return []*message.Message{message.NewMessage(watermill.NewUUID(), []byte(invoice))}, nil
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
