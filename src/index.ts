@@ -45,7 +45,13 @@ export type { Reporter, RunDetails, RunPhase, RunProgress } from "./report/repor
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./scenarios/disk-faults.ts";
 export type { ScenarioName } from "./scenarios/built-in.ts";
-export type { Capability, ClusterFault, FaultKind, NodeSelector } from "./scenarios/faults.ts";
+export type {
+  ApplicationFaultKind,
+  Capability,
+  ClusterFault,
+  FaultKind,
+  NodeSelector,
+} from "./scenarios/faults.ts";
 export type {
   FaultStep,
   Plan,

@@ -3,7 +3,9 @@ import {
   allowWrites,
   COMMITS,
   describeCommit,
+  DISCARD,
   failDisk,
+  HEARTBEATS,
   isolateLeader,
   killLeader,
   partitionOf,
@@ -14,15 +16,16 @@ import {
   WRITES,
 } from "./steps.ts";
 import type { HeldRequest } from "./target.ts";
-import type { Scenario } from "./types.ts";
+import type { Scenario, ScenarioRun, Situation } from "./types.ts";
 
 /** How long to wait for a commit. Clients commit automatically every 5 seconds. */
 const COMMIT_WAIT_MS = 6_000;
 /** Well beyond the 3 seconds after which a leader with a stalled disk resigns. */
 const DISK_STALL_MS = 6_000;
+const WRITE_WAIT_MS = 1_000;
 const FULL_DISK_MS = 2_000;
 const FAILED_WRITE_COUNT = 2;
-const REBALANCE_COUNT = 3;
+const REBALANCE_COUNT = 2;
 
 /** Gives each definition the type `Scenario`, and keeps the names as a type. */
 function defineScenarios<Name extends string>(scenarios: Readonly<Record<Name, Scenario>>) {
@@ -77,7 +80,8 @@ export const SCENARIOS = defineScenarios({
   "power-loss-all": {
     apis: WRITES,
     needs: ["power"],
-    isDefault: true,
+    // Without fsync, no application can prevent this loss.
+    isDefault: ({ profile }) => profile !== "kafka",
     async play(run, write) {
       await allowWrites(run, write);
       await run.inject({ kind: "power-off", nodes: ["all"] });
@@ -168,8 +172,9 @@ export const SCENARIOS = defineScenarios({
   },
 
   "rebalance-storm": {
-    apis: ["Heartbeat", "ConsumerGroupHeartbeat"],
+    apis: HEARTBEATS,
     needs: ["admin"],
+    isDefault: true,
     async play(run, { groups: [group = ""] }) {
       await run.allowTraffic();
       for (let count = 0; count < REBALANCE_COUNT && !(await run.isCancelled()); count += 1) {
@@ -201,22 +206,56 @@ export const SCENARIOS = defineScenarios({
     },
   },
 
+  "application-restart": {
+    apis: [...WRITES, "Fetch"],
+    needs: ["application"],
+    isDefault: ({ isService }) => isService,
+    appliesTo: ({ isService }) => isService,
+    async play(run, first) {
+      // A held write exposes a shutdown that does not flush, but fetches are far more frequent.
+      const write = first.api === "Produce" ? first : await run.next(WRITES, WRITE_WAIT_MS);
+      await run.restartApplication(write ?? first);
+    },
+  },
+
   "application-crash": {
     apis: [...WRITES, ...COMMITS],
     needs: ["requests", "application"],
+    isDefault: isKillable,
+    appliesTo: ({ isService }) => isService,
     async play(run, first) {
-      // A crash after a commit exposes more than one after a write, but writes are far more frequent.
-      const isCommit = ({ api }: HeldRequest): boolean => COMMITS.includes(api);
-      const request = isCommit(first)
-        ? first
-        : ((await run.next(COMMITS, COMMIT_WAIT_MS)) ?? (await run.next(WRITES, RETRY_WAIT_MS)));
+      const request = await commitOrWrite(run, first);
       if (request === null) return;
-      await run.failRequest(request, WITHHOLD);
-      const applied = isCommit(request)
-        ? describeCommit(request)
-        : `a write to ${partitionOf(request)}`;
-      run.log(`Node ${request.leader} applied ${applied}, and withheld its response.`);
-      await run.crashApplication();
+      const isWrite = request.api === "Produce";
+      if (!(await run.crashApplication(request, isWrite ? DISCARD : WITHHOLD))) return;
+      run.log(
+        isWrite
+          ? `Just before the kill, the application sent a write to ${partitionOf(request)}, which never took effect.`
+          : `Just before the kill, node ${request.leader} applied ${describeCommit(request)}, and withheld its response.`,
+      );
+    },
+  },
+
+  "application-crash-before-commit": {
+    apis: COMMITS,
+    needs: ["requests", "application"],
+    isDefault: isKillable,
+    appliesTo: ({ isService }) => isService,
+    async play(run, commit) {
+      if (!(await run.crashApplication(commit, DISCARD))) return;
+      run.log(
+        `Just before the kill, the application sent ${describeCommit(commit)}, which never took effect.`,
+      );
+    },
+  },
+
+  "application-freeze": {
+    apis: ["OffsetCommit", "TxnOffsetCommit", ...HEARTBEATS],
+    needs: ["admin", "application"],
+    isDefault: ({ instanceCount }) => instanceCount > 1,
+    appliesTo: ({ isService }) => isService,
+    async play(run, request) {
+      await run.freezeApplication(request);
     },
   },
 });
@@ -226,3 +265,19 @@ export type ScenarioName = keyof typeof SCENARIOS;
 
 // The keys of an object literal are the ones that its type lists.
 export const SCENARIO_NAMES = Object.keys(SCENARIOS) as readonly ScenarioName[];
+
+/** Whether a scenario ends with a kill of the application, which a caller can therefore do itself. */
+export function isCrashScenario(name: ScenarioName): boolean {
+  return name === "application-crash" || name === "application-crash-before-commit";
+}
+
+function isKillable({ isService, survivesKill }: Situation): boolean {
+  return isService && survivesKill;
+}
+
+/** Returns a held commit, or else a held write. A crash exposes more at a commit, but writes are far more frequent. */
+async function commitOrWrite(run: ScenarioRun, first: HeldRequest): Promise<HeldRequest | null> {
+  if (first.api !== "Produce") return first;
+  if ((await run.absenceMs([...COMMITS, ...HEARTBEATS])) >= COMMIT_WAIT_MS) return first;
+  return (await run.next(COMMITS, COMMIT_WAIT_MS)) ?? run.next(WRITES, RETRY_WAIT_MS);
+}

@@ -1,9 +1,15 @@
 import { must } from "../base/assert.ts";
 import type { RequestAction } from "../intercept/faults/action-types.ts";
-import { type Capability, CLUSTER_FAULTS, type ClusterFault, type NodeSelector } from "./faults.ts";
+import {
+  APPLICATION_FAULT_KINDS,
+  type Capability,
+  CLUSTER_FAULTS,
+  type ClusterFault,
+  type NodeSelector,
+} from "./faults.ts";
 import type { FaultStep, PlannedFault, PlannedNode, RequestFault, Trigger, Until } from "./plan.ts";
 import { scenarioRunOf, type Stage } from "./play.ts";
-import { partitionOf, WITHHOLD } from "./steps.ts";
+import { DISCARD, partitionOf, WITHHOLD } from "./steps.ts";
 import type { HeldRequest } from "./target.ts";
 import type { ScenarioRun } from "./types.ts";
 
@@ -17,7 +23,7 @@ export function isClusterFault(fault: PlannedFault): fault is ClusterFault<Plann
 }
 
 export function isRequestFault(fault: PlannedFault): fault is RequestFault {
-  return !isClusterFault(fault) && fault.kind !== "application-crash";
+  return !isClusterFault(fault) && !APPLICATION_FAULT_KINDS.some((kind) => kind === fault.kind);
 }
 
 /** Returns what a target must be able to do for a fault. */
@@ -48,7 +54,7 @@ export async function playFaultSteps(steps: readonly FaultStep[], stage: Stage):
       if (request === null) return false;
       if (trigger.at === "after") await run.failRequest(request, WITHHOLD);
     }
-    await inject(run, fault, request);
+    if (!(await inject(run, { trigger, fault }, request))) return false;
     run.log(describe(fault, trigger, request));
     // A fault that follows at once strikes while the same request is held.
     if (until !== undefined) await allowTrafficUntil([until].flat(), request, { run, stage });
@@ -95,12 +101,25 @@ async function allowTrafficFor(run: ScenarioRun, durationMs: number): Promise<vo
   }
 }
 
-function inject(run: ScenarioRun, fault: PlannedFault, request: HeldRequest | null): Promise<void> {
-  if (isClusterFault(fault)) return run.inject(resolved(fault, request));
-  if (!isRequestFault(fault)) return run.crashApplication();
-  const { kind, ...parameters } = fault;
-  // RequestFault is RequestAction with one property renamed.
-  return run.failRequest(triggering(request), { action: kind, ...parameters } as RequestAction);
+/** Resolves with false if the fault is on an instance of the application that is not running. */
+async function inject(
+  run: ScenarioRun,
+  { trigger, fault }: FaultStep,
+  request: HeldRequest | null,
+): Promise<boolean> {
+  if (isClusterFault(fault)) await run.inject(resolved(fault, request));
+  else if (isRequestFault(fault)) {
+    const { kind, ...parameters } = fault;
+    // RequestFault is RequestAction with one property renamed.
+    await run.failRequest(triggering(request), { action: kind, ...parameters } as RequestAction);
+  } else {
+    const sent = request ?? undefined;
+    if (fault.kind === "application-restart") return run.restartApplication(sent);
+    if (fault.kind === "application-freeze") return run.freezeApplication(sent);
+    const isBefore = trigger !== undefined && trigger.at !== "after";
+    return run.crashApplication(sent, isBefore ? DISCARD : undefined);
+  }
+  return true;
 }
 
 /** Replaces the nodes that are named relative to the request by their ids. */

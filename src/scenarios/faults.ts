@@ -62,7 +62,7 @@ export type ClusterFault<Node = NodeSelector> =
  * - `disks`: fail, delay and wipe a node's disk.
  * - `clocks`: skew a node's clock.
  * - `admin`: move leaders and coordinators, and make groups rebalance.
- * - `application`: kill and restart the application itself.
+ * - `application`: kill, restart and freeze the application itself.
  */
 export type Capability = (typeof CAPABILITIES)[number];
 export const CAPABILITIES = [
@@ -97,9 +97,17 @@ export const CLUSTER_FAULTS: Readonly<Record<ClusterFault["kind"], Capability>> 
   rebalance: "admin",
 };
 
+/** A fault on one instance of the application: SIGKILL, SIGTERM or SIGSTOP, after which it runs again. */
+export type ApplicationFaultKind = (typeof APPLICATION_FAULT_KINDS)[number];
+export const APPLICATION_FAULT_KINDS = [
+  "application-crash",
+  "application-restart",
+  "application-freeze",
+] as const;
+
 /** The faults that are neither a `ClusterFault` nor a request action. */
 export const OTHER_FAULT_KINDS = [
-  "application-crash",
+  ...APPLICATION_FAULT_KINDS,
   "crash",
   "expire-sessions",
   "rotate-certificate",

@@ -10,7 +10,7 @@ import {
   selector,
 } from "./fault-schemas.ts";
 import { isRequestFault, nodesOf } from "./fault-steps.ts";
-import { CAPABILITIES, CLUSTER_FAULTS } from "./faults.ts";
+import { APPLICATION_FAULT_KINDS, CAPABILITIES, CLUSTER_FAULTS } from "./faults.ts";
 import {
   type FaultStep,
   type Plan,
@@ -50,9 +50,9 @@ const clusterFaults = CLUSTER_FAULT_KINDS.map((kind): z.ZodObject =>
 
 const fault = variants(
   "kind",
-  [...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES]), "application-crash"],
+  [...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES]), ...APPLICATION_FAULT_KINDS],
   [
-    input({ kind: z.literal("application-crash") }),
+    input({ kind: z.enum(APPLICATION_FAULT_KINDS) }),
     ...clusterFaults,
     ...actionVariants<RequestFault>(
       "kind",
@@ -168,13 +168,19 @@ function keepProblemOf({ keep, pauseMs }: FaultStep, next: PlanStep | undefined)
     : 'a kept fault is in force during the pause. Use "until" instead of "pauseMs".';
 }
 
+const predicate = z.custom<Scenario["appliesTo"]>(
+  (value) => typeof value === "function",
+  "must be a function",
+);
+
 const scenarios = z.record(
   name,
   input({
     apis: z.array(api).min(1),
     needs: z.array(oneOf("capability", CAPABILITIES)),
     isBrief: z.boolean().optional(),
-    isDefault: z.boolean().optional(),
+    isDefault: z.union([z.boolean(), predicate], "must be a boolean or a function").optional(),
+    appliesTo: predicate.optional(),
     play: z.custom<Scenario["play"]>((value) => typeof value === "function", "must be a function"),
   }),
   "must be an object with a scenario for each name",

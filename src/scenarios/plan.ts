@@ -1,5 +1,5 @@
 import type { RequestAction } from "../intercept/faults/action-types.ts";
-import type { ClusterFault, NodeSelector } from "./faults.ts";
+import type { ApplicationFaultKind, ClusterFault, NodeSelector } from "./faults.ts";
 import type { TopicCondition, TriggerApi } from "./target.ts";
 import type { ScenarioAim } from "./types.ts";
 
@@ -67,7 +67,7 @@ export type PlannedNode = NodeSelector | "receiver" | "followers";
 export type PlannedFault =
   | ClusterFault<PlannedNode>
   | RequestFault
-  | { readonly kind: "application-crash" };
+  | { readonly kind: ApplicationFaultKind };
 
 /** A request action with its name as `kind`. To end the node that has served a request, use `at: "after"`. */
 export type RequestFault<Action extends RequestAction = RequestAction> = Action extends {

@@ -1,19 +1,18 @@
 import { delay, SystemClock } from "../base/clock.ts";
 import { randomBelow, SeededRandom } from "../base/random.ts";
 import { DEFAULT_TIMEOUT_MS } from "../client/wait.ts";
-import type { ApplicationControl } from "./application.ts";
-import type { HeldRequest, TargetSession } from "./target.ts";
+import {
+  crashApplication,
+  freezeApplication,
+  restartApplication,
+  type Stage,
+} from "./application-faults.ts";
+import type { HeldRequest } from "./target.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 
 const clock = new SystemClock();
 
-/** What a scenario acts on and reports to. */
-export interface Stage {
-  readonly session: TargetSession;
-  /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
-  readonly application: ApplicationControl | null;
-  readonly log: (sentence: string) => void;
-}
+export type { Stage };
 
 /** Waits for a request that triggers the scenario, and plays it. Resolves with whether it has logged a step. */
 export async function playScenario(
@@ -33,10 +32,8 @@ export async function playScenario(
 }
 
 /** Builds the steps of a scenario from the operations of a session. */
-export function scenarioRunOf(
-  { session, application, log }: Stage,
-  { topic, group, seed = 1 }: ScenarioAim,
-): ScenarioRun {
+export function scenarioRunOf(stage: Stage, { topic, group, seed = 1 }: ScenarioAim): ScenarioRun {
+  const { session, log } = stage;
   const random = new SeededRandom(seed);
   return {
     log,
@@ -57,14 +54,10 @@ export function scenarioRunOf(
       await session.releaseAll(null);
       await session.waitForDiskFault();
     },
-    async crashApplication() {
-      await session.recordApplicationCrash();
-      const instance = await application?.instanceAt(null);
-      if (!instance) return;
-      await instance.interrupt("SIGKILL");
-      await instance.resume();
-      log("The application crashed.");
-    },
+    absenceMs: (apis) => session.absenceMs(apis),
+    crashApplication: (request, action) => crashApplication(stage, request, action),
+    restartApplication: (request) => restartApplication(stage, request),
+    freezeApplication: (request) => freezeApplication(stage, request),
     async waitForFailover(request: HeldRequest) {
       if (request.replicas.length === 1) return;
       const successor = await session.waitForFailover(request);

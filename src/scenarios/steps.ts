@@ -10,6 +10,9 @@ export const COMMITS: readonly TriggerApi[] = ["OffsetCommit", "TxnOffsetCommit"
 export const RETRY_WAIT_MS = 3_000;
 /** Lets a request take effect, and withholds its response for long enough that a crash comes first. */
 export const WITHHOLD = { action: "delay-response", delayMs: 5_000 } as const;
+/** Keeps a request from taking effect, without a sign that would make its client send it again. */
+export const DISCARD = { action: "blackhole" } as const;
+export const HEARTBEATS: readonly TriggerApi[] = ["Heartbeat", "ConsumerGroupHeartbeat"];
 
 /** Returns a request's partition as `TOPIC-PARTITION`. */
 export function partitionOf({ topic, partition }: HeldRequest): string {

@@ -1,5 +1,5 @@
 import type { RequestAction } from "../intercept/faults/action-types.ts";
-import type { Capability, ClusterFault } from "./faults.ts";
+import type { ApplicationFaultKind, Capability, ClusterFault } from "./faults.ts";
 
 /**
  * The APIs whose requests can trigger a fault, each with the broker that serves it: the partition's
@@ -68,6 +68,14 @@ export interface TopicCondition {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The clients of one process, which will not send their next requests in time. */
+export interface ClientExpiry {
+  /** The client ends of their connections. */
+  readonly clientPorts: readonly number[];
+  /** Whether their open transactions time out as well. */
+  readonly abortsTransactions: boolean;
+}
+
 /** A cluster at which scenarios aim their faults. Its methods reject with ClusterError. */
 export interface Target {
   capabilities(): Promise<readonly Capability[]>;
@@ -111,8 +119,15 @@ export interface TargetSession {
   waitUntilHealthy(): Promise<void>;
   nodeIds(): Promise<readonly number[]>;
   isCancelled(): Promise<boolean>;
-  /** Adds a crash of the application, which the caller is about to cause, to the audit's timeline. */
-  recordApplicationCrash(): Promise<void>;
+  /** Returns for how long clients have been writing without any request of these APIs, or 0 if there was one. */
+  absenceMs(apis: readonly TriggerApi[]): Promise<number>;
+  /** Adds a fault on the application, which the caller is about to cause, to the audit's timeline. */
+  beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void>;
+  endApplicationFault(): Promise<void>;
+  /** Ends the group sessions of a dead or frozen process, as their timeouts would. Resolves with the groups. */
+  expireClients(expiry: ClientExpiry): Promise<readonly string[]>;
+  /** Resolves with true when the group is stable, or with false if it is empty or does not become stable in time. */
+  waitForTakeover(group: string): Promise<boolean>;
   /** Ends the session's faults, waits until the cluster has recovered from them, and lets the next session open. */
   close(): Promise<void>;
 }

@@ -58,8 +58,18 @@ export interface ScenarioRun {
   allowTrafficUntilDiskFails(): Promise<void>;
   /** Resolves when the fault is in force. */
   inject(fault: ClusterFault): Promise<void>;
-  /** Kills and restarts the application. */
-  crashApplication(): Promise<void>;
+  /** Returns for how long clients have been writing without any request of these APIs, or 0 if there was one. */
+  absenceMs(apis: readonly TriggerApi[]): Promise<number>;
+  /**
+   * Kills the instance that has sent the request, or else any instance, and starts it again. The request, which
+   * must then still be held, gets `action` first. Like the next two steps, this lets all requests proceed,
+   * expires the instance's group sessions, and resolves when it runs again, or with false if it was not running.
+   */
+  crashApplication(request?: HeldRequest, action?: RequestAction): Promise<boolean>;
+  /** Stops an instance with SIGTERM, and starts it again. */
+  restartApplication(request?: HeldRequest): Promise<boolean>;
+  /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */
+  freezeApplication(request?: HeldRequest): Promise<boolean>;
   /** Waits until the request's partition has another leader, or until it is clear that it will get none. */
   waitForFailover(request: HeldRequest): Promise<void>;
   waitUntilHealthy(): Promise<void>;

@@ -10,6 +10,8 @@ import type { OffsetRange } from "../api/types.ts";
 /** The faults after which a consumer looks up its position again. */
 const REPOSITIONING_FAULTS: readonly FaultKind[] = [
   "application-crash",
+  "application-restart",
+  "application-freeze",
   "rebalance",
   "move-coordinator",
   "kill",

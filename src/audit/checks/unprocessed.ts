@@ -7,7 +7,12 @@ import { quote, records } from "./text.ts";
 import type { Advice } from "../api/types.ts";
 
 /** The faults that make a consumer drop the records that it has fetched but not yet processed. */
-const INTERRUPTING_FAULTS: readonly FaultKind[] = ["application-crash", "rebalance"];
+const INTERRUPTING_FAULTS: readonly FaultKind[] = [
+  "application-crash",
+  "application-restart",
+  "application-freeze",
+  "rebalance",
+];
 
 const COMMIT_AFTER_PROCESSING: Advice = {
   text:

@@ -195,7 +195,10 @@ async function run(
     );
   }
   const { runInTerminal } = await import("./execute.ts");
-  await runInTerminal({ report: DEFAULT_REPORT_DIRECTORY, ...options }, json === true);
+  await runInTerminal(
+    { ...options, report: options.report ?? DEFAULT_REPORT_DIRECTORY },
+    json === true,
+  );
 }
 
 async function replay(directory: string, { file, json, ...flags }: Flags): Promise<void> {

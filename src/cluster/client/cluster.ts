@@ -1,5 +1,5 @@
 import type { AuditOptions, AuditReport } from "../../audit/api/types.ts";
-import { type ScenarioName, SCENARIOS } from "../../scenarios/built-in.ts";
+import { type ScenarioName, isCrashScenario } from "../../scenarios/built-in.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
@@ -39,7 +39,7 @@ export interface MoveOptions extends WaitOptions {
 
 /** The options of {@link Cluster.scenario}. */
 export interface ScenarioOptions extends ScenarioAim {
-  /** Kills and restarts the application. `"application-crash"` requires it, and the others ignore it. */
+  /** Kills and restarts the application. The scenarios that kill it require this, and the others ignore it. */
   readonly crash?: (() => void | Promise<void>) | undefined;
 }
 
@@ -326,7 +326,7 @@ export class Cluster {
    */
   async scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
     const { crash, ...aim } = checked(options);
-    const isCrash = Object.hasOwn(SCENARIOS, name) && SCENARIOS[name].needs.includes("application");
+    const isCrash = isCrashScenario(name);
     if (isCrash && typeof crash !== "function") {
       throw new ClusterError(
         "INVALID_ARGUMENT",

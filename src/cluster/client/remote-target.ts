@@ -30,7 +30,11 @@ function remoteSession(send: Send, sessionId: number): TargetSession {
     waitUntilHealthy: method("waitUntilHealthy"),
     nodeIds: method("nodeIds"),
     isCancelled: method("isCancelled"),
-    recordApplicationCrash: method("recordApplicationCrash"),
+    absenceMs: method("absenceMs"),
+    beginApplicationFault: method("beginApplicationFault"),
+    endApplicationFault: method("endApplicationFault"),
+    expireClients: method("expireClients"),
+    waitForTakeover: method("waitForTakeover"),
     close: method("close"),
   };
 }

@@ -21,7 +21,7 @@ const COORDINATOR_TOPICS = [
   { topic: TRANSACTION_STATE_TOPIC, keyType: 1 },
 ];
 
-/** A group's coordinator. A request is Pending if the node does not respond. */
+/** A group coordinator or transaction coordinator. A request is Pending if the node does not respond. */
 export interface Coordinator {
   readonly node: SupervisedNode;
   readonly send: <Req extends Message, Res extends Message>(
@@ -113,14 +113,14 @@ export class Admin {
     return this.moveLeader(id, to);
   }
 
-  /** Repeats `attempt` with a group's current coordinator. */
+  /** Repeats `attempt` with the current coordinator. */
   withCoordinator<T>(
     goal: string,
-    group: string,
+    key: CoordinatorKey,
     attempt: (coordinator: Coordinator) => Promise<T | Pending>,
   ): Promise<T> {
     return this.#until<T>(goal, (snapshot) => {
-      const id = snapshot.findCoordinatorPartition({ group });
+      const id = snapshot.findCoordinatorPartition(key);
       const node = id instanceof Pending ? id : snapshot.findLeader(id);
       if (node instanceof Pending) return node;
       return attempt({

@@ -61,6 +61,15 @@ export class FaultHistory {
     this.#end("network");
   }
 
+  /** Records a fault on the application, which lasts until `onApplicationRunning`. */
+  onApplicationFault(kind: FaultKind, description: string): void {
+    this.#begin("application", { kind, description, nodeIds: [] });
+  }
+
+  onApplicationRunning(): void {
+    this.#end("application");
+  }
+
   onClockSkew(id: number, skewMs: number): void {
     this.#end(`clock ${id}`);
     if (skewMs === 0) return;

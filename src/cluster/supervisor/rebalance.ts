@@ -34,9 +34,15 @@ export async function rebalanceGroup(admin: Admin, groupId: string): Promise<voi
       ? visitClassicGroup(admin, coordinator, group)
       : visitConsumerGroup(admin, group);
   });
-  await withGroup(admin, groupId, (_coordinator, group) =>
-    group.groupState === "Stable" || group.members.length === 0 ? null : stateOf(group),
-  );
+  await waitUntilStable(admin, groupId);
+}
+
+/** Waits until a group is stable or empty, and resolves with whether it has members. */
+export function waitUntilStable(admin: Admin, groupId: string): Promise<boolean> {
+  return withGroup<boolean>(admin, groupId, (_coordinator, group) => {
+    if (group.members.length === 0) return false;
+    return group.groupState === "Stable" || stateOf(group);
+  });
 }
 
 /** Joins as a new member and leaves at once, which makes all members rejoin. */
@@ -118,12 +124,16 @@ function withGroup<T>(
   groupId: string,
   attempt: (coordinator: Coordinator, group: Group) => T | Pending | Promise<T | Pending>,
 ): Promise<T> {
-  return admin.withCoordinator<T>(`group ${groupId} to rebalance`, groupId, async (coordinator) => {
-    const group = await describeGroup(coordinator, groupId);
-    return group instanceof Pending
-      ? group
-      : (pendingIfFailed(group) ?? attempt(coordinator, group));
-  });
+  return admin.withCoordinator<T>(
+    `group ${groupId} to rebalance`,
+    { group: groupId },
+    async (coordinator) => {
+      const group = await describeGroup(coordinator, groupId);
+      return group instanceof Pending
+        ? group
+        : (pendingIfFailed(group) ?? attempt(coordinator, group));
+    },
+  );
 }
 
 /** Each protocol has its own request, to which a group of the other protocol does not exist. */

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { BrokerMessage } from "../../server/process/parent.ts";
-import { readRequestLog } from "../../server/process/request-log.ts";
+import { readRequestLog, type RequestLogEntry } from "../../server/process/request-log.ts";
 import type { FaultInfo, LoggedRequest, RequestFaultRule, RequestFilter } from "../api/types.ts";
 import type { FaultRegistry } from "./faults.ts";
 import type { SupervisedNode } from "./node.ts";
@@ -65,6 +65,15 @@ export class RequestFaults {
       .flat()
       .sort((a, b) => a.timestampMs - b.timestampMs)
       .slice(-(filter.limit ?? DEFAULT_LIMIT));
+  }
+
+  /** Returns all entries of the nodes' request logs, oldest first. */
+  async entries(nodes: readonly SupervisedNode[]): Promise<RequestLogEntry[]> {
+    const logs = await Promise.all(nodes.map((node) => readRequestLog(this.#logPathOf(node))));
+    return logs
+      .flat()
+      .filter(({ timestampMs }) => timestampMs >= this.#startMs)
+      .sort((a, b) => a.timestampMs - b.timestampMs);
   }
 
   #logPathOf({ id }: SupervisedNode): string {

@@ -4,7 +4,7 @@ import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { Observations } from "../../audit/api/observations.ts";
 import type { EvidenceDestination } from "../../audit/api/types.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
-import { SCENARIOS } from "../../scenarios/built-in.ts";
+import { isCrashScenario, SCENARIOS } from "../../scenarios/built-in.ts";
 import type { NodeSelector } from "../../scenarios/faults.ts";
 import { playScenario } from "../../scenarios/play.ts";
 import { clientConfigOf } from "../api/client-config.ts";
@@ -134,6 +134,7 @@ export class Supervisor implements Operations {
         cluster: this,
         gate: this.#gate,
         history: this.#history,
+        readRequestLog: () => this.#requestFaults.entries(this.nodes),
         takeSnapshot: () => this.#snapshot(),
         signal: host.signal,
       },
@@ -491,6 +492,12 @@ export class Supervisor implements Operations {
 
   async scenario({ name, ...aim }: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
     const scenario = SCENARIOS[name];
+    if (scenario.needs.includes("application") && !isCrashScenario(name)) {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `scenario: ${name} sends signals to the application's processes. Use it with "holdfast run".`,
+      );
+    }
     const session = await this.target.open({ scenario: name, apis: scenario.apis });
     const steps: string[] = [];
     try {

@@ -3,8 +3,13 @@ import { SystemClock } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { Deadline, DEFAULT_TIMEOUT_MS, Pending, within } from "../../client/wait.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import { CLUSTER_FAULTS, type ClusterFault } from "../../scenarios/faults.ts";
 import {
+  type ApplicationFaultKind,
+  CLUSTER_FAULTS,
+  type ClusterFault,
+} from "../../scenarios/faults.ts";
+import {
+  type ClientExpiry,
   type HeldRequest,
   type RequestQuery,
   type TargetSession,
@@ -12,9 +17,13 @@ import {
   TRIGGER_APIS,
   type TriggerApi,
 } from "../../scenarios/target.ts";
+import type { RequestLogEntry } from "../../server/process/request-log.ts";
 import { operationOf } from "../api/names.ts";
 import { invoke, type Operations } from "../api/operations.ts";
+import { Admin } from "./admin.ts";
+import { fenceProducer, identitiesAt, removeMembers } from "./expiry.ts";
 import type { FaultHistory } from "./fault-history.ts";
+import { waitUntilStable } from "./rebalance.ts";
 import type { GatedRequest, RequestGate } from "./request-gate.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";
 import { checkTopics } from "./topic-condition.ts";
@@ -28,6 +37,13 @@ const OFFLINE_MS = 2_000;
 /** How long a request may take on a busy machine. */
 const SERVED_TIMEOUT_MS = 15_000;
 const CONDITION_TIMEOUT_MS = 60_000;
+const EXPIRY_TIMEOUT_MS = 10_000;
+
+const APPLICATION_FAULT_PREDICATES: Readonly<Record<ApplicationFaultKind, string>> = {
+  "application-crash": "was killed",
+  "application-restart": "was stopped with SIGTERM and restarted",
+  "application-freeze": "was frozen beyond its session timeout",
+};
 
 const clock = new SystemClock();
 
@@ -35,6 +51,8 @@ export interface SessionDependencies {
   readonly cluster: Operations;
   readonly gate: RequestGate;
   readonly history: FaultHistory;
+  /** Returns the requests that the nodes have logged, oldest first. */
+  readonly readRequestLog: () => Promise<readonly RequestLogEntry[]>;
   readonly takeSnapshot: () => Promise<Snapshot>;
   /** Aborts when the cluster closes. */
   readonly signal: AbortSignal;
@@ -182,13 +200,46 @@ export class ClusterSession implements TargetSession {
     return Promise.resolve(this.#cancelled.aborted);
   }
 
-  recordApplicationCrash(): Promise<void> {
-    this.#dependencies.history.add("application-crash", "The application was killed");
+  async absenceMs(apis: readonly TriggerApi[]): Promise<number> {
+    const entries = await this.#dependencies.readRequestLog();
+    if (entries.some((entry) => apis.some((api) => api === entry.api))) return 0;
+    const first = entries.find(({ api }) => api === "Produce");
+    return first === undefined ? 0 : clock.wallMs() - first.timestampMs;
+  }
+
+  beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void> {
+    const subject = instance === null ? "The application" : `The process "${instance}"`;
+    const description = `${subject} ${APPLICATION_FAULT_PREDICATES[kind]}`;
+    this.#dependencies.history.onApplicationFault(kind, description);
     return Promise.resolve();
+  }
+
+  endApplicationFault(): Promise<void> {
+    this.#dependencies.history.onApplicationRunning();
+    return Promise.resolve();
+  }
+
+  async expireClients({ clientPorts, abortsTransactions }: ClientExpiry): Promise<string[]> {
+    // A request enters the log only when it has been released.
+    const held = this.#requests.filter(({ sender }) => clientPorts.includes(sender.port));
+    const requests = [...(await this.#dependencies.readRequestLog()), ...held];
+    const { memberIdsByGroup, transactionalIds } = identitiesAt(clientPorts, requests);
+    // If a coordinator is down under another fault, the client's own timeouts apply instead.
+    await this.#administer(EXPIRY_TIMEOUT_MS, async (admin) => {
+      for (const id of abortsTransactions ? transactionalIds : []) await fenceProducer(admin, id);
+      for (const [group, ids] of memberIdsByGroup) await removeMembers(admin, group, ids);
+    });
+    return [...memberIdsByGroup.keys()];
+  }
+
+  async waitForTakeover(group: string): Promise<boolean> {
+    const waiting = this.#administer(DEFAULT_TIMEOUT_MS, (admin) => waitUntilStable(admin, group));
+    return (await waiting) === true;
   }
 
   async close(): Promise<void> {
     this.hasBegun = false;
+    this.#dependencies.history.onApplicationRunning();
     try {
       for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });
       if (this.#needsRecovery) await this.#restoreCluster();
@@ -206,6 +257,21 @@ export class ClusterSession implements TargetSession {
     await this.#cluster.resume(all);
     await this.#cluster.start({ ...all, ...RECOVERY });
     await this.waitUntilHealthy();
+  }
+
+  /** Resolves with undefined after the timeout, or as soon as the session is cancelled. */
+  async #administer<T>(
+    timeoutMs: number,
+    use: (admin: Admin) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { takeSnapshot, signal } = this.#dependencies;
+    const deadline = new Deadline(AbortSignal.any([signal, this.#cancelled]), timeoutMs);
+    try {
+      return await unlessTimeout(use(new Admin(takeSnapshot, deadline)));
+    } catch (error) {
+      if (this.#cancelled.aborted && error === this.#cancelled.reason) return undefined;
+      throw error;
+    }
   }
 
   #waitForStartingNodes(): Promise<null> {

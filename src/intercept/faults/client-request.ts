@@ -157,7 +157,9 @@ export class ClientRequest {
     // A producer without transactions fills in that timeout with any value.
     const isIdempotentOnly = api === APIS.initProducerId && request["transactionalId"] === null;
     const timeoutField = isIdempotentOnly ? undefined : TIMEOUT_FIELDS[api.name];
+    const { memberId } = request;
     return {
+      memberId: typeof memberId === "string" && memberId !== "" ? memberId : undefined,
       port: Number(/:(\d+)-\d+$/.exec(context.connectionId)?.[1] ?? 0),
       acks: api === APIS.produce ? Number(request["acks"]) : null,
       timeoutMs: timeoutField === undefined ? 0 : Number(request[timeoutField]),

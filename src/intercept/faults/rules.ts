@@ -41,6 +41,8 @@ export interface Sender {
   readonly acks: number | null;
   /** The request, session or transaction timeout that the request announces, or 0. */
   readonly timeoutMs: number;
+  /** The member id in a request to a group coordinator, if it has one. */
+  readonly memberId?: string | undefined;
 }
 
 /** The services that the program which hosts a broker supplies to enable request faults. */

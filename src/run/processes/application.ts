@@ -180,7 +180,7 @@ export class Application {
       ...(isAlone && { onText: passOn }),
       onLine: (text, stream) => {
         if (!isAlone) passOn(`${spec.name} | ${text}\n`, stream);
-        onLine({ timeMs: Date.now(), process: spec.name, stream, text });
+        onLine({ timeMs: clock.wallMs(), process: spec.name, stream, text });
       },
       onNotice,
       onExit: this.#restartPolicyOf(spec),
@@ -240,6 +240,9 @@ export class Application {
   async #controlAt(port: number | null): Promise<InstanceControl | null> {
     // The system reuses ports, and a fault must not hit the previous owner.
     if (port !== null) this.#owners.delete(port);
+    // A plan's first step may come before the application has started.
+    else if (!this.#targets.some(({ isRunning }) => isRunning))
+      await this.#targets[0]?.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
     const owner = port === null ? null : await this.#ownerOf(port);
     // Behind a proxy or in a container, no instance owns the connection.
     const instance = owner ?? this.#targets.find(({ isRunning }) => isRunning);

@@ -30,7 +30,12 @@ export interface InstanceSpec {
 }
 
 /** Whether the application runs until it is stopped, and may be restarted. */
-export function isService({ service, feed, instances, processes }: RunOptions): boolean {
+export function isService({
+  service,
+  feed,
+  instances,
+  processes,
+}: Pick<RunOptions, "service" | "feed" | "instances" | "processes">): boolean {
   return service === true || (feed ?? instances ?? processes) !== undefined;
 }
 

@@ -139,8 +139,8 @@ describe("cluster.scenario", () => {
     const answered = await cluster.requests({ api: "OffsetCommit", group, node: id });
     expect(answered.filter(({ errors }) => errors?.length === 0)).toEqual([]);
     expect((await cluster.coordinatorOf({ group })).id).not.toBe(id);
-    expect(storm!.steps).toEqual(Array(3).fill(`Group "${group}" rebalanced.`));
-    expect((await cluster.requests({ api: "SyncGroup", group })).length).toBeGreaterThan(3);
+    expect(storm!.steps).toEqual(Array(2).fill(`Group "${group}" rebalanced.`));
+    expect((await cluster.requests({ api: "SyncGroup", group })).length).toBeGreaterThan(2);
     await expectRestored();
   });
 

@@ -1,4 +1,5 @@
 import { KeyedMutex } from "../../../src/base/keyed-mutex.ts";
+import type { ApplicationControl } from "../../../src/scenarios/application.ts";
 import { CAPABILITIES, type Capability } from "../../../src/scenarios/faults.ts";
 import type {
   HeldRequest,
@@ -11,6 +12,17 @@ import type {
 export class FakeTarget implements Target {
   readonly calls: string[] = [];
   available: readonly Capability[] = CAPABILITIES;
+  absenceMs = 0;
+  /** An application with the instance "worker#2", which owns the connection of every request. */
+  readonly application: ApplicationControl = {
+    instanceAt: (port) =>
+      Promise.resolve({
+        name: port === null ? "worker#1" : "worker#2",
+        clientPorts: () => Promise.resolve([port ?? 0]),
+        interrupt: (signal) => Promise.resolve(void this.calls.push(signal)),
+        resume: () => Promise.resolve(this.calls.push("resume")).then(() => null),
+      }),
+  };
   readonly #requests: HeldRequest[];
   readonly #mutex = new KeyedMutex();
   #isCancelled = false;
@@ -66,7 +78,14 @@ export class FakeTarget implements Target {
       waitUntilHealthy: () => log("wait until healthy"),
       nodeIds: () => Promise.resolve([1, 2, 3]),
       isCancelled: () => Promise.resolve(this.#isCancelled),
-      recordApplicationCrash: () => log("record the crash"),
+      absenceMs: () => Promise.resolve(this.absenceMs),
+      beginApplicationFault: (kind, instance) => log(`${kind} of ${instance}`),
+      endApplicationFault: () => log("end of the fault"),
+      expireClients: ({ clientPorts, abortsTransactions }) =>
+        log(`expire ${clientPorts.join()}${abortsTransactions ? " and abort" : ""}`).then(() => [
+          "billing",
+        ]),
+      waitForTakeover: (group) => log(`wait for ${group}`).then(() => true),
       close: () => log("close").then(onClosed),
     };
   }

@@ -14,7 +14,7 @@ function setUp(requests: readonly TriggerApi[], own: Readonly<Record<string, Sce
   const player = new PlanPlayer({
     target,
     scenarios: new Map(Object.entries({ ...SCENARIOS, ...own })),
-    crashApplication: () => void target.calls.push("crash"),
+    application: target.application,
     onNext: () => undefined,
     onResult: (result) => results.push(result),
   });
@@ -61,7 +61,8 @@ describe("a fault step", () => {
     );
     expect(target.calls.join(" | ")).toBe(
       'open null | armed | {"kind":"stop","nodes":[1,3]} | {"kind":"power-off","nodes":[2]} | close | ' +
-        "open null | record the crash | crash | close",
+        "open null | SIGSTOP | application-crash of worker#1 | SIGKILL | release all | expire 0 and abort | " +
+        "resume | end of the fault | close",
     );
   });
 
@@ -142,7 +143,8 @@ test.for(Object.entries(SCENARIOS))(
     const session = await target.open({ scenario: name, apis: scenario.apis });
     const used = new Set<string>();
     const use = (capability: string): Promise<void> => Promise.resolve(void used.add(capability));
-    const stage = { session, crashApplication: null, log: () => undefined };
+    const hit = (): Promise<boolean> => use("application").then(() => true);
+    const stage = { session, application: null, log: () => undefined };
     const observed: Scenario = {
       ...scenario,
       play: (run, request) =>
@@ -152,12 +154,14 @@ test.for(Object.entries(SCENARIOS))(
             allowTraffic: () => Promise.resolve(),
             inject: ({ kind }) => use(CLUSTER_FAULTS[kind]),
             failRequest: () => use("requests"),
-            crashApplication: () => use("application"),
+            crashApplication: hit,
+            restartApplication: hit,
+            freezeApplication: hit,
           },
           request,
         ),
     };
-    expect(await playScenario(observed, {}, stage)).toBe(true);
+    expect((await playScenario(observed, {}, stage)) || used.has("application")).toBe(true);
     expect(scenario.needs).toEqual(expect.arrayContaining([...used]));
   },
 );

@@ -1,0 +1,107 @@
+// The steps that stop, kill and freeze one instance of the application.
+import { delay, SystemClock } from "../base/clock.ts";
+import { within } from "../client/wait.ts";
+import type { RequestAction } from "../intercept/faults/action-types.ts";
+import type { ApplicationControl, InstanceControl } from "./application.ts";
+import type { HeldRequest, TargetSession } from "./target.ts";
+
+/** How long a write stays held before the signal, so that more records queue up behind it. */
+const BACKLOG_MS = 500;
+/** How long requests stay held after SIGTERM. An instance that does not flush exits in that time. */
+const FLUSH_DELAY_MS = 500;
+/** How long the other instances work on a frozen instance's partitions before it continues. */
+const TAKEOVER_WORK_MS = 1_500;
+
+const clock = new SystemClock();
+
+/** What a scenario acts on and reports to. */
+export interface Stage {
+  readonly session: TargetSession;
+  /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
+  readonly application: ApplicationControl | null;
+  readonly log: (sentence: string) => void;
+}
+
+/** `ScenarioRun.crashApplication` documents it. */
+export async function crashApplication(
+  stage: Stage,
+  request?: HeldRequest,
+  action?: RequestAction,
+): Promise<boolean> {
+  const { session, application, log } = stage;
+  const failRequest = async (): Promise<void> => {
+    if (request !== undefined && action !== undefined) await session.failRequest(request, action);
+  };
+  if (application === null) {
+    await failRequest();
+    await session.beginApplicationFault("application-crash", null);
+    return true;
+  }
+  return withInstance(stage, request, async (instance) => {
+    // While it is frozen, it can neither react to the request's fault nor open another connection.
+    await instance.interrupt("SIGSTOP");
+    const clientPorts = await instance.clientPorts();
+    await failRequest();
+    await session.beginApplicationFault("application-crash", instance.name);
+    await instance.interrupt("SIGKILL");
+    log(`The process "${instance.name}" was killed with SIGKILL.`);
+    await session.releaseAll(null);
+    await session.expireClients({ clientPorts, abortsTransactions: true });
+  });
+}
+
+/** `ScenarioRun.restartApplication` documents it. */
+export function restartApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = stage;
+  return withInstance(stage, request, async (instance) => {
+    const clientPorts = await instance.clientPorts();
+    await session.beginApplicationFault("application-restart", instance.name);
+    const stopping = instance.interrupt("SIGTERM");
+    await within(FLUSH_DELAY_MS, stopping);
+    await session.releaseAll(null);
+    await stopping;
+    log(`The process "${instance.name}" was stopped with SIGTERM.`);
+    // Kafka Streams, static members and programs without a signal handler do not leave their groups.
+    await session.expireClients({ clientPorts, abortsTransactions: true });
+  });
+}
+
+/** `ScenarioRun.freezeApplication` documents it. */
+export function freezeApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = stage;
+  return withInstance(stage, request, async (instance) => {
+    await session.beginApplicationFault("application-freeze", instance.name);
+    await instance.interrupt("SIGSTOP");
+    log(`The process "${instance.name}" was frozen with SIGSTOP.`);
+    // Its transactions stay open, because the test is whether it can still commit them afterwards.
+    const clientPorts = await instance.clientPorts();
+    const groups = await session.expireClients({ clientPorts, abortsTransactions: false });
+    await session.releaseAll(null);
+    for (const group of groups) {
+      const outcome = (await session.waitForTakeover(group))
+        ? "the other members"
+        : "no other member";
+      log(`Its session in group ${JSON.stringify(group)} expired, and ${outcome} took over.`);
+    }
+    await delay(clock, TAKEOVER_WORK_MS);
+  });
+}
+
+/** Injects a fault into the sender of a request, and lets it run again even if that fails. */
+async function withInstance(
+  { session, application, log }: Stage,
+  request: HeldRequest | undefined,
+  inject: (instance: InstanceControl) => Promise<void>,
+): Promise<boolean> {
+  if (request?.api === "Produce") await delay(clock, BACKLOG_MS);
+  const instance = (await application?.instanceAt(request?.clientPort ?? null)) ?? null;
+  if (instance === null) return false;
+  try {
+    await inject(instance);
+  } finally {
+    const problem = await instance.resume();
+    log(problem === null ? "It runs again." : `It was not ready again in time: ${problem}.`);
+  }
+  await session.endApplicationFault();
+  return true;
+}
