@@ -33,11 +33,14 @@ export type {
   Finding,
   FindingKind,
   Guarantee,
+  LastSeen,
   OffsetRange,
   PartitionChange,
   ProcessedOffset,
   Risk,
   Timeline,
+  Trace,
+  TraceStep,
   Verdict,
 } from "./audit/api/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";

@@ -4,8 +4,10 @@ import { CHECKS } from "./checks/all.ts";
 import { findCaveats, listBlindSpots } from "./checks/caveats.ts";
 import { failingKindsOf, findDoubts } from "./checks/doubts.ts";
 import type { Observations } from "./api/observations.ts";
+import { Arrivals } from "./evidence/arrivals.ts";
+import { traceFindings } from "./trace/traces.ts";
 import { Evidence } from "./evidence/evidence.ts";
-import { Findings } from "./checks/findings.ts";
+import { Findings, type Incident } from "./checks/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { passedOffsetsOf } from "./checks/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
@@ -42,27 +44,38 @@ export async function auditCluster(
   const processed =
     options.processed === undefined ? null : new ProcessedOffsets(options.processed);
   const uncheckedGroups = auditConsumers(evidence, processed, collected);
-  const findings = collected.finish(failingKindsOf(options));
-  const results = { findings, topicsWithEqualPayloads, uncheckedGroups, processed };
+  const arrivals =
+    observations === undefined ? null : auditRun(evidence, observations, options, collected);
+  const traces = traceFindings(evidence, collected.settle(), observations);
+  const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
+  const results = { findings, topicsWithEqualPayloads, uncheckedGroups, processed, arrivals };
   const doubts = findDoubts(evidence, options, observations, results);
   const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
   const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
   return {
     verdict,
     ok: verdict === "passed",
-    scope: (observations?.delivery ?? null) === null ? "brokers" : "end-to-end",
+    scope: arrivals === null ? "brokers" : "end-to-end",
     doubts,
     findings,
     risks: findRisks(evidence),
-    caveats: findCaveats(evidence, topicsWithEqualPayloads, uncheckedGroups),
-    blindSpots: listBlindSpots(evidence, options),
+    caveats: findCaveats(
+      evidence,
+      arrivals === null ? topicsWithEqualPayloads : new Set(),
+      uncheckedGroups,
+    ),
+    blindSpots: listBlindSpots(evidence, options, arrivals !== null),
     profile: source.profile,
     totals: {
       clientIds: [...evidence.clientIds].sort(),
       sent: evidence.producers.sentCount,
       acknowledged: evidence.producers.acknowledgedCount,
-      stored: evidence.logs.all.reduce((count, log) => count + log.recordCount(), 0),
+      stored: evidence.storedCount(),
       delivered: evidence.consumers.deliveredCount,
+      ...(arrivals !== null && {
+        accepted: arrivals.delivery.ids.length,
+        arrived: arrivals.delivery.ids.length - arrivals.absent.length,
+      }),
     },
     timeline: timelineOf(evidence),
   };
@@ -106,6 +119,34 @@ function auditConsumers(
     }
   }
   return uncheckedGroups;
+}
+
+/** Adds the findings that follow from a run's observations. Returns null if the run had no sink. */
+function auditRun(
+  evidence: Evidence,
+  observations: Observations,
+  { failOn = [] }: AuditOptions,
+  findings: Findings,
+): Arrivals | null {
+  const { delivery } = observations;
+  const arrivals = delivery === null ? null : new Arrivals(delivery, observations);
+  for (const { onRun } of Object.values(CHECKS))
+    onRun?.(evidence, { observations, arrivals, failOn }, findings);
+  return arrivals;
+}
+
+/**
+ * Whether the options make an incident an error. With sinks, a guarantee is a promise about them: a
+ * duplicate in a topic on the way breaks none if the application removes it.
+ */
+function isFailing(
+  { kind, isEndToEnd, log }: Incident,
+  options: AuditOptions,
+  arrivals: Arrivals | null,
+): boolean {
+  const isOnTheWay =
+    isEndToEnd !== true && log !== null && arrivals?.isSinkTopic(log.topic) === false;
+  return (isOnTheWay ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind);
 }
 
 function timelineOf({ producers, consumers, logs, traffic }: Evidence): Timeline {

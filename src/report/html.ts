@@ -1,5 +1,5 @@
 import { groupBy } from "../base/group-by.ts";
-import type { Advice, AuditReport, Finding, Risk, Timeline } from "../audit/api/types.ts";
+import type { Advice, AuditReport, Finding, Risk, Timeline, Trace } from "../audit/api/types.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { RunDetails } from "./reporter.ts";
@@ -11,6 +11,7 @@ import {
   formatList,
   formatOffsets,
   formatSeconds,
+  formatStepTime,
 } from "./text.ts";
 import { renderTimeline } from "./timeline.ts";
 import { type Conclusion, conclusionOf, type FindingGroup, groupFindings } from "./verdict.ts";
@@ -76,6 +77,10 @@ ${report.caveats.map((caveat) => markup`<p class="muted">${caveat}</p>`)}
 
 function renderTotals({ totals, timeline }: AuditReport): Markup {
   const tiles = Object.entries({
+    ...(totals.accepted !== undefined && {
+      "Ids accepted": formatCount(totals.accepted),
+      Arrived: formatCount(totals.arrived ?? 0),
+    }),
     "Records sent": formatCount(totals.sent),
     Acknowledged: formatCount(totals.acknowledged),
     Stored: formatCount(totals.stored),
@@ -106,7 +111,9 @@ function faultTable({ faults, startMs }: Timeline): Content {
 }
 
 function renderGroup(group: FindingGroup, index: number, report: AuditReport): Markup {
-  const findings = group.findings.map((finding) => renderFinding(finding, report));
+  const findings = group.findings.map((finding, position) =>
+    renderFinding(finding, report, position === 0),
+  );
   const collapsed = findings.slice(MAX_OPEN_FINDINGS);
   return markup`<article class="card ${group.severity}" id="finding-${index + 1}">
 <h3><span class="badge">${group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
@@ -116,16 +123,34 @@ ${renderFix(group.fix)}
 </article>`;
 }
 
-function renderFinding(finding: Finding, report: AuditReport): Markup {
+function renderFinding(finding: Finding, report: AuditReport, isTraceOpen: boolean): Markup {
   const { offsets, clientId, group, sampleKeys, fault } = finding;
   return markup`<div class="finding"><p>${finding.message}</p>${fields({
     Cause: prose(finding.cause),
     Fault: fault !== null && describeFault(fault, report),
     Offsets: offsets.length > 0 && formatOffsets(offsets, MAX_LISTED_ITEMS),
     "Sample keys": codes(sampleKeys),
+    "Sample ids": codes(finding.sampleIds ?? []),
+    "Counted in":
+      finding.sameRecordsAs !== undefined &&
+      markup`the ${codes([finding.sameRecordsAs])}finding too`,
     Client: clientId !== null && codes([clientId]),
     Group: group !== null && codes([group]),
-  })}</div>`;
+  })}${renderTrace(finding.trace, report, isTraceOpen)}</div>`;
+}
+
+function renderTrace(
+  { record, steps, outcome }: Trace,
+  report: AuditReport,
+  isOpen: boolean,
+): Markup {
+  const rows = steps.map(
+    (step) =>
+      markup`<tr class="step-${step.kind}"><td class="number">${formatStepTime(step, report)}</td><td>${step.kind}</td><td>${step.text}</td></tr>`,
+  );
+  return markup`<details class="trace"${isOpen && " open"}><summary>Trace of ${record}</summary><table>
+<tbody>${rows}<tr class="outcome"><td colspan="2">In the end</td><td>${outcome}</td></tr></tbody>
+</table></details>`;
 }
 
 function renderRisk({ message, fix }: Risk): Markup {
@@ -136,9 +161,9 @@ function renderFix(fix: Advice): Markup {
   return markup`<p class="fix"><strong>Fix:</strong> ${prose(formatAdvice(fix))}</p>`;
 }
 
-/** Sets the configs in a sentence, such as "acks=all", as code. */
+/** Sets the configs and options in a sentence, such as "acks=all", as code. */
 function prose(text: string): Content {
-  const parts = text.split(/(\b[a-z][a-z._]{0,60}=\w+)/);
+  const parts = text.split(/(\b[a-z][a-z._]{0,60}=\w+|--[a-z][a-z-]{1,30})/);
   return parts.map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`));
 }
 

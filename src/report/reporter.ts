@@ -74,7 +74,7 @@ export interface Reporter {
   onProgress?(progress: RunProgress): void;
   /** Something has happened that `RunDetails.notices` will list. */
   onNotice?(sentence: string): void;
-  /** The command has written text. It is called only with `stdio: "pipe"`. */
+  /** The command has written text. Unless `stdio` is `"pipe"`, the run prints it right after this call. */
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
   /** The command has ended for good. */
   onExit?(exit: Pick<RunDetails, "exitStatus" | "exitCode">): void;

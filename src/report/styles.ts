@@ -61,7 +61,7 @@ td { border-top: 1px solid var(--border); }
   background: var(--tone); color: var(--surface);
   font-size: 12px; font-weight: 700; letter-spacing: 0.04em; text-transform: uppercase;
 }
-.totals { display: grid; grid-template-columns: repeat(auto-fit, minmax(140px, 1fr)); gap: 12px; margin: 12px 0 0; }
+.totals { display: grid; grid-template-columns: repeat(auto-fit, minmax(120px, 1fr)); gap: 12px; margin: 12px 0 0; }
 .totals > div { padding: 8px 16px; border: 1px solid var(--border); border-radius: 8px; background: var(--surface); }
 .totals dt { color: var(--muted); font-size: 13px; }
 .totals dd { margin: 0; font-size: 21px; font-weight: 600; font-variant-numeric: tabular-nums; }
@@ -70,6 +70,13 @@ td { border-top: 1px solid var(--border); }
 .fix code, .verdict code { background: var(--surface); }
 .finding { margin-top: 12px; padding-top: 4px; border-top: 1px solid var(--border); }
 .finding .fields { font-size: 14px; }
+.trace td { padding: 4px 8px; }
+.trace td:first-child { width: 1%; text-align: right; }
+.trace td:nth-child(2):not(:last-child) { width: 1%; color: var(--muted); white-space: nowrap; }
+.trace .step-fault, .trace .step-election { background: var(--fault-fill); }
+.trace .step-output td:last-child { color: var(--muted); font: 12px/21px ui-monospace, monospace; }
+.trace .outcome { background: var(--tone-background); font-weight: 600; }
+.trace .outcome td:first-child { text-align: left; white-space: nowrap; }
 
 .chart { position: relative; height: 172px; }
 .chart > b { display: block; font-size: 13px; line-height: 20px; }

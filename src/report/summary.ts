@@ -1,4 +1,4 @@
-import type { AuditReport, Finding, Risk } from "../audit/api/types.ts";
+import type { AuditReport, Finding, Risk, Trace } from "../audit/api/types.ts";
 import type { RunDetails } from "./reporter.ts";
 import {
   countOf,
@@ -8,6 +8,7 @@ import {
   formatList,
   formatOffsets,
   formatSeconds,
+  formatStepTime,
   printable,
 } from "./text.ts";
 import { type FindingGroup, conclusionOf, groupFindings } from "./verdict.ts";
@@ -19,6 +20,8 @@ export interface SummaryOptions {
 }
 
 const MAX_FINDINGS_PER_GROUP = 3;
+/** A longer trace is shown without its middle. */
+const MAX_TRACE_STEPS = 10;
 
 /** The parameters of the ANSI escape sequence for each style of line. */
 const STYLES = {
@@ -39,9 +42,10 @@ interface Line {
 
 /** Formats a report for a terminal or a test's failure message. The first line is the verdict. */
 export function formatSummary(report: AuditReport, { color, run }: SummaryOptions = {}): string {
+  const traced = new Set<string>();
   const paragraphs = [
     verdictLines(report, run),
-    ...groupFindings(report.findings).map((group) => groupLines(group, report)),
+    ...groupFindings(report.findings).map((group) => groupLines(group, report, traced)),
     section("Notices", (run?.notices ?? []).map(bullet)),
     section("Risks", report.risks.flatMap(riskLines)),
     section("Caveats", report.caveats.map(bullet)),
@@ -58,7 +62,7 @@ export function formatSummary(report: AuditReport, { color, run }: SummaryOption
 
 /** Formats one group of findings as it appears in the summary, without colors. */
 export function formatGroup(group: FindingGroup, report: AuditReport): string {
-  return formatLines(groupLines(group, report), false);
+  return formatLines(groupLines(group, report, new Set()), false);
 }
 
 /** All text passes through here, so a client's key or id can neither add a line nor send an escape. */
@@ -87,6 +91,13 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
       bullet(reason),
       { text: `    Remedy: ${remedy}`, style: "fix" },
     ]),
+    ...(totals.accepted === undefined
+      ? []
+      : [
+          {
+            text: `  Ids: ${formatCount(totals.accepted)} accepted, ${formatCount(totals.arrived ?? 0)} arrived`,
+          },
+        ]),
     { text: `  Records: ${traffic.join(", ")}` },
     {
       text: `  ${countOf(timeline.faults.length, "fault")} in ${duration}, profile ${profile}${seed}`,
@@ -94,16 +105,34 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
   ];
 }
 
-function groupLines(group: FindingGroup, report: AuditReport): Line[] {
+/** `traced` has the records whose trace has been shown, and gains this group's. */
+function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string>): Line[] {
   const { kind, severity, title, findings, fix } = group;
   const shown = findings.slice(0, MAX_FINDINGS_PER_GROUP);
   const omitted = findings.length - shown.length;
+  const trace = severity === "error" ? findings[0]?.trace : undefined;
+  const isNew = trace !== undefined && !traced.has(trace.record);
+  if (isNew) traced.add(trace.record);
   return [
     { text: `${severity} [${kind}]: ${title}`, style: severity },
     ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
     ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
+    ...(isNew ? traceLines(trace, report) : []),
     { text: `  Fix: ${formatAdvice(fix)}`, style: "fix" },
   ];
+}
+
+/** The short form of a trace, without the application's output, which is on the terminal already. */
+function traceLines({ record, steps, outcome }: Trace, report: AuditReport): Line[] {
+  const texts = steps
+    .filter(({ kind }) => kind !== "output")
+    .map((step) => `${formatStepTime(step, report).padStart(10)}  ${step.text}`);
+  const omitted = texts.length - MAX_TRACE_STEPS;
+  if (omitted > 1)
+    texts.splice(MAX_TRACE_STEPS / 2, omitted, `${"".padEnd(12)}(${omitted} more steps)`);
+  return [`Trace of ${record}:`, ...texts, `In the end  ${outcome}`].map((text, index) => ({
+    text: `${index === 0 ? "  " : "    "}${text}`,
+  }));
 }
 
 function findingLines(finding: Finding, above: Finding | undefined, report: AuditReport): Line[] {
@@ -111,6 +140,7 @@ function findingLines(finding: Finding, above: Finding | undefined, report: Audi
   const fields = {
     Offsets: formatOffsets(offsets),
     Keys: formatList(sampleKeys.map((key) => `"${key}"`)),
+    Ids: formatList(finding.sampleIds ?? []),
     Client: clientId ?? "",
     Group: group ?? "",
     Fault: fault === null ? "" : describeFault(fault, report),

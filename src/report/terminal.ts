@@ -1,7 +1,7 @@
-import { SystemClock } from "../base/clock.ts";
-import type { Reporter, RunPhase } from "./reporter.ts";
+import { type Clock, SystemClock } from "../base/clock.ts";
+import type { Reporter, RunPhase, RunProgress } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
-import { formatSeconds, printable } from "./text.ts";
+import { formatCount, formatSeconds, printable } from "./text.ts";
 
 /** Where the terminal reporter prints. */
 export interface Terminal {
@@ -10,30 +10,48 @@ export interface Terminal {
   printResult(result: { readonly json: unknown; readonly text: string }): void;
   /** Prints a line of progress. */
   printDiagnostic(line: string): void;
+  /** Shows a line that the next output replaces, or removes it for "". Null if the terminal cannot. */
+  readonly showStatus: ((line: string) => void) | null;
   /** Shows an activity and the time that it has taken, until the returned function is called. */
   showActivity(activity: string): () => void;
 }
 
-/** The other phases have no activity: a line that is redrawn would garble the command's own output. */
+/** The time between two lines of progress on a terminal without a status line. */
+const LOGGED_PROGRESS_INTERVAL_MS = 10_000;
+
+/** The phases in which the application does not run. The others show its progress. */
 const ACTIVITIES: Readonly<Partial<Record<RunPhase, string>>> = {
   starting: "Starting the cluster",
-  stopping: "Stopping the command",
   auditing: "Auditing",
 };
 
 /** Prints the progress of a run and its summary, which names the HTML report at `htmlPath`. */
-export function terminalReporter(terminal: Terminal, htmlPath: string): Reporter {
-  const clock = new SystemClock();
+export function terminalReporter(
+  terminal: Terminal,
+  htmlPath: string,
+  clock: Pick<Clock, "nowMs"> = new SystemClock(),
+): Reporter {
   let startMs = clock.nowMs();
   let endActivity: (() => void) | undefined;
+  let loggedProgressMs = startMs;
+  // A status line would overwrite a line that the application has not finished.
+  let isMidLine = false;
+  const print = (line: string): void => {
+    terminal.printDiagnostic(isMidLine && terminal.showStatus !== null ? `\n${line}` : line);
+    isMidLine = false;
+  };
   const log = (text: string): void => {
     const time = formatSeconds(clock.nowMs() - startMs);
-    terminal.printDiagnostic(`holdfast: [${time}] ${printable(text)}`);
+    print(`holdfast: [${time}] ${printable(text)}`);
   };
   return {
     onPhase(phase) {
       endActivity?.();
+      terminal.showStatus?.("");
       const activity = ACTIVITIES[phase];
+      if (activity !== undefined && isMidLine && terminal.showStatus !== null)
+        terminal.printDiagnostic("");
+      if (activity !== undefined) isMidLine = false;
       endActivity = activity === undefined ? undefined : terminal.showActivity(activity);
     },
     onBegin({ seed, bootstrapServers }) {
@@ -45,6 +63,19 @@ export function terminalReporter(terminal: Terminal, htmlPath: string): Reporter
       if (steps.length > 0) log(`${name}: ${steps.join(" ")}`);
       else if (!metTraffic) log(`${name}: No request to aim at arrived.`);
     },
+    onProgress(progress) {
+      if (endActivity !== undefined) return;
+      if (terminal.showStatus !== null) {
+        if (!isMidLine) terminal.showStatus(`holdfast: ${printable(formatProgress(progress))}`);
+      } else if (clock.nowMs() - loggedProgressMs >= LOGGED_PROGRESS_INTERVAL_MS) {
+        loggedProgressMs = clock.nowMs();
+        log(formatProgress(progress));
+      }
+    },
+    onOutput(text) {
+      terminal.showStatus?.("");
+      if (text !== "") isMidLine = !text.endsWith("\n");
+    },
     onNotice: log,
     onExit: ({ exitStatus }) => log(`The command ${exitStatus}.`),
     onEnd(report) {
@@ -54,4 +85,15 @@ export function terminalReporter(terminal: Terminal, htmlPath: string): Reporter
       terminal.printResult({ json: report, text: `\n${summary}\n\nReport: ${htmlPath}${replay}` });
     },
   };
+}
+
+/** For example "faults, scenario 2 of 7 (lost-ack), 120 accepted, 118 arrived, lag 2". */
+function formatProgress({ phase, step, accepted, arrived, lag }: RunProgress): string {
+  return [
+    phase,
+    ...(step === null ? [] : [`scenario ${step.index} of ${step.count} (${step.name})`]),
+    ...(accepted === null ? [] : [`${formatCount(accepted)} accepted`]),
+    ...(arrived === null ? [] : [`${formatCount(arrived)} arrived`]),
+    ...(lag === null ? [] : [`lag ${formatCount(lag)}`]),
+  ].join(", ");
 }

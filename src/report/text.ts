@@ -1,5 +1,12 @@
 // Text that the summary, the HTML report and the JUnit file share.
-import type { Advice, AuditReport, FaultEvent, Finding, OffsetRange } from "../audit/api/types.ts";
+import type {
+  Advice,
+  AuditReport,
+  FaultEvent,
+  Finding,
+  OffsetRange,
+  TraceStep,
+} from "../audit/api/types.ts";
 
 const MAX_LISTED_ITEMS = 5;
 
@@ -31,6 +38,11 @@ export function formatSeconds(durationMs: number): string {
   return `${(durationMs / 1000).toFixed(1)} s`;
 }
 
+/** The time of a trace's step on the timeline, such as "4.215 s". */
+export function formatStepTime({ timeMs }: TraceStep, { timeline }: AuditReport): string {
+  return `${((timeMs - timeline.startMs) / 1000).toFixed(3)} s`;
+}
+
 /** Joins the first few items with commas, and counts the rest. */
 export function formatList(items: readonly string[], maxItems = MAX_LISTED_ITEMS): string {
   const listed = items.slice(0, maxItems).join(", ");
@@ -44,9 +56,9 @@ export function formatOffsets(ranges: readonly OffsetRange[], maxRanges?: number
   return formatList(texts, maxRanges);
 }
 
-/** Kafka's name for a partition, such as "orders-0". */
+/** Kafka's name for a partition, such as "orders-0". It is empty for a finding without one. */
 export function partitionName({ topic, partition }: Pick<Finding, "topic" | "partition">): string {
-  return `${topic}-${partition}`;
+  return topic === null ? "" : `${topic}-${partition}`;
 }
 
 /** For example "Node 2 lost power (at 4.2 s, scenario unreplicated-tail)". */

@@ -111,7 +111,7 @@ function findingMark(finding: Finding, timeline: Timeline): Span & { bar: Markup
     finding.offsets.length > 0
       ? `${finding.count === 1 ? "offset" : "offsets"} ${formatOffsets(finding.offsets, 2)}`
       : countOf(finding.count, "record");
-  const label = `${partitionName(finding)}: ${records}`;
+  const label = finding.topic === null ? records : `${partitionName(finding)}: ${records}`;
   const labelWidth = (label.length + 2) * CHARACTER_PERCENT;
   // The label follows the bar, unless there is more space before it.
   const isBefore = x + width + labelWidth > 100 && x > 100 - x - width;

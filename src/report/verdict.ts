@@ -20,7 +20,7 @@ export interface Conclusion {
 }
 
 const WIDENING =
-  "To check end to end, give `holdfast run` the application's input with --feed or --accepted, and its output with --expect.";
+  "To check end to end, give holdfast run the application's input with --feed or --accepted, and its output with --expect.";
 
 /** Findings of one kind and severity that the same change prevents. */
 export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
@@ -59,14 +59,23 @@ export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
   });
 }
 
-/** For example "12 acknowledged records lost, 3 records duplicated". */
+/**
+ * For example "12 acknowledged records lost, 3 records duplicated". Records that are `missing` and in
+ * another finding too are counted once, as missing.
+ */
 export function titlesOf(findings: readonly Finding[]): string {
-  const titles = [...groupBy(findings, ({ kind }) => kind)].map(([kind, group]) => {
+  const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
     const { noun, fate } = FINDING_TITLES[kind];
-    const total = group.reduce((sum, { count }) => sum + count, 0);
-    return `${countOf(total, noun)} ${fate}`;
+    const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
+    const rest = totalOf(group) - counted;
+    if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;
+    return kind === "stalled" ? "application stalled" : [];
   });
   return titles.join(", ");
+}
+
+function totalOf(findings: readonly Finding[]): number {
+  return findings.reduce((sum, { count }) => sum + count, 0);
 }
 
 function passingHeadline({ findings, totals, scope }: AuditReport): string {

@@ -37,6 +37,14 @@ export const LOST: Finding = {
   fault: KILL,
   cause: "With acks=1 the leader acknowledged records that no follower had.",
   fix: { text: "Wait for the ISR.", configs: [{ scope: "producer", name: "acks", value: "all" }] },
+  trace: {
+    record: "the record at offset 300 of orders-0",
+    steps: [
+      { kind: "response", timeMs: START_MS + 3_500, text: "Node 1 acknowledged it at offset 300." },
+      { kind: "output", timeMs: START_MS + 4_100, text: "application (stderr): Connection closed" },
+    ],
+    outcome: "orders-0 does not have it.",
+  },
 };
 
 export const DUPLICATED: Finding = {

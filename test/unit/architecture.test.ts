@@ -23,7 +23,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/server/group": "shard < assignors, classic < consumer < .",
   "src/cluster": "api < client, control < . < security < supervisor",
   "src/intercept": ". < faults < ledger",
-  "src/audit": "api < source < evidence < checks < .",
+  "src/audit": "api < source < evidence < checks < trace < .",
   "src/lab": "matrix < page, real",
   "src/sim": "checker, runtime < clients < cluster < workloads",
   "src/sim/workloads": "data, matrix, node, quorum < groups, transactions < audit",

@@ -7,6 +7,8 @@ import type { FaultKind } from "../../scenarios/faults.ts";
  * counts and what happened to those records, as in "12 acknowledged records lost".
  */
 export const FINDING_TITLES = {
+  missing: { noun: "accepted record", fate: "missing" },
+  stalled: { noun: "record", fate: "pending in a stalled application" },
   lost: { noun: "acknowledged record", fate: "lost" },
   "read-then-lost": { noun: "record", fate: "lost after delivery to a consumer" },
   unprocessed: { noun: "record", fate: "committed but never processed" },
@@ -101,6 +103,10 @@ export interface AuditTotals {
   readonly stored: number;
   /** Delivered to consumers, including redeliveries. */
   readonly delivered: number;
+  /** The ids that the application has accepted, if the scope is `end-to-end`. */
+  readonly accepted?: number | undefined;
+  /** The accepted ids that are in a sink. */
+  readonly arrived?: number | undefined;
 }
 
 /** Records of one partition and one client that met the same fate for the same reason. */
@@ -109,15 +115,16 @@ export interface Finding {
   readonly severity: "error" | "warning";
   /** One sentence that says what happened. */
   readonly message: string;
-  readonly topic: string;
-  readonly partition: number;
-  /** The number of records. */
+  /** Null, like `partition`, for a stall and for records that were in no partition or went to another kind of sink. */
+  readonly topic: string | null;
+  readonly partition: number | null;
+  /** The number of records. It can be 0 only for `stalled`. */
   readonly count: number;
   /** Their offsets, in ascending order. Empty for records that never had one. */
   readonly offsets: readonly OffsetRange[];
   /** The producer or consumer, or null if it is not certain. */
   readonly clientId: string | null;
-  /** The consumer group, for `skipped` and `unprocessed`. */
+  /** The consumer group, if the finding is about one. */
   readonly group: string | null;
   /** The keys of the first few records, as UTF-8 text. A client chose them: escape them for display. */
   readonly sampleKeys: readonly string[];
@@ -129,7 +136,56 @@ export interface Finding {
   /** Why that fault had this effect, in terms of the configuration. */
   readonly cause: string;
   readonly fix: Advice;
+  /** What happened to one of the records. */
+  readonly trace: Trace;
+  /** The first few accepted ids, for a finding that was made end to end. */
+  readonly sampleIds?: readonly string[] | undefined;
+  /** For `missing`, the furthest point that the records reached. */
+  readonly lastSeen?: LastSeen | undefined;
+  /** For `missing`, the kind of another finding that counts these records too, such as `lost`. */
+  readonly sameRecordsAs?: FindingKind | undefined;
 }
+
+/** The points on a record's way through a topic, in their order. */
+export type LastSeen = (typeof LAST_SEEN)[number];
+export const LAST_SEEN = [
+  "never-sent",
+  "rejected",
+  "acknowledged",
+  "stored",
+  "fetched",
+  "committed",
+] as const;
+
+/** The history of one record. Its length is bounded, and it has no record values. */
+export interface Trace {
+  /** Names the record, such as "id 4711" or "the record at offset 7 of orders-0". */
+  readonly record: string;
+  /** Oldest first. */
+  readonly steps: readonly TraceStep[];
+  /** Where the record is in the end, as sentences. */
+  readonly outcome: string;
+}
+
+/** An event in a trace. */
+export interface TraceStep {
+  readonly kind: (typeof TRACE_STEP_KINDS)[number];
+  /** In ms since the epoch. */
+  readonly timeMs: number;
+  /** A sentence, or for `output` a line that the application has written. Escape it for display. */
+  readonly text: string;
+}
+export const TRACE_STEP_KINDS = [
+  "accepted",
+  "attempt",
+  "response",
+  "fault",
+  "election",
+  "fetch",
+  "commit",
+  "stall",
+  "output",
+] as const;
 
 /** The offsets from `first` to `last`, both included. */
 export interface OffsetRange {

@@ -60,12 +60,23 @@ export function findCaveats(
 }
 
 /** Returns what no audit can see. */
-export function listBlindSpots({ source }: Evidence, { processed }: AuditOptions): string[] {
-  return [
+export function listBlindSpots(
+  { source }: Evidence,
+  { processed }: AuditOptions,
+  isEndToEnd: boolean,
+): string[] {
+  const atBrokers = [
     "Records that never reached a broker, such as those in a producer's buffer when the application exits.",
     processed === undefined
       ? "What the application did with a record after fetching it. Pass the processed offsets to have that checked."
       : "What the application did with a record, beyond the processed offsets that it reported.",
+  ];
+  return [
+    ...(isEndToEnd
+      ? [
+          "Whether the content that arrived with an id is correct, and records without an accepted id.",
+        ]
+      : atBrokers),
     ...(source.profile === "durable"
       ? [
           "What only Apache Kafka would lose: the durable profile is safer and fails over faster. Use the kafka profile to see that.",

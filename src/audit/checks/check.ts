@@ -1,3 +1,6 @@
+import type { Observations } from "../api/observations.ts";
+import type { FindingKind } from "../api/types.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
@@ -9,7 +12,7 @@ import type { ProcessedOffsets } from "./processed-offsets.ts";
 
 /**
  * The search for one kind of finding. It has a function for each subject that it looks at, and adds what it
- * finds with `findings.tally`. Every call of `onSuspects` precedes the first of the other two.
+ * finds with `findings.tally`. Every call of `onSuspects` precedes the first of the others.
  */
 export interface Check {
   /** Called once for each pass over the ledger, with that pass's share of the suspects. */
@@ -18,6 +21,16 @@ export interface Check {
   readonly onPartition?: (evidence: Evidence, log: LogIndex, findings: Findings) => void;
   /** Called once for each partition and each group that has certainly kept its last commit there. */
   readonly onGroup?: (evidence: Evidence, group: GroupCommits, findings: Findings) => void;
+  /** Called once if the audit belongs to a run, after all findings at the brokers have been made. */
+  readonly onRun?: (evidence: Evidence, run: RunEvidence, findings: Findings) => void;
+}
+
+/** What a run has seen of the application from the outside. */
+export interface RunEvidence {
+  readonly observations: Observations;
+  /** Null if the run had no sink. */
+  readonly arrivals: Arrivals | null;
+  readonly failOn: readonly FindingKind[];
 }
 
 /** Records that failed, are missing or are stored twice, each with every attempt to send it. */

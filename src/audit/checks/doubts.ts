@@ -1,5 +1,6 @@
 import type { Observations } from "../api/observations.ts";
 import type { AuditOptions, Doubt, Finding, FindingKind } from "../api/types.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProcessedOffsets } from "./processed-offsets.ts";
 import { agree, list, quote, records } from "./text.ts";
@@ -11,6 +12,7 @@ export interface CheckResults {
   /** The groups whose last commit may have been lost. */
   readonly uncheckedGroups: ReadonlySet<string>;
   readonly processed: ProcessedOffsets | null;
+  readonly arrivals: Arrivals | null;
 }
 
 /** Returns the kinds of finding that the options turn into errors. */
@@ -28,17 +30,54 @@ export function findDoubts(
   observations: Observations | undefined,
   results: CheckResults,
 ): Doubt[] {
-  const hasDelivery = (observations?.delivery ?? null) !== null;
+  const { arrivals } = results;
+  const observed = observations?.doubts ?? [];
   return [
-    ...(observations?.doubts ?? []),
+    ...observed,
     ...source.incomplete.map((reason) => ({
       reason,
       remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
     })),
-    ...(hasDelivery ? [] : doubtAbandoned(results.findings)),
-    ...(hasDelivery ? [] : doubtEqualPayloads(options, results.topicsWithEqualPayloads)),
+    ...(arrivals === null
+      ? [
+          ...doubtAbandoned(results.findings),
+          ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
+        ]
+      : doubtArrivals(options, arrivals, observed.length > 0)),
     ...doubtCommits(options, results.uncheckedGroups),
     ...(results.processed?.doubts() ?? []),
+  ];
+}
+
+/** `isExplained` tells whether the run has given its own reasons, which are more specific. */
+function doubtArrivals(options: AuditOptions, arrivals: Arrivals, isExplained: boolean): Doubt[] {
+  const { delivery, absent, isFinal, sinks } = arrivals;
+  const unreadable = delivery.sinks.flatMap(({ name, error }) =>
+    error === null
+      ? []
+      : { reason: error, remedy: `Check that --expect ${name} can be read, and run again.` },
+  );
+  if (unreadable.length > 0 || isExplained) return unreadable;
+  if (delivery.ids.length === 0) {
+    const remedy = "Check that --feed or --accepted describes the application's input.";
+    return [{ reason: `No id was accepted from ${delivery.source}.`, remedy }];
+  }
+  if (!isFinal && absent.length > 0) {
+    const reason = `${records(absent.length, "accepted")} had not arrived when the run ended, before the application had its time to recover.`;
+    return [{ reason, remedy: "Let the run finish." }];
+  }
+  if (
+    !failingKindsOf(options).includes("reordered") ||
+    sinks.some(({ hasOrderedPair }) => hasOrderedPair)
+  )
+    return [];
+  return [
+    {
+      reason:
+        "The order could not be checked: no two ids have a defined order both where they were accepted and in a sink.",
+      remedy:
+        "Use a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
+    },
   ];
 }
 

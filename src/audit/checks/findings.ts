@@ -1,3 +1,4 @@
+import { groupBy } from "../../base/group-by.ts";
 import type { LedgerFault } from "../source/source.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
@@ -9,6 +10,8 @@ import {
   FINDING_KINDS,
   type FindingKind,
   type OffsetRange,
+  type Trace,
+  type TraceStep,
 } from "../api/types.ts";
 
 /** Why something happened to a record, and what prevents it. */
@@ -19,11 +22,15 @@ export interface Explanation {
 }
 
 /** Something that happened to records. Incidents that differ only in their records form one finding. */
-export interface Incident {
+export interface Incident extends Pick<Finding, "lastSeen" | "sameRecordsAs"> {
   readonly kind: FindingKind;
-  /** The severity unless `failOn` names the kind. */
+  /** The severity unless an option makes it an error. */
   readonly severity: Finding["severity"];
-  readonly log: LogIndex;
+  /** Whether it follows from a run's observations, and not from the ledger alone. */
+  readonly isEndToEnd?: boolean;
+  /** The sink that it is about, if it is about one. */
+  readonly sink?: string;
+  readonly log: LogIndex | null;
   readonly clientId: string | null;
   readonly group: string | null;
   readonly explanation: Explanation;
@@ -37,7 +44,13 @@ const SAMPLE_KEYS = 5;
 export class Tally {
   readonly incident: Incident;
   readonly sampleKeyCount: number;
-  readonly offsets = new OffsetSet();
+  offsets = new OffsetSet();
+  /** The offsets that an end-to-end finding has taken over. `Findings.settle` removes them. */
+  readonly replaced = new OffsetSet();
+  /** The first accepted ids. */
+  readonly ids: string[] = [];
+  /** Steps for its trace that the ledger does not have. */
+  readonly steps: TraceStep[] = [];
   /** The first keys of records that the final log does not have. */
   readonly missingKeys: { readonly offset: number | null; readonly key: string }[] = [];
   /** Whether the final log has the records, so that their keys can be read from it. */
@@ -64,6 +77,13 @@ export class Tally {
     if (key !== null) this.addKey(offset, key);
   }
 
+  /** Adds the record with an accepted id. */
+  addId(id: string | undefined, offset: number | null, timeMs: number): void {
+    this.addMissing(offset, null, timeMs);
+    const isWanted = id !== undefined && this.ids.length < this.sampleKeyCount;
+    if (isWanted && !this.ids.includes(id)) this.ids.push(id);
+  }
+
   addKey(offset: number | null, key: string): void {
     if (this.missingKeys.length < this.sampleKeyCount) this.missingKeys.push({ offset, key });
   }
@@ -78,7 +98,11 @@ export class Tally {
 
 /** Groups incidents into findings. */
 export class Findings {
-  readonly #tallies = new Map<LogIndex, Map<string, Tally>>();
+  readonly #tallies = new Map<LogIndex | null, Map<string, Tally>>();
+  /** The tallies of `#tallies` that are not end to end. */
+  readonly #atBrokers = new Map<LogIndex | null, Tally[]>();
+  /** The most recent tally. Neighboring records mostly share theirs, which saves building its key. */
+  #last: { readonly parts: readonly unknown[]; readonly tally: Tally } | undefined;
   readonly #sampleKeyCount: number;
 
   constructor(sampleKeyCount = SAMPLE_KEYS) {
@@ -89,7 +113,8 @@ export class Findings {
   tally(incident: Incident): Tally {
     const { kind, severity, log, clientId, group, explanation } = incident;
     const { fault, cause } = explanation;
-    const key = JSON.stringify([
+    const { isEndToEnd, sink, lastSeen, sameRecordsAs } = incident;
+    const parts = [
       kind,
       severity,
       clientId,
@@ -97,31 +122,74 @@ export class Findings {
       fault?.kind,
       fault?.startMs,
       cause,
-    ]);
+      isEndToEnd,
+      sink,
+      lastSeen,
+      sameRecordsAs,
+    ];
+    const last = this.#last;
+    if (
+      last?.tally.incident.log === log &&
+      parts.every((part, index) => part === last.parts[index])
+    )
+      return last.tally;
     const tallies = getOrCreate(this.#tallies, log, () => new Map<string, Tally>());
-    return getOrCreate(tallies, key, () => new Tally(incident, this.#sampleKeyCount));
+    const tally = getOrCreate(tallies, JSON.stringify(parts), () => {
+      const created = new Tally(incident, this.#sampleKeyCount);
+      if (isEndToEnd !== true) getOrCreate(this.#atBrokers, log, () => []).push(created);
+      return created;
+    });
+    this.#last = { parts, tally };
+    return tally;
   }
 
-  talliesOf(log: LogIndex, kind: FindingKind): Tally[] {
-    return [...(this.#tallies.get(log)?.values() ?? [])].filter(
-      ({ incident }) => incident.kind === kind,
-    );
+  /** Returns the tallies of a kind that follow from the ledger alone. */
+  talliesOf(log: LogIndex | null, kind: FindingKind): Tally[] {
+    return (this.#atBrokers.get(log) ?? []).filter(({ incident }) => incident.kind === kind);
   }
 
-  /** Returns the findings: errors first, then by kind, then oldest first. */
-  finish(failOn: readonly FindingKind[]): Finding[] {
-    const findings = [...this.#tallies].flatMap(([log, byKey]) => {
-      const tallies = [...byKey.values()].filter(({ count }) => count > 0);
-      const wanted = tallies.filter(({ isStored }) => isStored).flatMap(sampleOffsets);
-      const keys = wanted.length === 0 ? new Map<number, null>() : log.readKeys(wanted);
-      return tallies.map((tally) => toFinding(tally, keys, failOn));
+  /** Returns the one of `talliesOf` that has an offset. */
+  tallyAt(log: LogIndex, kind: FindingKind, offset: number): Tally | undefined {
+    const range = { first: offset, last: offset };
+    return this.talliesOf(log, kind).find(({ offsets }) => offsets.within(range).length > 0);
+  }
+
+  /** Drops the findings of a kind that follow from the ledger alone. */
+  discard(kind: FindingKind): void {
+    for (const log of this.#atBrokers.keys()) {
+      for (const tally of this.talliesOf(log, kind)) tally.count = 0;
+    }
+  }
+
+  /** Removes the replaced records, and returns the tallies that become findings. Call it after the last check. */
+  settle(): Tally[] {
+    const tallies = [...this.#tallies.values()].flatMap((byKey) => [...byKey.values()]);
+    for (const tally of tallies.filter(({ replaced }) => replaced.size() > 0)) {
+      const kept = tally.offsets.ranges().flatMap((range) => tally.replaced.missingFrom(range));
+      tally.offsets = new OffsetSet();
+      tally.offsets.addAll(kept);
+      tally.count = countOffsets(kept);
+    }
+    return tallies.filter(({ count, incident }) => count > 0 || incident.kind === "stalled");
+  }
+
+  /** Returns a finding for each traced tally: errors first, then by kind, then oldest first. */
+  finish(traces: ReadonlyMap<Tally, Trace>, isFailing: (incident: Incident) => boolean): Finding[] {
+    const byLog = groupBy([...traces], ([tally]) => tally.incident.log);
+    const findings = [...byLog].flatMap(([log, traced]) => {
+      const wanted = traced.flatMap(([tally]) => (tally.isStored ? sampleOffsets(tally) : []));
+      const keys =
+        log === null || wanted.length === 0 ? new Map<number, null>() : log.readKeys(wanted);
+      return traced.map(([tally, trace]) =>
+        toFinding(tally, keys, trace, isFailing(tally.incident)),
+      );
     });
     return findings.sort(
       (a, b) =>
         Number(b.severity === "error") - Number(a.severity === "error") ||
         FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind) ||
         a.startMs - b.startMs ||
-        a.partition - b.partition,
+        (a.partition ?? 0) - (b.partition ?? 0),
     );
   }
 }
@@ -129,18 +197,25 @@ export class Findings {
 function toFinding(
   tally: Tally,
   storedKeys: ReadonlyMap<number, string | null>,
-  failOn: readonly FindingKind[],
+  trace: Trace,
+  isFailing: boolean,
 ): Finding {
   const { kind, severity, log, clientId, group, explanation, describe } = tally.incident;
+  const { lastSeen, sameRecordsAs } = tally.incident;
   const keys = tally.isStored
     ? sampleOffsets(tally).flatMap((offset) => storedKeys.get(offset) ?? [])
     : tally.missingKeys.map(({ key }) => key);
   return {
     kind,
-    severity: failOn.includes(kind) ? "error" : severity,
-    message: describe(tally.count, `${log.topic}-${log.partition}`),
-    topic: log.topic,
-    partition: log.partition,
+    severity: isFailing ? "error" : severity,
+    message: describe(
+      tally.count,
+      log === null
+        ? "a partition whose log the audit does not have"
+        : `${log.topic}-${log.partition}`,
+    ),
+    topic: log?.topic ?? null,
+    partition: log?.partition ?? null,
     count: tally.count,
     offsets: tally.offsets.ranges(),
     clientId,
@@ -151,6 +226,10 @@ function toFinding(
     fault: explanation.fault === null ? null : toFaultEvent(explanation.fault),
     cause: explanation.cause,
     fix: explanation.fix,
+    trace,
+    ...(tally.ids.length > 0 && { sampleIds: tally.ids }),
+    ...(lastSeen !== undefined && { lastSeen }),
+    ...(sameRecordsAs !== undefined && { sameRecordsAs }),
   };
 }
 

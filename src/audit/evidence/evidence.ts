@@ -1,3 +1,4 @@
+import { FEED_CLIENT_ID } from "../api/observations.ts";
 import type { LedgerEvent } from "../source/events.ts";
 import type { AuditSource } from "../source/source.ts";
 import { ClusterHistory } from "./cluster-history.ts";
@@ -5,6 +6,7 @@ import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
+import { OffsetSet } from "./offset-set.ts";
 import { Overwrites } from "./overwrites.ts";
 import { Producers } from "./producers.ts";
 import { type Send, SendReader } from "./sends.ts";
@@ -29,6 +31,8 @@ export class Evidence {
   readonly firstAcknowledgedOffsets = new Map<LogIndex, number>();
   /** For each log and producer id, the send that began its most recent transaction there, or a later one. */
   readonly transactionalSends = new Map<LogIndex, Map<number, Send>>();
+  /** The offsets at which the final logs have records of the run's feed. */
+  readonly #fedOffsets = new Map<LogIndex, OffsetSet>();
   readonly #sends: SendReader;
 
   constructor(source: AuditSource) {
@@ -63,6 +67,14 @@ export class Evidence {
     return slot === "aborted" || this.isDisplaced(log, send, offset, identity);
   }
 
+  /** Returns the number of records in the final logs, without those of the run's feed. */
+  storedCount(): number {
+    return this.logs.all.reduce(
+      (count, log) => count + log.recordCount() - (this.#fedOffsets.get(log)?.size() ?? 0),
+      0,
+    );
+  }
+
   #read(event: LedgerEvent): void {
     switch (event.kind) {
       case "produce":
@@ -93,7 +105,8 @@ export class Evidence {
   }
 
   #readSend(send: Send, { identities }: IdentifiedBatch): void {
-    this.producers.read(send, identities.length);
+    const isFed = send.clientId === FEED_CLIENT_ID;
+    if (!isFed) this.producers.read(send, identities.length);
     const log = this.logs.of(send);
     if (log !== undefined) {
       // A pending send may have begun the transaction that is open in the final log.
@@ -101,18 +114,30 @@ export class Evidence {
       this.overwrites.read(log, send, identities.length);
     }
     if (send.outcome === "pending") return;
-    const isAcknowledged = send.outcome === "acknowledged";
-    this.#noteActivity(send.clientId, send.resultMs, isAcknowledged ? identities.length : 0);
-    for (let index = 0; index < identities.length; index += 1) {
-      const identity = identities[index] ?? 0;
-      if (!isAcknowledged || this.isMissing(send, index, identity)) this.suspects.add(identity);
-    }
+    if (!isFed) this.#readOwnSend(send, identities);
+    else if (log !== undefined && send.baseOffset >= 0) this.#readFedSend(log, send, identities);
     if (
       log !== undefined &&
       send.baseOffset >= 0 &&
       send.baseOffset < (this.firstAcknowledgedOffsets.get(log) ?? Infinity)
     ) {
       this.firstAcknowledgedOffsets.set(log, send.baseOffset);
+    }
+  }
+
+  #readOwnSend(send: Send, identities: readonly number[]): void {
+    const isAcknowledged = send.outcome === "acknowledged";
+    this.#noteActivity(send.clientId, send.resultMs, isAcknowledged ? identities.length : 0);
+    for (let index = 0; index < identities.length; index += 1) {
+      const identity = identities[index] ?? 0;
+      if (!isAcknowledged || this.isMissing(send, index, identity)) this.suspects.add(identity);
+    }
+  }
+
+  #readFedSend(log: LogIndex, { baseOffset }: Send, identities: readonly number[]): void {
+    const offsets = getOrCreate(this.#fedOffsets, log, () => new OffsetSet());
+    for (const [index, identity] of identities.entries()) {
+      if (log.identityAt(baseOffset + index) === identity) offsets.add(baseOffset + index);
     }
   }
 

@@ -1,8 +1,9 @@
+import { FEED_CLIENT_ID } from "../api/observations.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex } from "./log-index.ts";
-import { type Send, SendReader } from "./sends.ts";
+import { readSends, type Send } from "./sends.ts";
 import { MAX_RETRIED_COPIES } from "./suspects.ts";
 
 /** One transmission of a record: the record at `index` in a send. */
@@ -100,10 +101,9 @@ class HistoryReader {
 
   read(share: number): HistoryPass {
     const { source, logs } = this.#evidence;
-    const sends = new SendReader(source, (send, records) => this.#readSend(send, records));
-    for (const event of source.events()) {
-      if (event.kind === "produce" || event.kind === "produce-result") sends.read(event);
-    }
+    readSends(source, (send, records) => {
+      if (send.clientId !== FEED_CLIENT_ID) this.#readSend(send, records);
+    });
     for (const log of logs.all) this.#findCopies(log);
     const histories = [...this.#histories.values()];
     for (const { attempts } of histories)

@@ -13,12 +13,19 @@ export interface IdentifiedBatch {
   readonly offsetDeltas: readonly number[];
   /** Returns the start of a record's key as UTF-8 text, or null if it has no key. */
   keyAt(index: number): string | null;
+  /** Returns a record's key, its value and then the values of its headers, as UTF-8 text. */
+  textsAt(index: number): (string | null)[];
 }
 
 const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 const MAX_KEY_BYTES = 120;
 
-const NO_RECORDS: IdentifiedBatch = { identities: [], offsetDeltas: [], keyAt: () => null };
+const NO_RECORDS: IdentifiedBatch = {
+  identities: [],
+  offsetDeltas: [],
+  keyAt: () => null,
+  textsAt: () => [],
+};
 
 /** Identifies the records of a batch. A malformed batch has none. The zstd codec must be loaded. */
 export function identifyRecords(topic: string, batch: Buffer): IdentifiedBatch {
@@ -49,7 +56,12 @@ function identify(seed: number, records: Buffer, count: number): IdentifiedBatch
     identities.push(hash(seed, view, cursor.position, end));
     cursor.position = end;
   }
-  return { identities, offsetDeltas, keyAt: (index) => readKey(records, keyPositions[index] ?? 0) };
+  return {
+    identities,
+    offsetDeltas,
+    keyAt: (index) => readKey(records, keyPositions[index] ?? 0),
+    textsAt: (index) => readTexts(records, keyPositions[index] ?? 0),
+  };
 }
 
 function readKey(records: Buffer, position: number): string | null {
@@ -62,6 +74,27 @@ function readKey(records: Buffer, position: number): string | null {
   } catch {
     return null;
   }
+}
+
+function readTexts(records: Buffer, position: number): (string | null)[] {
+  const cursor = new RecordCursor(records, position);
+  try {
+    const texts = [readText(cursor), readText(cursor)];
+    for (let count = cursor.varint(); count > 0; count -= 1) {
+      readText(cursor); // The header's name.
+      texts.push(readText(cursor));
+    }
+    return texts;
+  } catch {
+    return [];
+  }
+}
+
+function readText(cursor: RecordCursor): string | null {
+  const length = cursor.varint();
+  if (length < 0) return null;
+  cursor.skip(length);
+  return cursor.bytes.toString("utf8", cursor.position - length, cursor.position);
 }
 
 function seedOf(topic: string): number {

@@ -44,6 +44,17 @@ export interface Send {
   readonly faultId: number | null;
 }
 
+/** Reads the ledger once, and calls `onSend` for each send in the order of the results. */
+export function readSends(
+  source: AuditSource,
+  onSend: (send: Send, records: IdentifiedBatch) => void,
+): void {
+  const sends = new SendReader(source, onSend);
+  for (const event of source.events()) {
+    if (event.kind === "produce" || event.kind === "produce-result") sends.read(event);
+  }
+}
+
 /** Joins each Produce request with its result. */
 export class SendReader {
   readonly #inFlight = new Map<number, ProduceEvent>();

@@ -30,10 +30,16 @@ export function printDiagnostic(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-/** Shows a line that the next output replaces. Does nothing unless stderr is a terminal. */
+/** Shows a line that the next output replaces, or removes it for "". Does nothing unless stderr is a terminal. */
 export function showProgress(text: string): void {
   if (!process.stderr.isTTY) return;
-  process.stderr.write(`${CLEAR_LINE}${text}`);
+  if (text === "") {
+    clearProgress();
+    return;
+  }
+  // A line that wraps could not be cleared. A terminal without a size has 0 columns.
+  const { columns } = process.stderr;
+  process.stderr.write(`${CLEAR_LINE}${columns > 0 ? text.slice(0, columns - 1) : text}`);
   isProgressShown = true;
 }
 

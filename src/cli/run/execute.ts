@@ -13,7 +13,13 @@ import { processesOf } from "../../run/processes/spec.ts";
 import { readSavedRun } from "../../run/saved-run.ts";
 import { hasColor } from "../common/audit.ts";
 import { EXIT_CODES, VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
-import { exitAfterOutput, printDiagnostic, printResult, showActivity } from "../common/output.ts";
+import {
+  exitAfterOutput,
+  printDiagnostic,
+  printResult,
+  showActivity,
+  showProgress,
+} from "../common/output.ts";
 import { Interruption } from "./interruption.ts";
 
 const REPLAY_DIRECTORY = "holdfast-replay";
@@ -30,6 +36,7 @@ export async function runInTerminal(
     printResult: (result) => printResult(result, isJson),
     printDiagnostic,
     showActivity,
+    showStatus: process.stderr.isTTY ? showProgress : null,
   };
   const reporters = [terminalReporter(terminal, reportPathsOf(options.report).html)];
   const signalExitCode = (): number => exitCodeOfSignal(interruption.received ?? "SIGINT");

@@ -1,5 +1,11 @@
 import * as z from "zod";
-import { type AuditReport, FINDING_KINDS, VERDICTS } from "../../audit/api/types.ts";
+import {
+  type AuditReport,
+  FINDING_KINDS,
+  LAST_SEEN,
+  TRACE_STEP_KINDS,
+  VERDICTS,
+} from "../../audit/api/types.ts";
 import { faultKind } from "../../scenarios/fault-schemas.ts";
 
 // The runtime form of the audit's report (src/audit/api/types.ts), for the OpenAPI document.
@@ -32,8 +38,8 @@ const finding = z.object({
   kind: z.enum(FINDING_KINDS),
   severity: z.enum(["error", "warning"]),
   message: z.string(),
-  topic: z.string(),
-  partition: z.int(),
+  topic: z.string().nullable(),
+  partition: z.int().nullable(),
   count: z.int(),
   offsets: z.array(z.object({ first: z.int(), last: z.int() })),
   clientId: z.string().nullable(),
@@ -44,6 +50,14 @@ const finding = z.object({
   fault: fault.nullable(),
   cause: z.string(),
   fix: advice,
+  trace: z.object({
+    record: z.string(),
+    steps: z.array(z.object({ kind: z.enum(TRACE_STEP_KINDS), timeMs, text: z.string() })),
+    outcome: z.string(),
+  }),
+  sampleIds: texts.optional(),
+  lastSeen: z.enum(LAST_SEEN).optional(),
+  sameRecordsAs: z.enum(FINDING_KINDS).optional(),
 });
 
 const risk = z.object({
@@ -91,6 +105,8 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     acknowledged: z.int(),
     stored: z.int(),
     delivered: z.int(),
+    accepted: z.int().optional(),
+    arrived: z.int().optional(),
   }),
   timeline: z.object({
     startMs: timeMs,

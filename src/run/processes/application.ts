@@ -35,7 +35,7 @@ export interface ApplicationDependencies {
   readonly env: Environment;
   /** Receives every complete line. */
   readonly onLine: (line: OutputLine) => void;
-  /** Receives the output if `options.stdio` is "pipe". */
+  /** Receives the output, before `options.stdio` has it printed. */
   readonly onOutput: (text: string, stream: Stream) => void;
   /** Receives a sentence for the report, such as that a service exited and was restarted. */
   readonly onNotice: (sentence: string) => void;
@@ -171,8 +171,8 @@ export class Application {
     const { options, onLine, onOutput, onNotice } = this.#dependencies;
     const { stdio = "pipe", feed } = options;
     const passOn = (text: string, stream: Stream): void => {
-      if (stdio === "pipe") onOutput(text, stream);
-      else process[stdio === "inherit" ? stream : "stderr"].write(text);
+      onOutput(text, stream);
+      if (stdio !== "pipe") process[stdio === "inherit" ? stream : "stderr"].write(text);
     };
     const unfedStdin = isAlone && stdio !== "pipe" ? "inherit" : "ignore";
     return new Instance(spec, {

@@ -1,6 +1,6 @@
 import type { CompressionType } from "../../../../src/base/offload.ts";
-import { auditCluster } from "../../../../src/audit/audit.ts";
-import type { AuditOptions, AuditReport } from "../../../../src/audit/api/types.ts";
+import { auditCluster, type AuditRequest } from "../../../../src/audit/audit.ts";
+import type { AuditReport } from "../../../../src/audit/api/types.ts";
 import type {
   EventOrigin,
   LedgerEvent,
@@ -318,12 +318,12 @@ export class Script {
     };
   }
 
-  audit(options: AuditOptions = {}): Promise<AuditReport> {
+  audit(options: AuditRequest = {}): Promise<AuditReport> {
     return auditCluster(this.source(), options);
   }
 
   /** Returns each finding as a line such as "error lost orders-0 3 at 2-4". */
-  async findings(options: AuditOptions = {}): Promise<string[]> {
+  async findings(options: AuditRequest = {}): Promise<string[]> {
     const { findings } = await this.audit(options);
     return findings.map(({ severity, kind, topic, partition, count, offsets }) => {
       const ranges = offsets.map(({ first, last }) =>

@@ -95,6 +95,7 @@ function Report({ report }: { report: AuditReport }) {
 
 function Findings({ group: { kind, severity, title, fix, findings } }: { group: FindingGroup }) {
   const causes = new Set(findings.map(({ cause }) => cause));
+  const trace = findings[0]?.trace;
   return (
     <div class="stack findings">
       <h3 class="row">
@@ -111,6 +112,15 @@ function Findings({ group: { kind, severity, title, fix, findings } }: { group: 
       {[...causes].map((cause) => (
         <p key={cause}>{printable(cause)}</p>
       ))}
+      {trace !== undefined && (
+        <List
+          title={`Trace of ${printable(trace.record)}`}
+          items={[
+            ...trace.steps.map(({ timeMs, text }) => `${formatTime(timeMs)} ${text}`),
+            trace.outcome,
+          ]}
+        />
+      )}
       <p class="fix good">
         <span class="toned">Fix:</span> {formatAdvice(fix)}
       </p>
@@ -124,8 +134,8 @@ function List({ title, items }: { title: string; items: readonly string[] }) {
     <details>
       <summary>{`${title} (${items.length})`}</summary>
       <ul>
-        {items.map((item) => (
-          <li key={item}>{printable(item)}</li>
+        {items.map((item, index) => (
+          <li key={index}>{printable(item)}</li>
         ))}
       </ul>
     </details>

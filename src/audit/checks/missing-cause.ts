@@ -1,0 +1,111 @@
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Send } from "../evidence/sends.ts";
+import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { Explanation } from "./findings.ts";
+import type { StoredSighting } from "./last-seen.ts";
+import { faultNear, interruptionAfter, isInterruption } from "./nearby-fault.ts";
+import { changeCode } from "./text.ts";
+
+// The causes of missing records that no finding at the brokers explains.
+
+const WAIT_FOR_ACK = changeCode(
+  "Accept an input, or commit its offset, only after the broker has acknowledged its record. Check the " +
+    "result of every send, and retry a failed one or report it to the caller.",
+);
+const FLUSH = changeCode(
+  "Accept an input only after the broker has acknowledged its record, or keep it on disk until then. " +
+    "Flush the producer on SIGTERM.",
+);
+const COMMIT_LAST = changeCode(
+  "Commit an offset only after the result of its record is in the sink, and do not commit past a record whose processing failed.",
+);
+const READ_TRACE = changeCode(
+  "Follow the trace in the application's output. If the application drops these records on purpose, " +
+    "supply input that it keeps (--value), or name the place where they go (--expect).",
+);
+
+/** `areIdsVisible` tells whether the ledger would show an id if it had been sent. */
+export function explainUnsent(
+  evidence: Evidence,
+  acceptedMs: number,
+  areIdsVisible: boolean,
+): Explanation {
+  const fault = faultNear(evidence, acceptedMs);
+  if (!areIdsVisible) {
+    const cause =
+      "The cause is not known: the ledger is incomplete, or the records do not contain the ids as text.";
+    return { fault, cause, fix: READ_TRACE };
+  }
+  if (fault === null) {
+    const cause =
+      "The application accepted these records and never sent them. No fault was near, so the cause is not known.";
+    return { fault, cause, fix: READ_TRACE };
+  }
+  if (isInterruption(fault)) {
+    const cause =
+      "The application accepted these records, and was interrupted before it had sent them.";
+    return { fault, cause, fix: FLUSH };
+  }
+  const cause =
+    "The application accepted these records around the time of the fault, and no broker received them. " +
+    "The application or its client discarded them, for example after a failed connection, a timeout or a full queue.";
+  return { fault, cause, fix: WAIT_FOR_ACK };
+}
+
+export function explainRejected(evidence: Evidence, send: Send): Explanation {
+  return {
+    fault: faultBehindFailure(evidence, send),
+    cause: `The last request with these records ${describeFailure(send)}. The application had accepted them, and did not send them again.`,
+    fix: WAIT_FOR_ACK,
+  };
+}
+
+export function explainUnreadable(evidence: Evidence, send: Send): Explanation {
+  if (send.transactionalId === null) {
+    const cause =
+      "The broker acknowledged these records, but the audit found no log with them. The cause is not known.";
+    return { fault: faultNear(evidence, send.resultMs), cause, fix: READ_TRACE };
+  }
+  return {
+    fault: faultNear(evidence, send.resultMs),
+    cause:
+      "These records were written in a transaction that did not commit, and the application did not write them again.",
+    fix: changeCode(
+      "Accept an input only after its transaction has committed. After an abort, send the records again, " +
+        "or seek the consumer back to its committed offsets.",
+    ),
+  };
+}
+
+export function explainUnconsumed(
+  evidence: Evidence,
+  { lastSeen, commit }: StoredSighting,
+  acceptedMs: number,
+): Explanation {
+  const fault = faultNear(evidence, acceptedMs);
+  if (lastSeen === "stored") {
+    const cause =
+      commit === undefined
+        ? "No consumer fetched these records, and no group has committed past them."
+        : "The group committed past these records without fetching them.";
+    const fix = changeCode(
+      "Check that a consumer is assigned this partition after every rebalance, and that it starts at the committed offset, or else at the earliest.",
+    );
+    return { fault, cause, fix };
+  }
+  if (commit === undefined) {
+    const cause =
+      "A consumer fetched these records, but no result reached a broker or a sink, and no group has committed past them. The cause is not known.";
+    return { fault, cause, fix: READ_TRACE };
+  }
+  const interruption = interruptionAfter(evidence, commit.timeMs);
+  if (interruption !== null) {
+    const cause =
+      "The group committed past these records before their results were in a sink, and the application was then interrupted. The group resumed after them.";
+    return { fault: interruption, cause, fix: COMMIT_LAST };
+  }
+  const cause =
+    "The group committed past these records, but no result reached a broker or a sink. The application " +
+    "dropped them, for example after an error. The brokers cannot see why.";
+  return { fault, cause, fix: fault === null ? READ_TRACE : COMMIT_LAST };
+}

@@ -1,0 +1,175 @@
+import type { Delivery, Observations } from "../api/observations.ts";
+import type { Trace, TraceStep } from "../api/types.ts";
+import type { Tally } from "../checks/findings.ts";
+import { list, quote } from "../checks/text.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { IdMatcher } from "../evidence/id-matcher.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
+import { OutputSelector, stepsOfLines } from "./output.ts";
+import { findSubjects, type Subject } from "./subjects.ts";
+
+/** The max number of faults, and of leader changes, that a trace shows besides the finding's own fault. */
+const MAX_CLUSTER_STEPS = 4;
+/** A new leader this soon after a write may be the reason why the write is gone. */
+const FAILOVER_MS = 30_000;
+
+const SLOT_REMARKS = {
+  committed: "",
+  marker: "",
+  absent: ", until retention or compaction removed it",
+  aborted: ", in an aborted transaction",
+  open: ", in a transaction that is still open",
+} as const;
+
+/** Returns the trace of one record of each finding. */
+export function traceFindings(
+  evidence: Evidence,
+  tallies: readonly Tally[],
+  observations: Observations | undefined,
+): Map<Tally, Trace> {
+  if (tallies.length === 0) return new Map();
+  const delivery = observations?.delivery ?? null;
+  const indexes = new Map<string, number>();
+  for (const [index, id] of delivery?.ids.entries() ?? []) indexes.set(id, index);
+  const matcher = delivery === null ? null : new IdMatcher(indexes);
+  const subjects = findSubjects(evidence, tallies, matcher, delivery);
+  const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
+  const output = new OutputSelector(observations?.output ?? [], matcher);
+  const drafts = subjects.map((subject) => {
+    const index = subject.id === undefined ? undefined : indexes.get(subject.id);
+    const own = [
+      ...acceptanceOf(delivery, index),
+      ...(ledgerSteps.get(subject.journey) ?? []),
+      ...subject.tally.steps,
+    ].sort(byTime);
+    const lines = output.select(subject.id, own.at(-1)?.timeMs ?? subject.tally.startMs);
+    const steps = [
+      ...own,
+      ...faultSteps(evidence, subject, own),
+      ...leaderSteps(evidence, subject),
+    ];
+    return { subject, steps, lines, outcome: outcomeOf(evidence, subject, delivery, index) };
+  });
+  const outputSteps = stepsOfLines(
+    evidence.source,
+    new Set(drafts.flatMap(({ lines }) => lines)),
+    new Set(subjects.map(({ id }) => id)),
+  );
+  return new Map(
+    drafts.map(({ subject, steps, lines, outcome }) => [
+      subject.tally,
+      {
+        record: labelOf(subject),
+        steps: [...steps, ...lines.flatMap((line) => outputSteps.get(line) ?? [])].sort(byTime),
+        outcome,
+      },
+    ]),
+  );
+}
+
+function byTime(a: TraceStep, b: TraceStep): number {
+  return a.timeMs - b.timeMs;
+}
+
+function labelOf({ id, key, offset, tally }: Subject): string {
+  const { log } = tally.incident;
+  if (id !== undefined) return `id ${id}`;
+  if (log === null) return "the pending work";
+  const place =
+    offset === undefined ? `for ${nameOf(log)}` : `at offset ${offset} of ${nameOf(log)}`;
+  return `the record ${key === null ? "" : `with key ${quote(key)} `}${place}`;
+}
+
+function acceptanceOf(delivery: Delivery | null, index: number | undefined): TraceStep[] {
+  const timeMs = delivery?.acceptedMs[index ?? -1];
+  if (delivery === null || timeMs === undefined) return [];
+  return [{ kind: "accepted", timeMs, text: `It was accepted (${delivery.source}).` }];
+}
+
+/** Returns the finding's fault, and the last others that were in force during the record's own steps. */
+function faultSteps(
+  { cluster }: Evidence,
+  { tally }: Subject,
+  own: readonly TraceStep[],
+): TraceStep[] {
+  const { fault } = tally.incident.explanation;
+  const fromMs = own[0]?.timeMs ?? tally.startMs;
+  const toMs = own.at(-1)?.timeMs ?? tally.startMs;
+  const others = cluster.faults.filter(
+    (each) => each !== fault && each.startMs <= toMs && fromMs <= (each.endMs ?? Infinity),
+  );
+  return [...(fault === null ? [] : [fault]), ...others.slice(-MAX_CLUSTER_STEPS)].map(
+    ({ description, startMs, endMs }) => {
+      const duration =
+        endMs === null ? "until the audit" : `for ${((endMs - startMs) / 1000).toFixed(1)} s`;
+      const text = endMs === startMs ? `${description}.` : `${description} (${duration}).`;
+      return { kind: "fault", timeMs: startMs, text };
+    },
+  );
+}
+
+/** Returns the election that followed each acknowledged write that is gone. */
+function leaderSteps({ cluster }: Evidence, { journey }: Subject): TraceStep[] {
+  const elections = journey.attempts.flatMap(({ send, isMissing }) => {
+    const epoch = cluster.stateAt(send, send.resultMs)?.leaderEpoch ?? -1;
+    const next = cluster
+      .statesOf(send)
+      .find(({ leader, leaderEpoch }) => leader !== null && leaderEpoch > epoch);
+    return isMissing && next !== undefined && next.timeMs - send.resultMs <= FAILOVER_MS
+      ? [next]
+      : [];
+  });
+  return [...new Set(elections)].slice(0, MAX_CLUSTER_STEPS).map((state) => ({
+    kind: "election",
+    timeMs: state.timeMs,
+    text: `Node ${state.leader} became the leader of ${nameOf(state)}${state.isUnclean ? " in an unclean election" : ""}.`,
+  }));
+}
+
+/** Says where the record is in the end: in the logs, and in the sinks. */
+function outcomeOf(
+  { logs }: Evidence,
+  { journey, tally, offset, id }: Subject,
+  delivery: Delivery | null,
+  index: number | undefined,
+): string {
+  const { attempts, copies, omittedCount } = journey;
+  const sentences = copies.map(
+    (copy) =>
+      `${nameOf(copy.log)} has it at offset ${copy.offset}${SLOT_REMARKS[copy.log.slotAt(copy.offset)]}.`,
+  );
+  for (const { send, index: position, isMissing } of attempts) {
+    const log = logs.of(send);
+    if (log === undefined || copies.some((copy) => copy.log === log)) continue;
+    sentences.push(
+      isMissing
+        ? describeDisplaced(log, send.baseOffset + position)
+        : `${nameOf(log)} does not have it.`,
+    );
+  }
+  const { log } = tally.incident;
+  if (sentences.length === 0 && id !== undefined)
+    sentences.push("No request to a broker shows it.");
+  else if (sentences.length === 0 && log !== null && offset !== undefined)
+    sentences.push(describeDisplaced(log, offset));
+  if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
+  if (delivery !== null && index !== undefined) sentences.push(describeArrivals(delivery, index));
+  if (tally.incident.kind === "stalled") sentences.push("The run stopped waiting for progress.");
+  if (tally.incident.kind === "reordered") sentences.push("A later record is ahead of it.");
+  return [...new Set(sentences)].join(" ");
+}
+
+function describeDisplaced(log: LogIndex, offset: number): string {
+  const content = offset < log.endOffset ? "has another record at" : "ends before";
+  return `${nameOf(log)} does not have it: the log ${content} offset ${offset}.`;
+}
+
+function describeArrivals({ sinks }: Delivery, index: number): string {
+  const arrivals = sinks.flatMap(({ name, indexes }) => {
+    const count = indexes.filter((each) => each === index).length;
+    return count === 0 ? [] : `${count === 1 ? "once" : `${count} times`} in ${name}`;
+  });
+  if (arrivals.length > 0) return `It arrived ${list(arrivals)}.`;
+  return `It did not arrive in ${list(sinks.map(({ name }) => name))}.`;
+}
