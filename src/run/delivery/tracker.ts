@@ -154,7 +154,7 @@ export class DeliveryTracker {
       accepted: this.#accepted.ids.length,
       arrived,
       arrivals: watchers.reduce((sum, { arrivalCount }) => sum + arrivalCount, 0),
-      firstPendingIndex: this.#arrivals.firstPendingIndex(),
+      firstPendingIndex: this.#arrivals.firstPendingIndex,
       lastArrivedIndex,
       feedError: this.#feeder?.error ?? this.#acceptedError,
       sinkError: watchers.find(({ error }) => error !== null)?.error ?? null,

@@ -9,6 +9,8 @@ import { decodeRequestHeader, encodeResponseFrame } from "../../../src/protocol/
 
 interface Call<Res extends Message> {
   readonly socket: Socket;
+  /** The request's frame. */
+  readonly frame: Buffer;
   /** Encodes a valid response frame. */
   readonly frameOf: (body: Encodable<Res>) => Buffer;
   readonly respond: (body: Encodable<Res>) => void;
@@ -53,7 +55,7 @@ export class FakeBroker {
           Buffer.concat(encodeResponseFrame(api, apiVersion, correlationId, body));
         const respond = (body: Encodable<Message>) => void socket.write(frameOf(body));
         this.requests.push(`${api.name} v${apiVersion}`);
-        this.#handlers.get(apiKey)!.handle({ socket, frameOf, respond });
+        this.#handlers.get(apiKey)!.handle({ socket, frame, frameOf, respond });
       }
     });
   }

@@ -3,8 +3,9 @@ export class Arrivals {
   count = 0;
   /** The index of the newest id that has arrived, or -1. */
   lastIndex = -1;
+  /** The index of the oldest id that has not arrived. */
+  firstPendingIndex = 0;
   #flags = new Uint8Array(1024);
-  #firstPendingIndex = 0;
 
   add(index: number): void {
     if (this.has(index)) return;
@@ -16,17 +17,10 @@ export class Arrivals {
     this.#flags[index] = 1;
     this.count += 1;
     this.lastIndex = Math.max(this.lastIndex, index);
-    while (this.has(this.#firstPendingIndex)) this.#firstPendingIndex += 1;
+    while (this.has(this.firstPendingIndex)) this.firstPendingIndex += 1;
   }
 
   has(index: number): boolean {
     return this.#flags[index] === 1;
-  }
-
-  /** Returns the first index from `start` on that has not arrived. */
-  firstPendingIndex(start = 0): number {
-    let index = Math.max(start, this.#firstPendingIndex);
-    while (this.has(index)) index += 1;
-    return index;
   }
 }

@@ -19,9 +19,9 @@ export async function httpRequest(
   },
 ): Promise<string> {
   const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options);
-  let isTimedOut = false;
+  const timeout = new AbortController();
   const timer = clock.after(timeoutMs, () => {
-    isTimedOut = true;
+    timeout.abort();
     request.destroy();
   });
   try {
@@ -30,12 +30,13 @@ export async function httpRequest(
     });
     const text = await textOf(response);
     // Closing the connection also ends a response that has no length.
-    if (isTimedOut) throw new Error("The response is incomplete");
+    timeout.signal.throwIfAborted();
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return text;
     throw new Error(`HTTP ${statusCode}${excerptOf(text)}`);
   } catch (cause) {
-    throw isTimedOut ? new Error(`no complete response within ${timeoutMs} ms`, { cause }) : cause;
+    if (!timeout.signal.aborted) throw cause;
+    throw new Error(`no complete response within ${timeoutMs} ms`, { cause });
   } finally {
     timer.cancel();
   }

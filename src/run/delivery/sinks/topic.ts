@@ -6,7 +6,7 @@ import type { LogRecord } from "../../../protocol/records/record.ts";
 import type { Caveat, Sink, Visit } from "./sink.ts";
 
 /** How long reads are retried. During the run, the next poll tries again. */
-const [POLL_TIMEOUT_MS, FINAL_TIMEOUT_MS] = [0, 20_000];
+const [POLL_TIMEOUT_MS, FINAL_TIMEOUT_MS] = [50, 20_000];
 
 /** The committed records of a topic, which need not exist yet. */
 export class TopicSink implements Sink {

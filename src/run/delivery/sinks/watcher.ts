@@ -31,10 +31,8 @@ export class SinkWatcher {
   readonly #options: WatcherOptions;
   readonly #stopped = new AbortController();
   #reading: Promise<void> | null = null;
-  /** The reads since the last rewind: when they began, how many ids were accepted then, and what they have visited. */
-  #scan = { startMs: -Infinity, acceptedCount: 0, textCount: 0, arrivalCount: 0 };
-  /** The number of accepted ids when the last read ended. */
-  #acceptedCount = 0;
+  /** The reads since the last rewind: when they began, and what they have visited. */
+  #scan = { startMs: -Infinity, textCount: 0, arrivalCount: 0 };
 
   constructor(options: WatcherOptions) {
     this.#options = options;
@@ -80,7 +78,10 @@ export class SinkWatcher {
   async #read(): Promise<void> {
     const { sink, accepted, arrivals } = this.#options;
     const isQuery = sink.oldLines !== undefined;
-    const hasRestarted = (isQuery || this.#mayHaveMissedArrival()) && this.#maybeRestartScan();
+    // The record of a pending id may have been read before the id was accepted, or lie where the log was
+    // truncated. Reading the sink again takes no memory, unlike keeping all records for a later search.
+    const hasPendingId = arrivals.count < accepted.ids.length;
+    const hasRestarted = (isQuery || hasPendingId) && this.#maybeRestartScan();
     if (isQuery && !hasRestarted) return;
     const [scan, find] = [this.#scan, this.#newSearch()];
     try {
@@ -95,22 +96,10 @@ export class SinkWatcher {
       this.error = this.#errorOf(cause);
     }
     this.arrivalCount = Math.max(this.arrivalCount, scan.arrivalCount);
-    this.#acceptedCount = accepted.ids.length;
-  }
-
-  /**
-   * Whether a pending id was accepted after the scan began, so that its record may have been read before the
-   * id was known. Reading the sink again takes no memory, unlike keeping all records for a later search.
-   */
-  #mayHaveMissedArrival(): boolean {
-    const { accepted, arrivals } = this.#options;
-    const pendingIndex = arrivals.firstPendingIndex(this.#scan.acceptedCount);
-    const hasUnmatchedText = this.#scan.textCount > this.#scan.arrivalCount;
-    return pendingIndex < (hasUnmatchedText ? accepted.ids.length : this.#acceptedCount);
   }
 
   #maybeRestartScan(): boolean {
-    const { sink, accepted, clock } = this.#options;
+    const { sink, clock } = this.#options;
     const pauseMs = Math.min(
       MAX_RESCAN_MS,
       Math.max(MIN_RESCAN_MS, this.#scan.textCount * RESCAN_MS_PER_TEXT),
@@ -119,7 +108,6 @@ export class SinkWatcher {
     sink.rewind?.();
     this.#scan = {
       startMs: clock.nowMs(),
-      acceptedCount: accepted.ids.length,
       textCount: 0,
       arrivalCount: 0,
     };

@@ -1,0 +1,131 @@
+import { CompressionTypes } from "kafkajs";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { ClusterClient } from "../../../src/client/cluster-client.ts";
+import { groupLag } from "../../../src/client/group-lag.ts";
+import { type Cluster, startCluster } from "../../../src/index.ts";
+import { DeliveryTracker } from "../../../src/run/delivery/tracker.ts";
+import type { RunOptions } from "../../../src/run/options.ts";
+import { killNow } from "../../support/clusters.ts";
+import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { until } from "../../support/until.ts";
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await startCluster({ nodes: 3 });
+});
+
+afterAll(() => cluster.close());
+
+function connect(clientId: string): ClusterClient {
+  const bootstrapServers = cluster.brokers.map((address) => {
+    const { hostname, port } = new URL(`kafka://${address}`);
+    return { host: hostname, port: Number(port) };
+  });
+  const client = new ClusterClient({ bootstrapServers, clientId, timeoutMs: 10_000 });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+async function prepare(options: RunOptions): Promise<DeliveryTracker> {
+  const tracker = new DeliveryTracker({ options, connect, writeStdin: () => expect.unreachable() });
+  await tracker.prepare();
+  return tracker;
+}
+
+async function transactionalProducer(transactionalId: string) {
+  const producer = kafkaClient(...cluster.brokers).producer({ transactionalId, idempotent: true });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  return producer;
+}
+
+test("a topic sink and a group's lag count committed records only", async () => {
+  const topic = "invoices";
+  await cluster.createTopic(topic, { partitions: 1 });
+  const producer = await transactionalProducer(topic);
+  const plain = kafkaClient(...cluster.brokers).producer();
+  await plain.connect();
+  onTestFinished(() => plain.disconnect());
+  await plain.send({ topic, messages: [{ value: "old" }] });
+  const tracker = await prepare({
+    accepted: "stdout:(.+)",
+    expect: [`topic:${topic}`, "topic:never-created"],
+  });
+  for (const text of ["old", "aborted", "key", "value", "header", "open", "hidden"]) {
+    tracker.onOutput({ timeMs: 0, process: "application", stream: "stdout", text });
+  }
+  const aborted = await producer.transaction();
+  await aborted.send({ topic, messages: [{ value: "aborted" }] });
+  await aborted.abort();
+  const committed = await producer.transaction();
+  const messages = [
+    { key: "key", value: "key" },
+    { value: "value" },
+    { value: null, headers: { id: "header" } },
+  ];
+  await committed.send({ topic, messages, compression: CompressionTypes.GZIP });
+  await committed.sendOffsets({
+    consumerGroupId: "billing",
+    topics: [{ topic, partitions: [{ partition: 0, offset: "4" }] }],
+  });
+  await committed.commit();
+  await (await producer.transaction()).send({ topic, messages: [{ value: "open" }] });
+  await plain.send({ topic, messages: [{ value: "hidden" }] });
+
+  const client = connect("test");
+  const lagOf = (group: string) => groupLag(client, group, [topic, "never-created"]);
+  await expect
+    .poll(() => lagOf("billing"), { timeout: 30_000 })
+    .toEqual({ pending: 2, committed: 4 });
+  await expect.poll(() => lagOf("new"), { timeout: 30_000 }).toEqual({ pending: 4, committed: 0 });
+  client.close();
+  expect(await lagOf("billing")).toBeNull();
+  const { sinks } = (await tracker.finish())!;
+  expect(sinks).toMatchObject([
+    { indexes: [2, 3, 4], offsets: [3, 4, 5] },
+    { indexes: [], error: null },
+  ]);
+  expect(sinks[0]?.error).toContain("An open transaction hides");
+});
+
+test("the topic feed stores each accepted id once and in order, across a leader kill and a power loss", async () => {
+  const feeding = await prepare({ feed: "topic:orders", rate: 500, expect: ["stdout:(.+)"] });
+  const reading = await prepare({ accepted: "stdout:(.+)", expect: ["topic:orders"] });
+  const acceptMore = async () => {
+    const { accepted } = await feeding.poll();
+    await until(
+      async () => (await feeding.poll()).accepted > accepted + 200,
+      "more inputs are accepted",
+    );
+  };
+  feeding.startFeed();
+  await acceptMore();
+  const leader = await cluster.leaderOf("orders", 0);
+  await leader.kill();
+  await reading.poll();
+  await acceptMore();
+  await leader.start();
+  await cluster.waitUntilHealthy();
+  await killNow(cluster.nodes, "powerOff");
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  await cluster.waitUntilHealthy();
+  await acceptMore();
+
+  const { ids, lanes, offsets } = (await feeding.finish())!;
+  for (const text of ids)
+    reading.onOutput({ timeMs: 0, process: "application", stream: "stdout", text });
+  const sink = (await reading.finish())!.sinks[0]!;
+  expect(sink.error).toBeNull();
+  expect(sink.indexes).toHaveLength(ids.length);
+  for (const partition of [0, 1, 2]) {
+    const fed = ids.flatMap((_, index) =>
+      lanes[index] === partition ? [[index, offsets[index]]] : [],
+    );
+    const stored = sink.indexes.flatMap((index, position) =>
+      sink.lanes[position] === partition ? [[index, sink.offsets[position]]] : [],
+    );
+    expect(fed.length).toBeGreaterThan(0);
+    expect(stored).toEqual(fed);
+  }
+});
