@@ -45,6 +45,7 @@ export type {
 } from "./audit/api/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type { Reporter, RunDetails, RunPhase, RunProgress } from "./report/reporter.ts";
+export type { ProcessOptions } from "./run/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./scenarios/disk-faults.ts";
 export type { ScenarioName } from "./scenarios/built-in.ts";

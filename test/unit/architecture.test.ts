@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 
 // Rules about files as a whole, such as which folder may import which. .oxlintrc.json has the rest.
@@ -31,6 +31,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
+  "src/run": "options.ts < delivery < processes < .",
   "src/run/delivery": "common < feeds, sinks < .",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
 };
@@ -71,7 +72,9 @@ function mayImport(importer: string, imported: string): boolean {
   const layers = LAYERS[from.slice(0, depth).join("/")]?.split(" < ") ?? [];
   const layerOf = (folder = "."): number =>
     layers.findIndex((layer) => layer.split(", ").includes(folder));
-  return layerOf(to[depth]) !== -1 && layerOf(to[depth]) < layerOf(from[depth]);
+  // A file that the subfolders share can be a layer of its own.
+  const part = to[depth] ?? [basename(imported)].find((name) => layerOf(name) !== -1);
+  return layerOf(part) !== -1 && layerOf(part) < layerOf(from[depth]);
 }
 
 /** Modules that do I/O, and the only files that may import them. The rest of src uses the ports. */
@@ -79,7 +82,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/execute\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/ledger\/files\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/(execute|run-file)\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

@@ -164,7 +164,7 @@ export class Instance {
   async #probe(signal: AbortSignal): Promise<string | null> {
     const { ready, env } = this.spec;
     if (ready === null) return null;
-    if (ready.kind === "http") return probeHttp(ready.url);
+    if (ready.kind === "http") return probeHttp(ready.url, signal);
     if (ready.kind === "tcp") return probeTcp(ready.port);
     if (ready.kind === "stdout")
       return this.#hasReadyLine ? null : `no line of its output matches ${String(ready.pattern)}`;

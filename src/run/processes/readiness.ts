@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { ClusterError, messageOf } from "../../client/errors.ts";
+import { httpRequest } from "../delivery/common/http-request.ts";
 
 const PROBE_TIMEOUT_MS = 2_000;
 
@@ -33,14 +34,12 @@ export function parseReadiness(subject: string, text: string): Readiness {
 }
 
 /** Resolves with null if the URL responds with a 2xx status, or else with the reason. */
-export async function probeHttp(url: string): Promise<string | null> {
+export async function probeHttp(url: string, signal: AbortSignal): Promise<string | null> {
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
-    await response.body?.cancel();
-    return response.ok ? null : `${url} responded with status ${response.status}`;
+    await httpRequest(url, { timeoutMs: PROBE_TIMEOUT_MS, signal, agent: false });
+    return null;
   } catch (error) {
-    const cause = error instanceof Error ? (error.cause ?? error) : error;
-    return `${url} did not respond (${messageOf(cause) || "cannot connect"})`;
+    return `the request to ${url} failed (${messageOf(error) || "cannot connect"})`;
   }
 }
 

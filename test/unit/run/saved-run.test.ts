@@ -72,6 +72,21 @@ describe("the saved options", () => {
     });
   });
 
+  test("keep the description, without the processes' variables and credentials in headers", async () => {
+    const description = { feed: "http://localhost:8080/", expect: ["topic:orders"], reset: "true" };
+    const headers = { "Content-Type": "text/plain", "X-Id": "{id}" };
+    const { path } = await save({
+      ...description,
+      command: undefined,
+      processes: { api: { command, instances: 2, env: { URL: "SECRET" } } },
+      headers: { ...headers, "X-Tenant": "SECRET" },
+    });
+    expect(readSavedRun(path)).toEqual({
+      options: { ...description, plan, headers, processes: { api: { command, instances: 2 } } },
+      omitted: ["processes.api.env", "headers X-Tenant"],
+    });
+  });
+
   test.for<[string, string, (text: string) => string, RegExp]>([
     ["run.json", "truncated", (text) => text.slice(0, 50), /is not valid JSON.*run it again/],
     ["run.json", "another program's", () => "{}", /format.*run it again/],
@@ -85,7 +100,7 @@ describe("the saved options", () => {
       "run.json",
       "invalid",
       (text) => text.replace('"command"', '"program"'),
-      /command.*run it again/,
+      /unknown option "program".*command/,
     ],
     ["plan.json", "empty", () => "", /is not valid JSON.*run it again/],
     ["plan.json", "newer", () => '{"version":2}', /Upgrade Holdfast/],
