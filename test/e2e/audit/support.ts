@@ -127,10 +127,13 @@ export function recordsOf(findings: readonly Finding[], kind: FindingKind) {
     );
 }
 
-/** Returns the acknowledged records that the log does not hold at the acknowledged position. */
+/**
+ * Returns the acknowledged records whose unique value is not in the log. A record is not lost if only its
+ * acknowledged retry is gone, and an earlier attempt has stored it at another offset.
+ */
 export function lostRecords(acks: readonly SeenRecord[], log: readonly SeenRecord[]): SeenRecord[] {
-  const values = valuesByPosition(log);
-  return acks.filter((ack) => values.get(positionOf(ack)) !== ack.value);
+  const values = new Set(log.map(({ value }) => value));
+  return acks.filter((ack) => !values.has(ack.value));
 }
 
 /** Returns each value of the log once for every copy after the first, sorted. */
