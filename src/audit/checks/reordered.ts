@@ -13,8 +13,10 @@ interface Landing {
   readonly log: LogIndex;
   readonly offset: number;
   readonly first: Send;
-  /** The send that stored it. It differs from `first` for a retry. */
+  /** The send that stored it. If several failed and any of them can have, it is the first of those. */
   readonly stored: Send;
+  /** Whether `first` failed and the record was sent again. */
+  readonly isRetried: boolean;
 }
 
 /**
@@ -33,7 +35,9 @@ export function findReordered(
     ...neighbors.flatMap((send) => {
       const log = evidence.logs.of(send);
       const isStored = log?.slotAt(send.baseOffset) === "committed";
-      return isStored ? [{ log, offset: send.baseOffset, first: send, stored: send }] : [];
+      return isStored
+        ? [{ log, offset: send.baseOffset, first: send, stored: send, isRetried: false }]
+        : [];
     }),
   ];
   const lanes = new Map<string, Landing[]>();
@@ -72,7 +76,8 @@ function landingOf(history: RecordHistory): Landing[] {
   if (copy === undefined || !copy.log.isWhole() || copy.log.slotAt(copy.offset) !== "committed")
     return [];
   const stored = attemptBehind(history, copy)?.send;
-  return stored === undefined ? [] : [{ log: copy.log, offset: copy.offset, first, stored }];
+  const isRetried = first.hasRequestFailed && history.attempts.length > 1;
+  return stored === undefined ? [] : [{ first, stored, isRetried, ...copy }];
 }
 
 /** Returns the retried records of one connection and partition that a later batch has overtaken. */
@@ -92,7 +97,7 @@ function overtakenIn(evidence: Evidence, lane: Landing[]): Landing[] {
     const { connectionId } = landing.first;
     const lowestOnConnection = lowestByConnection.get(connectionId);
     const candidates = [lowest, lowestOnConnection];
-    if (isRetry(landing) && candidates.some((each) => each && overtakes(evidence, each, landing)))
+    if (landing.isRetried && candidates.some((each) => each && overtakes(evidence, each, landing)))
       overtaken.push(landing);
     if (landing.offset < (lowest?.offset ?? Infinity)) lowest = landing;
     if (landing.offset < (lowestOnConnection?.offset ?? Infinity))
@@ -113,10 +118,6 @@ function overtakes({ cluster }: Evidence, later: Landing, retried: Landing): boo
   return (
     a.connectionId === b.connectionId || !cluster.mayHaveMissedRequest(b.arrivalMs, b.arrivalMs)
   );
-}
-
-function isRetry({ first, stored }: Landing): boolean {
-  return first !== stored && first.hasRequestFailed;
 }
 
 function explain(evidence: Evidence, first: Send): Explanation {

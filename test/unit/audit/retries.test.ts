@@ -269,6 +269,14 @@ describe("reordered", () => {
     ]);
   });
 
+  test("reports an overtaken retry that was stored although it failed too", async () => {
+    const script = new Script();
+    script.send(["a"], REJECTED);
+    script.send(["b"]);
+    script.send(["a"], { result: "REQUEST_TIMED_OUT", isStored: true });
+    expect(await script.findings()).toEqual(["warning reordered orders-0 1 at 1"]);
+  });
+
   test("reports two retries that changed places on a new connection", async () => {
     const script = new Script();
     for (const key of ["a", "b"]) script.send([key], { result: "no-response" });
