@@ -19,9 +19,9 @@ import {
   expectNoFindings,
   failRequests,
   injectHarmlessFaults,
-  lostRecords,
   positionOf,
   readLog,
+  removedRecords,
   startDurableCluster,
   WAIT,
   withAdmin,
@@ -64,7 +64,7 @@ describe("under faults, the audit has no false finding with", () => {
       return offset >= endOffsetOf(before, partition);
     });
     await until(
-      async () => lostRecords(unread, await readLog(cluster)).length > 0,
+      async () => removedRecords(unread, await readLog(cluster)).length > 0,
       "the log cleaner has removed records that the group has not read",
     );
     const after = await consume(cluster);
@@ -115,7 +115,7 @@ describe("under faults, the audit has no false finding with", () => {
     await injectHarmlessFaults(cluster, () => waitForProgress([second, consumer]));
     await Promise.all([second.finish(), consumer.finish()]);
 
-    expect(lostRecords(first.records(), await readLog(cluster))).not.toEqual([]);
+    expect(removedRecords(first.records(), await readLog(cluster))).not.toEqual([]);
     expectNoFindings(await cluster.audit(WAIT));
     await deleteTopic();
     const report = await cluster.audit(WAIT);

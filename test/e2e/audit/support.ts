@@ -127,6 +127,12 @@ export function recordsOf(findings: readonly Finding[], kind: FindingKind) {
     );
 }
 
+/** Returns the acknowledged records that the log does not hold at the acknowledged position. */
+export function removedRecords(acks: readonly SeenRecord[], log: readonly SeenRecord[]) {
+  const values = valuesByPosition(log);
+  return acks.filter((ack) => values.get(positionOf(ack)) !== ack.value);
+}
+
 /**
  * Returns the acknowledged records whose unique value is not in the log. A record is not lost if only its
  * acknowledged retry is gone, and an earlier attempt has stored it at another offset.
