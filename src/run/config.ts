@@ -208,10 +208,11 @@ function situationOf(options: RunOptions): Situation {
 }
 
 function scheduleOf(
-  { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) }: RunOptions,
+  options: RunOptions,
   scenarios: Scenarios,
   ownNames: readonly string[],
 ): Schedule {
+  const { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) } = options;
   if (typeof plan === "string") {
     const value = readJsonFile(plan, "Pass a JSON file with a plan.");
     return { kind: "plan", plan: parsePlan(plan, value) };
@@ -219,7 +220,7 @@ function scheduleOf(
   if (plan !== undefined) return { kind: "plan", plan: parsePlan("run: plan", plan) };
   const names = faults ?? (ownNames.length > 0 ? ownNames : ["default"]);
   // This only validates the names. The members of a set depend on the application's traffic.
-  selectScenarios(names, scenarios);
+  selectScenarios(names, scenarios, situationOf(options));
   return { kind: "rounds", names, seed };
 }
 

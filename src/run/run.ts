@@ -1,35 +1,43 @@
 import { writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import type { AuditReport, ProcessedOffset } from "../audit/api/types.ts";
+import type { Observations, OutputLine } from "../audit/api/observations.ts";
+import type { ProcessedOffset } from "../audit/api/types.ts";
 import { SystemClock } from "../base/clock.ts";
-import { ignore } from "../base/ignore.ts";
+import { ClusterClient } from "../client/cluster-client.ts";
 import { ClusterError, errorBodyOf, messageOf } from "../client/errors.ts";
-import { sleep } from "../client/wait.ts";
 import { environmentOf, propertiesText } from "../cluster/api/client-config.ts";
-import type { RequestMatch } from "../cluster/api/types.ts";
 import type { Cluster } from "../cluster/client/cluster.ts";
 import { type OwnedCluster, startTarget } from "../cluster/client/start-cluster.ts";
 import { withFilePaths } from "../cluster/security/files.ts";
+import { SUPERVISOR_CLIENT_ID } from "../intercept/call.ts";
 import { createDirectories, fileReporters } from "../report/files.ts";
 import type { RunPhase, RunReport } from "../report/reporter.ts";
-import { PLAN_VERSION, type PlanStep } from "../scenarios/plan.ts";
-import { PlanPlayer } from "../scenarios/player.ts";
-import { roundsOf } from "../scenarios/rounds.ts";
-import type { ScenarioResult } from "../scenarios/types.ts";
-import { Application, type ApplicationExit } from "./application.ts";
+import { PLAN_VERSION } from "../scenarios/plan.ts";
+import { requestLogPathOf } from "../server/process/request-log.ts";
 import { configOf, type RunConfig } from "./config.ts";
+import { DeliveryTracker } from "./delivery/tracker.ts";
 import type { RunOptions } from "./options.ts";
+import { aimedAt } from "./phases/aim.ts";
+import { conclude } from "./phases/conclusion.ts";
+import { FaultPhase } from "./phases/faults.ts";
+import { Monitor } from "./phases/monitor.ts";
+import { Phases } from "./phases/phases.ts";
+import { Recovery } from "./phases/recovery.ts";
+import { checkPorts } from "./ports.ts";
 import { readProcessedFile } from "./processed-file.ts";
+import { Application, type ApplicationExit } from "./processes/application.ts";
+import { processesOf } from "./processes/spec.ts";
 import { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
 
-/** How long a service runs on the healthy cluster before it is stopped, so that its retries can finish. */
-const SETTLE_MS = 2_000;
-const FIRST_WRITE_POLL_MS = 200;
 const START_TIMEOUT_MS = 120_000;
-/** The max time limit that a plan can state. */
-const MAX_STEP_TIMEOUT_MS = 2 ** 31 - 1;
+/** The time limit for each request of the feed and of the readers. */
+const REQUEST_TIMEOUT_MS = 10_000;
+const PROGRESS_INTERVAL_MS = 500;
+/** The application's output that is kept for traces. */
+const OUTPUT = { maxLineCount: 20_000, maxLineLength: 500 };
+const MAX_NOTICE_COUNT = 100;
 
 const clock = new SystemClock();
 
@@ -37,6 +45,7 @@ const clock = new SystemClock();
 export async function run(options: RunOptions): Promise<RunReport> {
   const config = configOf(options);
   options.signal?.throwIfAborted();
+  await checkPorts(config.spec);
   const directory =
     options.report === undefined ? null : await RunDirectory.prepare(options.report, config);
   if (options.processed !== undefined) await emptyProcessedFile(options.processed);
@@ -47,7 +56,8 @@ export async function run(options: RunOptions): Promise<RunReport> {
   try {
     reporters.emit((each) => each.onPhase?.("starting"));
     owned = await startCluster(config);
-    report = await new Run({ owned, reporters, directory }, config).execute();
+    const clientEnvironment = await clientEnvironmentOf(owned.cluster);
+    report = await new Run({ owned, reporters, directory, clientEnvironment }, config).execute();
   } finally {
     reporters.emit((each) => each.onPhase?.("finished"));
     await owned?.cluster.close();
@@ -61,238 +71,263 @@ interface RunDependencies {
   readonly reporters: Reporters;
   /** Null if the run is not saved. */
   readonly directory: RunDirectory | null;
+  readonly clientEnvironment: Readonly<Record<string, string>>;
 }
 
-/** One run of a command on a cluster that has started. */
+/** One run on a cluster that has started. It connects the parts, and `Phases` drives them. */
 class Run {
   readonly #dependencies: RunDependencies;
   readonly #config: RunConfig;
-  readonly #cluster: Cluster;
   readonly #reporters: Reporters;
   readonly #interrupted: AbortSignal;
-  readonly #player: PlanPlayer;
-  readonly #results: ScenarioResult[] = [];
-  /** The reasons why the run is not a pass, whatever the audit finds. */
-  readonly #failures: string[] = [];
-  #application: Application | null = null;
-  #isInterrupted = false;
+  readonly #application: Application;
+  readonly #tracker: DeliveryTracker;
+  readonly #monitor: Monitor;
+  readonly #faults: FaultPhase;
+  readonly #phases: Phases;
+  readonly #output: OutputLine[] = [];
+  readonly #notices: string[] = [];
+  #phase: RunPhase = "starting";
 
   constructor(dependencies: RunDependencies, config: RunConfig) {
+    const { owned, reporters } = dependencies;
+    const { options } = config;
+    const { dataDir, nodes } = owned.cluster;
+    const connect = (clientId: string): ClusterClient => clientOf(owned, clientId);
     this.#dependencies = dependencies;
     this.#config = config;
-    this.#cluster = dependencies.owned.cluster;
-    this.#reporters = dependencies.reporters;
-    this.#interrupted = config.options.signal ?? new AbortController().signal;
-    this.#player = new PlanPlayer({
-      target: dependencies.owned.target,
-      scenarios: config.scenarios,
-      crashApplication: () => this.#application?.crash(),
-      onNext: (names) => this.#reporters.emit((each) => each.onNextSteps?.(names)),
-      onResult: (result) => this.#onResult(result),
+    this.#reporters = reporters;
+    this.#interrupted = options.signal ?? new AbortController().signal;
+    const application = this.#newApplication();
+    const tracker = new DeliveryTracker({
+      options,
+      connect,
+      writeStdin: (line) => application.writeStdin(line),
     });
+    const requestLogPaths = nodes.map(({ id }) => requestLogPathOf(dataDir, id));
+    const state = new Monitor({
+      requestLogPaths,
+      application,
+      tracker,
+      client: connect(SUPERVISOR_CLIENT_ID),
+    });
+    const recovery = new Recovery(state, options);
+    const faults = new FaultPhase(
+      {
+        state,
+        recovery,
+        target: aimedAt(application, owned.target),
+        application: application.control,
+        onNext: (names) => reporters.emit((each) => each.onNextSteps?.(names)),
+        onResult: (result) => reporters.emit((each) => each.onStepEnd?.(result)),
+      },
+      config,
+    );
+    this.#phases = new Phases(
+      {
+        application,
+        tracker,
+        state,
+        faults,
+        recovery,
+        enter: (phase) => this.#enter(phase),
+        notify: (sentence) => this.#notify(sentence),
+      },
+      config,
+    );
+    [this.#application, this.#tracker, this.#monitor, this.#faults] = [
+      application,
+      tracker,
+      state,
+      faults,
+    ];
   }
 
   async execute(): Promise<RunReport> {
-    const { schedule, options } = this.#config;
-    const { directory } = this.#dependencies;
+    const { schedule, options, durationMs } = this.#config;
+    const { owned, directory } = this.#dependencies;
     const seed = schedule.kind === "plan" ? null : schedule.seed;
-    const steps =
-      schedule.kind === "plan"
-        ? schedule.plan.steps
-        : schedule.names.map((scenario) => ({ scenario }));
-    await this.#player.check(steps);
-    const { bootstrapServers } = this.#cluster;
-    this.#reporters.emit((each) => each.onBegin?.({ seed, bootstrapServers }));
-    const { status: exitStatus, code: exitCode, hasStarted } = await this.#exercise();
-    this.#reporters.emit((each) => each.onExit?.({ exitStatus, exitCode }));
-    if (exitCode !== 0) this.#failures.push(`The command ${exitStatus}.`);
-    await directory?.save({ version: PLAN_VERSION, steps: this.#player.played });
-    const audit = await this.#audit();
-    if (hasStarted) await this.#checkTraffic(audit);
-    const names = steps.map(nameOf);
+    const exit = await this.#exercise(seed);
+    // Without a time limit, a signal is the regular way to end a run.
+    const isInterrupted = this.#interrupted.aborted && durationMs !== Infinity;
+    const failures = this.#failuresOf(exit, isInterrupted);
+    await directory?.save({ version: PLAN_VERSION, steps: this.#faults.played });
+    this.#enter("auditing");
+    const processed = await this.#readProcessed(failures);
+    const observations = await this.#observe(failures);
+    const { failOn, guarantee } = options;
+    const audit = await owned.auditAndSave(
+      { failOn, guarantee, processed },
+      directory?.evidence,
+      observations,
+    );
     return {
       ...audit,
-      ok: audit.ok && this.#failures.length === 0,
-      caveats: [...audit.caveats, ...this.#describeUnused(names)],
       run: {
-        command: options.command,
+        command: processesOf(options)[0]?.[1].command ?? [],
         seed,
-        faults: [...new Set(names)],
-        scenarios: this.#results,
-        exitStatus,
-        exitCode,
-        isInterrupted: this.#isInterrupted,
-        failures: this.#failures,
+        faults: [...new Set(this.#faults.names)],
+        scenarios: this.#faults.results,
+        exitStatus: exit.status,
+        exitCode: exit.code,
+        isInterrupted,
+        failures,
+        notices: this.#notices,
         replay: directory?.replayCommand,
       },
     };
   }
 
-  /** Runs the command and the faults. Resolves when the cluster is healthy and the command has ended. */
-  async #exercise(): Promise<ApplicationExit> {
-    const clientEnvironment = await clientEnvironmentOf(this.#cluster);
-    const ended = new AbortController();
-    const signal = AbortSignal.any([ended.signal, this.#interrupted]);
-    let onArmed = ignore;
-    const armed = new Promise<void>((done) => (onArmed = done));
-    this.#enter("running");
-    const injecting = this.#player.play(stepsOf(this.#config), onArmed).catch((error: unknown) => {
-      this.#failures.push(`The faults could not be completed. ${errorBodyOf(error).message}`);
-      ended.abort();
-    });
-    await armed;
-    const application = this.#spawn(clientEnvironment);
-    void application.exited.then(() => ended.abort());
-    const forwardSignal = (): void =>
-      application.requestStop(signalNameOf(this.#interrupted) ?? "SIGTERM");
-    this.#interrupted.addEventListener("abort", forwardSignal);
-    if (this.#interrupted.aborted) forwardSignal();
-    try {
-      await this.#waitForEnd(injecting, signal);
-      this.#checkInterruption();
-      this.#enter("restoring");
-      await Promise.all([this.#player.stop(), injecting]);
-      await sleep(SETTLE_MS, signal);
-    } finally {
-      this.#interrupted.removeEventListener("abort", forwardSignal);
-      this.#player.stop().catch(ignore);
-      this.#enter("stopping");
-      await application.stop();
-      // This ends the waits that are left, and with them their timers.
-      ended.abort();
-    }
-    return application.exited;
-  }
-
-  #spawn(clientEnvironment: Readonly<Record<string, string>>): Application {
-    const { command, env, processed, stdio = "pipe" } = this.#config.options;
-    return (this.#application = new Application({
-      command,
+  #newApplication(): Application {
+    const { owned, reporters, clientEnvironment } = this.#dependencies;
+    const { bootstrapServers, controlUrl } = owned.cluster;
+    const { options } = this.#config;
+    return new Application({
+      options,
+      bootstrapServers,
       env: {
         ...clientEnvironment,
-        HOLDFAST_CONTROL_URL: this.#cluster.controlUrl,
-        HOLDFAST_PROCESSED_FILE: processed && resolve(processed),
-        ...env,
+        HOLDFAST_CONTROL_URL: controlUrl,
+        HOLDFAST_PROCESSED_FILE: options.processed && resolve(options.processed),
       },
-      stdio,
-      onOutput: (text, stream) => this.#reporters.emit((each) => each.onOutput?.(text, stream)),
-    }));
+      onLine: (line) => this.#onLine(line),
+      onOutput: (text, stream) => reporters.emit((each) => each.onOutput?.(text, stream)),
+      onNotice: (sentence) => this.#notify(sentence),
+    });
   }
 
-  /** Resolves when the duration is over and a given plan is complete, or when `signal` aborts. */
-  async #waitForEnd(injecting: Promise<void>, signal: AbortSignal): Promise<void> {
-    const { durationMs, schedule } = this.#config;
-    if (await this.#waitForFirstWrite(signal)) await sleep(durationMs, signal);
-    // A consumer never writes. But without any request, each step would only wait for its time limit.
-    else if (signal.aborted || !(await this.#hasConnected())) return;
-    if (schedule.kind === "plan") await Promise.race([injecting, sleep(Infinity, signal)]);
-  }
-
-  /** Waits for the command's first write, so that a slow start uses none of the duration. Returns whether it came. */
-  async #waitForFirstWrite(signal: AbortSignal): Promise<boolean> {
-    const deadlineMs = clock.nowMs() + this.#config.firstWriteTimeoutMs;
-    while (!signal.aborted && clock.nowMs() < deadlineMs) {
-      if (await this.#hasSent({ api: "Produce" })) return true;
-      await sleep(FIRST_WRITE_POLL_MS, signal);
+  /** Runs the application through all phases. Resolves when the cluster is healthy and the application has ended. */
+  async #exercise(seed: number | null): Promise<ApplicationExit> {
+    const application = this.#application;
+    const { bootstrapServers } = this.#dependencies.owned.cluster;
+    const forwardSignal = (): void =>
+      application.requestStop(signalNameOf(this.#interrupted) ?? "SIGTERM");
+    let progress = { cancel: (): void => undefined };
+    const reportProgress = (): void => {
+      this.#reportProgress();
+      progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+    };
+    try {
+      await this.#faults.check();
+      await application.reset();
+      await this.#tracker.prepare();
+      this.#reporters.emit((each) => each.onBegin?.({ seed, bootstrapServers }));
+      this.#interrupted.addEventListener("abort", forwardSignal);
+      progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+      if (!this.#interrupted.aborted) await this.#phases.run(this.#interrupted);
+    } finally {
+      this.#interrupted.removeEventListener("abort", forwardSignal);
+      progress.cancel();
+      this.#enter("stopping");
+      await this.#tracker.stopFeed();
+      await application.stop();
+      await this.#monitor.stop();
     }
-    return false;
+    const exit = await application.exited;
+    this.#reporters.emit((each) => each.onExit?.({ exitStatus: exit.status, exitCode: exit.code }));
+    return exit;
   }
 
-  async #hasSent(match: RequestMatch): Promise<boolean> {
-    return (await this.#cluster.requests({ ...match, limit: 1 })).length > 0;
+  /** Returns the reasons why the run broke. */
+  #failuresOf({ status, code, hasStarted }: ApplicationExit, isInterrupted: boolean): string[] {
+    const failures = [...this.#phases.failures];
+    const signal = signalNameOf(this.#interrupted);
+    if (isInterrupted)
+      failures.push(`The run was interrupted${signal === null ? "" : ` by ${signal}`}.`);
+    if (code !== 0) failures.push(`The command ${status}.`);
+    const { processes, isActive, unusedGroups } = this.#monitor.traffic;
+    if (!hasStarted || isActive || unusedGroups.length > 0) return failures;
+    if ([...processes.values()].some(({ lastWrite }) => lastWrite !== null)) {
+      return [...failures, "The command sent records, but the brokers acknowledged none of them."];
+    }
+    const problem =
+      processes.size > 0
+        ? "The command connected, but neither produced nor consumed a record."
+        : "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.";
+    const { protocol } = this.#dependencies.owned.cluster.security;
+    const hint = `The brokers require ${protocol}: use the KAFKA_* variables or HOLDFAST_CLIENT_PROPERTIES.`;
+    return [...failures, protocol === "PLAINTEXT" ? problem : `${problem} ${hint}`];
   }
 
-  #hasConnected(): Promise<boolean> {
-    return this.#hasSent({});
+  async #observe(failures: readonly string[]): Promise<Observations> {
+    const delivery = await this.#tracker.finish();
+    const phases = this.#phases;
+    const { stalls, doubts, hasRecoveryEnded } = conclude(
+      phases,
+      this.#monitor,
+      delivery,
+      this.#config.options,
+    );
+    const hasCommandEnded = !this.#config.isService && phases.hasRecoveryEnded;
+    const isCutShort = !phases.hasTriedAllFaults && !this.#interrupted.aborted;
+    return {
+      delivery,
+      stalls,
+      hasRecoveryEnded,
+      hasFetched: this.#monitor.traffic.firstFetchesMs.size > 0,
+      output: this.#output.slice(-OUTPUT.maxLineCount),
+      doubts: [
+        ...failures.map((reason) => ({ reason, remedy: "Remove that cause, and run it again." })),
+        ...doubts,
+        ...(failures.length > 0 || (isCutShort && doubts.length + stalls.length > 0)
+          ? []
+          : this.#faults.doubts(hasCommandEnded)),
+      ],
+    };
   }
 
-  /** Without a time limit, a signal is the regular way to end the run of a service. */
-  #checkInterruption(): void {
-    if (!this.#interrupted.aborted || this.#config.durationMs === Infinity) return;
-    this.#isInterrupted = true;
-    const name = signalNameOf(this.#interrupted);
-    this.#failures.push(`The run was interrupted${name === null ? "" : ` by ${name}`}.`);
-  }
-
-  #onResult({ name, metTraffic, steps }: ScenarioResult): void {
-    // A step that was cancelled while it waited says nothing about the application's requests.
-    if (this.#player.isStopped && !metTraffic && steps.length === 0) return;
-    // A scenario that has run out of time may go on logging.
-    const result = { name, metTraffic, steps: [...steps] };
-    this.#results.push(result);
-    this.#reporters.emit((each) => each.onStepEnd?.(result));
-  }
-
-  async #audit(): Promise<AuditReport> {
-    const { owned, directory } = this.#dependencies;
-    this.#enter("auditing");
-    const options = { failOn: this.#config.options.failOn, processed: await this.#readProcessed() };
-    return directory === null
-      ? this.#cluster.audit(options)
-      : owned.auditAndSave(options, directory.evidence);
-  }
-
-  /** A malformed file fails the run, but the other findings are still reported. */
-  async #readProcessed(): Promise<ProcessedOffset[] | undefined> {
+  /** A malformed file breaks the run, but the other findings are still reported. */
+  async #readProcessed(failures: string[]): Promise<ProcessedOffset[] | undefined> {
     const { processed } = this.#config.options;
     try {
       return processed === undefined ? undefined : await readProcessedFile(processed);
     } catch (error) {
-      this.#failures.push(errorBodyOf(error).message);
+      failures.push(errorBodyOf(error).message);
       return undefined;
     }
   }
 
-  /** Returns a caveat if some of the named steps have not met the application's traffic. */
-  #describeUnused(names: readonly string[]): string[] {
-    const unused = [...names];
-    for (const { name, metTraffic } of this.#results) {
-      const parts = this.#config.scenarios.has(name) ? [name] : name.split("+");
-      for (const part of metTraffic ? parts : []) {
-        if (unused.includes(part)) unused.splice(unused.indexOf(part), 1);
-      }
-    }
-    if (unused.length === 0) return [];
-    const subject =
-      this.#config.schedule.kind === "plan"
-        ? "These steps of the plan were not completed"
-        : "These scenarios were not injected";
-    return [
-      `${subject}: ${unused.join(", ")}. The command sent no request that they aim at, or the run ended first.`,
-    ];
+  #onLine(line: OutputLine): void {
+    this.#tracker.onOutput(line);
+    this.#output.push({ ...line, text: line.text.slice(0, OUTPUT.maxLineLength) });
+    if (this.#output.length >= 2 * OUTPUT.maxLineCount) this.#output.splice(0, OUTPUT.maxLineCount);
   }
 
-  async #checkTraffic({ totals }: AuditReport): Promise<void> {
-    if (totals.acknowledged + totals.stored + totals.delivered > 0) return;
-    if (totals.sent > 0) {
-      this.#failures.push("The command sent records, but the brokers acknowledged none of them.");
-      return;
-    }
-    const problem = (await this.#hasConnected())
-      ? "The command connected, but neither produced nor consumed a record."
-      : "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.";
-    const { protocol } = this.#cluster.security;
-    const hint = `The brokers require ${protocol}: use the KAFKA_* variables or HOLDFAST_CLIENT_PROPERTIES.`;
-    this.#failures.push(protocol === "PLAINTEXT" ? problem : `${problem} ${hint}`);
+  #notify(sentence: string): void {
+    if (!this.#notices.includes(sentence) && this.#notices.length < MAX_NOTICE_COUNT)
+      this.#notices.push(sentence);
+    this.#reporters.emit((each) => each.onNotice?.(sentence));
+  }
+
+  #reportProgress(): void {
+    const { feed, accepted: source, expect = [] } = this.#config.options;
+    const { delivery, lags } = this.#monitor;
+    const progress = {
+      phase: this.#phase,
+      step: this.#faults.step,
+      accepted: (feed ?? source) === undefined ? null : delivery.accepted,
+      arrived: expect.length === 0 ? null : delivery.arrived,
+      lag:
+        lags.size === 0 ? null : [...lags.values()].reduce((sum, { pending }) => sum + pending, 0),
+    };
+    this.#reporters.emit((each) => each.onProgress?.(progress));
   }
 
   #enter(phase: RunPhase): void {
+    this.#phase = phase;
     this.#reporters.emit((each) => each.onPhase?.(phase));
   }
 }
 
-function stepsOf({ schedule, scenarios, firstWriteTimeoutMs }: RunConfig): Iterable<PlanStep> {
-  if (schedule.kind === "rounds") return roundsOf(schedule.names, scenarios, schedule.seed);
-  // The player lets a first scenario wait for the first write without a limit, but the run waits for the plan.
-  return schedule.plan.steps.map((step, index) => {
-    if (index > 0 || !("scenario" in step) || step.timeoutMs !== undefined) return step;
-    if (scenarios.get(step.scenario)?.apis.includes("Produce") !== true) return step;
-    return { ...step, timeoutMs: Math.min(Math.ceil(firstWriteTimeoutMs), MAX_STEP_TIMEOUT_MS) };
+/** Returns a client with the supervisor's rights, which bypasses any proxy in front of the brokers. */
+function clientOf({ brokers }: OwnedCluster, clientId: string): ClusterClient {
+  return new ClusterClient({
+    clientId,
+    bootstrapServers: brokers,
+    directAddresses: new Map(brokers.map((broker) => [broker.nodeId, broker])),
+    security: brokers[0]?.security ?? {},
+    timeoutMs: REQUEST_TIMEOUT_MS,
   });
-}
-
-function nameOf(step: PlanStep): string {
-  return "scenario" in step ? step.scenario : step.fault.kind;
 }
 
 /** Returns the operating system's signal that is the reason of an abort, if any. */

@@ -13,7 +13,6 @@ import type { ScenarioResult } from "./types.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
 const PATIENCE_MS = 6_000;
-const UNLIMITED_MS = 2 ** 31 - 1;
 
 export interface PlayerDependencies {
   readonly target: Target;
@@ -43,7 +42,6 @@ export class PlanPlayer {
   readonly played: PlanStep[] = [];
   readonly #dependencies: PlayerDependencies;
   readonly #stopped = new AbortController();
-  #hasBegun = false;
 
   constructor(dependencies: PlayerDependencies) {
     this.#dependencies = dependencies;
@@ -79,7 +77,7 @@ export class PlanPlayer {
   }
 
   /**
-   * Plays steps that have passed `check`; there may be infinitely many. Calls `onArmed` once the first
+   * Plays steps that have passed `check`. Calls `onArmed` once the first
    * step is certain to see the next request, which is when to start the application. Resolves at the end
    * of the steps or after `stop`, when the cluster is healthy. Rejects if a step fails.
    */
@@ -136,22 +134,18 @@ export class PlanPlayer {
   #actsOf(burst: readonly PlanStep[]): Act[] {
     const kept: FaultStep[] = [];
     return burst.flatMap((step) => {
-      const isFirst = !this.#hasBegun;
-      this.#hasBegun = true;
-      if ("scenario" in step) return this.#scenarioAct(step, isFirst);
+      if ("scenario" in step) return this.#scenarioAct(step);
       kept.push(step);
       return step.keep === true ? [] : faultAct(kept.splice(0));
     });
   }
 
-  #scenarioAct(step: ScenarioStep, isFirst: boolean): Act {
+  #scenarioAct(step: ScenarioStep): Act {
     const scenario = must(
       this.#dependencies.scenarios.get(step.scenario),
       "the scenario must exist",
     );
-    // The first scenario waits for the application to start, so that the plan begins with its first write.
-    const waitsForStart = isFirst && scenario.apis.includes("Produce");
-    const timeoutMs = step.timeoutMs ?? (waitsForStart ? UNLIMITED_MS : PATIENCE_MS);
+    const timeoutMs = step.timeoutMs ?? PATIENCE_MS;
     return {
       name: step.scenario,
       scenario: step.scenario,
@@ -174,7 +168,7 @@ function faultAct(steps: readonly FaultStep[]): Act {
 }
 
 /** Splits the steps after each one that has a pause. */
-function* burstsOf(steps: Iterable<PlanStep>): Generator<readonly PlanStep[]> {
+export function* burstsOf(steps: Iterable<PlanStep>): Generator<readonly PlanStep[]> {
   const burst: PlanStep[] = [];
   for (const step of steps) {
     burst.push(step);

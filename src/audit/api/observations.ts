@@ -19,6 +19,8 @@ export interface Observations {
    * arrived may still have been on its way.
    */
   readonly hasRecoveryEnded: boolean;
+  /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
+  readonly hasFetched?: boolean;
 }
 
 /** Which ids the application has accepted, and which have arrived. The lists are parallel, to stay small. */

@@ -5,6 +5,11 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { ProcessedOffsets } from "./processed-offsets.ts";
 import { agree, list, quote, records } from "./text.ts";
 
+const NOTHING_RECEIVED: Doubt = {
+  reason: "The application's consumers received no record.",
+  remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
+};
+
 /** What the checks have found, and where they could not look. */
 export interface CheckResults {
   readonly findings: readonly Finding[];
@@ -25,7 +30,7 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
 
 /** Returns the reasons why the absence of an error is not a pass. */
 export function findDoubts(
-  { source }: Evidence,
+  { source, consumers }: Evidence,
   options: AuditOptions,
   observations: Observations | undefined,
   results: CheckResults,
@@ -34,6 +39,10 @@ export function findDoubts(
   const observed = observations?.doubts ?? [];
   return [
     ...observed,
+    ...(observations?.doubts ?? []),
+    ...(observations?.hasFetched === true && consumers.deliveredCount === 0 && !hasDelivery
+      ? [NOTHING_RECEIVED]
+      : []),
     ...source.incomplete.map((reason) => ({
       reason,
       remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",

@@ -30,7 +30,7 @@ export async function runOnProcesses(experiment: Experiment, packageUrl: URL): P
     const report = await run({
       command: [process.execPath, writer, JSON.stringify(job)],
       plan: planOf(experiment),
-      durationMs: 0,
+      service: true,
       report: directory,
       reporters: [reporter],
       ...clusterOf(profile),

@@ -61,6 +61,10 @@ async function handle(message: OwnerMessage): Promise<unknown> {
         message.evidence,
         message.observations,
       );
+    case "brokers":
+      return started().nodes.flatMap(({ id, isBroker, endpoint }) =>
+        isBroker ? { nodeId: id, ...endpoint } : [],
+      );
     case "target":
       return callTarget(started().target, message.call, message.id);
   }

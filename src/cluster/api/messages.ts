@@ -50,6 +50,8 @@ export type OwnerMessage =
       readonly evidence: EvidenceDestination | undefined;
       readonly observations: Observations | undefined;
     }
+  /** Returns the brokers' addresses with the supervisor's credentials, which only the owner may have. */
+  | { readonly kind: "brokers"; readonly id: number }
   /** Keeps the cluster running when the channel closes. Has a response with an empty output. */
   | { readonly kind: "detach"; readonly id: number };
 

@@ -1,3 +1,4 @@
+import type { BrokerAddress } from "../../audit/source/job.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { Target } from "../../scenarios/target.ts";
 import type { NodeLogEntry } from "../api/messages.ts";
@@ -53,6 +54,8 @@ export interface OwnedCluster {
   readonly cluster: Cluster;
   /** The cluster as a target for scenarios that run in this process. */
   readonly target: Target;
+  /** The addresses on which the brokers listen, with the supervisor's credentials. */
+  readonly brokers: readonly BrokerAddress[];
   readonly auditAndSave: Supervisor["auditAndSave"];
 }
 
@@ -74,6 +77,7 @@ export async function startTarget(options: ClusterOptions): Promise<OwnedCluster
     return {
       cluster: await Cluster.open(supervisor),
       target: supervisor.target,
+      brokers: await supervisor.brokers(),
       auditAndSave: (...parameters) => supervisor.auditAndSave(...parameters),
     };
   } finally {

@@ -4,6 +4,7 @@ import { Socket } from "node:net";
 import { dirname, join } from "node:path";
 import type { Observations } from "../../audit/api/observations.ts";
 import type { AuditOptions, AuditReport, EvidenceDestination } from "../../audit/api/types.ts";
+import type { BrokerAddress } from "../../audit/source/job.ts";
 import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -121,6 +122,11 @@ export class Supervisor implements Connection {
       evidence,
       observations,
     }))) as AuditReport;
+  }
+
+  async brokers(): Promise<readonly BrokerAddress[]> {
+    // The supervisor responds with the addresses.
+    return (await this.#request((id) => ({ kind: "brokers", id }))) as readonly BrokerAddress[];
   }
 
   /** Lets the cluster outlive this process. It then runs until its control API receives `close`. */

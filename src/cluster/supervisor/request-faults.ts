@@ -1,6 +1,9 @@
-import { join } from "node:path";
 import type { BrokerMessage } from "../../server/process/parent.ts";
-import { readRequestLog, type RequestLogEntry } from "../../server/process/request-log.ts";
+import {
+  readRequestLog,
+  type RequestLogEntry,
+  requestLogPathOf,
+} from "../../server/process/request-log.ts";
 import type { FaultInfo, LoggedRequest, RequestFaultRule, RequestFilter } from "../api/types.ts";
 import type { FaultRegistry } from "./faults.ts";
 import type { SupervisedNode } from "./node.ts";
@@ -77,7 +80,7 @@ export class RequestFaults {
   }
 
   #logPathOf({ id }: SupervisedNode): string {
-    return join(this.#dependencies.dataDir, `node-${id}.requests.jsonl`);
+    return requestLogPathOf(this.#dependencies.dataDir, id);
   }
 }
 

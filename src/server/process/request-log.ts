@@ -1,5 +1,7 @@
-import { closeSync, fstatSync, openSync, renameSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync, renameSync, statSync, writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
 import { type Clock, nextPoll, SystemClock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { RequestRecord } from "../../intercept/faults/rules.ts";
@@ -16,6 +18,8 @@ const MAX_FILE_BYTES = 8 * 1024 * 1024;
 
 /** The lines to parse per event loop tick. Requests that match a fault wait for the reading process. */
 const LINES_PER_TICK = 2_000;
+
+const TAIL_CHUNK_BYTES = 256 * 1024;
 
 /** A request in the log. */
 export interface RequestLogEntry extends RequestRecord {
@@ -121,6 +125,66 @@ export async function readRequestLog(path: string): Promise<RequestLogEntry[]> {
     if (entry !== undefined) Object.assign(entry, { errors: line.errors });
   }
   return entries;
+}
+
+/** Follows a request log while its node writes it, like `tail -F`. */
+export class RequestLogTail {
+  readonly #path: string;
+  readonly #buffer = Buffer.alloc(TAIL_CHUNK_BYTES);
+  readonly #decoder = new StringDecoder("utf8");
+  /** The requests without a response, by id. */
+  readonly #inFlight = new Map<number, RequestLogEntry>();
+  #descriptor: number | null = null;
+  /** The text after the last separator that is not a complete line yet. */
+  #rest = "";
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** Yields each request since the last call at its arrival, and again with `errors` at its response. */
+  *read(): Generator<RequestLogEntry> {
+    const inode = statSync(this.#path, { throwIfNoEntry: false })?.ino;
+    if (this.#descriptor !== null) {
+      yield* this.#readToEnd(this.#descriptor);
+      if (inode !== undefined && inode !== fstatSync(this.#descriptor).ino) this.close();
+    }
+    if (this.#descriptor !== null || inode === undefined) return;
+    // The flag also covers the moment at which the node has renamed the file, and not yet begun the next.
+    this.#descriptor = openSync(this.#path, "a+");
+    yield* this.#readToEnd(this.#descriptor);
+  }
+
+  close(): void {
+    if (this.#descriptor !== null) closeSync(this.#descriptor);
+    this.#descriptor = null;
+  }
+
+  *#readToEnd(descriptor: number): Generator<RequestLogEntry> {
+    for (let count; (count = readSync(descriptor, this.#buffer)) > 0;) {
+      const texts = (this.#rest + this.#decoder.write(this.#buffer.subarray(0, count))).split("\n");
+      const lines = texts.map(parseLine);
+      this.#rest = lines.at(-1) === null ? (texts.at(-1) ?? "") : "";
+      for (const line of lines) if (line !== null) yield* this.#entriesOf(line);
+    }
+  }
+
+  #entriesOf(line: Line): RequestLogEntry[] {
+    if ("request" in line) {
+      const entry = { timestampMs: line.timestampMs, errors: null, ...line.request };
+      // A write with acks=0 never gets a response.
+      if (line.request.sender.acks !== 0) this.#inFlight.set(line.id, entry);
+      return [entry];
+    }
+    const entry = this.#inFlight.get(line.id);
+    this.#inFlight.delete(line.id);
+    return entry === undefined ? [] : [{ ...entry, errors: line.errors }];
+  }
+}
+
+/** Returns the path of a node's request log in the directory of its test cluster. */
+export function requestLogPathOf(dataDir: string, nodeId: number): string {
+  return join(dataDir, `node-${nodeId}.requests.jsonl`);
 }
 
 function previousPathOf(path: string): string {

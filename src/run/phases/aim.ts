@@ -1,0 +1,33 @@
+import { FEED_CLIENT_ID } from "../../audit/api/observations.ts";
+import { SystemClock } from "../../base/clock.ts";
+import type { HeldRequest, Target, TargetSession } from "../../scenarios/target.ts";
+import type { Application } from "../processes/application.ts";
+
+const clock = new SystemClock();
+
+/** Returns a view of a target in which the requests of the run's feed and of drivers trigger no fault. */
+export function aimedAt(application: Pick<Application, "instanceAt">, target: Target): Target {
+  const isBystander = async ({ clientId, clientPort }: HeldRequest): Promise<boolean> =>
+    clientId === FEED_CLIENT_ID || (await application.instanceAt(clientPort))?.isDriver === true;
+  return {
+    capabilities: () => target.capabilities(),
+    cancel: () => target.cancel(),
+    async open(options) {
+      const session = await target.open(options);
+      const next: TargetSession["next"] = async (query) => {
+        const deadlineMs = clock.nowMs() + query.timeoutMs;
+        for (
+          let timeoutMs = query.timeoutMs;
+          timeoutMs >= 0;
+          timeoutMs = Math.floor(deadlineMs - clock.nowMs())
+        ) {
+          const request = await session.next({ ...query, timeoutMs });
+          if (request === null || !(await isBystander(request))) return request;
+          await session.release(request);
+        }
+        return null;
+      };
+      return { ...session, next };
+    },
+  };
+}

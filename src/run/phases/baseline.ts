@@ -1,0 +1,126 @@
+// The first phase: wait until the application works without faults. If it does not, nothing that a fault
+// does to it would mean anything.
+import type { Doubt } from "../../audit/api/types.ts";
+import { SystemClock } from "../../base/clock.ts";
+import type { RunConfig } from "../config.ts";
+import type { DeliveryTracker } from "../delivery/tracker.ts";
+import type { LiveState } from "./monitor.ts";
+
+/** The number of inputs that must reach the sink, unless the first one has been there for `SLOW_ARRIVAL_MS`. */
+const BASELINE_ARRIVALS = 3;
+const SLOW_ARRIVAL_MS = 3_000;
+/** How long the sink may stay empty once the application has visibly taken input. */
+const FIRST_ARRIVAL_MS = 15_000;
+/** How long to watch the traffic, to learn which requests recur. */
+const OBSERVATION_MS = 1_500;
+/** How long a consumer may take to find its position in all partitions, after its first Fetch. */
+const POSITION_MS = 500;
+
+const clock = new SystemClock();
+
+export interface BaselineDependencies {
+  readonly state: LiveState;
+  readonly tracker: Pick<DeliveryTracker, "startFeed">;
+  readonly config: Pick<RunConfig, "options">;
+  /** When the application must be working, in ms since the epoch. */
+  readonly deadlineMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Starts the feed of a service that has started. Resolves with null if it works, or if `signal` aborts. */
+export async function waitForBaseline(dependencies: BaselineDependencies): Promise<Doubt | null> {
+  const { state, tracker, config, deadlineMs, signal } = dependencies;
+  const { feed, expect = [] } = config.options;
+  const within = async (condition: (nowMs: number) => boolean): Promise<boolean> => {
+    await state.until((nowMs) => condition(nowMs) || nowMs > deadlineMs, signal);
+    return condition(clock.wallMs()) || signal.aborted;
+  };
+  const inputTopic = /^topic:(.*)$/s.exec(feed ?? "")?.[1];
+  // With auto.offset.reset=latest, a new group rightly ignores what was written before it started.
+  if (inputTopic !== undefined) {
+    const fetchedMs = (): number => state.traffic.firstFetchesMs.get(inputTopic) ?? Infinity;
+    if (!(await within((nowMs) => nowMs > fetchedMs() + POSITION_MS)))
+      return neverRead(inputTopic, state);
+  }
+  if (signal.aborted) return null;
+  tracker.startFeed();
+  if (expect.length > 0) {
+    const doubt = await waitForArrivals(dependencies);
+    if (doubt !== null) return doubt;
+  }
+  if (!(await within(() => state.traffic.isActive))) return null;
+  let observedMs: number | undefined;
+  await state.until((nowMs) => nowMs >= (observedMs ??= nowMs + OBSERVATION_MS), signal);
+  return null;
+}
+
+async function waitForArrivals({
+  state,
+  config: { options },
+  deadlineMs,
+  signal,
+}: BaselineDependencies): Promise<Doubt | null> {
+  let [firstArrivalMs, takenMs] = [Infinity, Infinity];
+  await state.until((nowMs) => {
+    const { arrived } = state.delivery;
+    if (arrived > 0) firstArrivalMs = Math.min(firstArrivalMs, nowMs);
+    if (hasTakenInput(state, options.feed)) takenMs = Math.min(takenMs, nowMs);
+    const limitMs =
+      options.startTimeoutMs === undefined
+        ? Math.min(deadlineMs, takenMs + FIRST_ARRIVAL_MS)
+        : deadlineMs;
+    return (
+      arrived >= BASELINE_ARRIVALS ||
+      nowMs > firstArrivalMs + SLOW_ARRIVAL_MS ||
+      (arrived === 0 && nowMs > limitMs)
+    );
+  }, signal);
+  return state.delivery.arrived > 0 || signal.aborted
+    ? null
+    : nothingArrived(state.delivery, options);
+}
+
+/** A file or a pipe accepts input before the application has started, so only its requests show that. */
+function hasTakenInput({ delivery, traffic }: LiveState, feed: string | undefined): boolean {
+  return delivery.accepted > 0 && (traffic.isActive || !/^(file:|stdin$)/.test(feed ?? ""));
+}
+
+function neverRead(topic: string, { traffic }: LiveState): Doubt {
+  const others = [...traffic.firstFetchesMs.keys()];
+  return {
+    reason: `The application never fetched from ${topic}${others.length === 0 ? "" : `, only from ${others.join(", ")}`}.`,
+    remedy:
+      "Name the topic that it consumes in --feed. If it needs longer to start, raise --start-timeout.",
+  };
+}
+
+/** Explains why not a single id has reached a sink, which points at the description rather than at a loss. */
+export function nothingArrived(
+  {
+    accepted,
+    feedError,
+    sinkError,
+  }: Pick<LiveState["delivery"], "accepted" | "feedError" | "sinkError">,
+  { feed, accepted: source, expect = [] }: RunConfig["options"],
+): Doubt {
+  if (accepted === 0 && feed === undefined) {
+    return {
+      reason: `The application reported no id in ${source}.`,
+      remedy: "Check --accepted against the application's output.",
+    };
+  }
+  if (accepted === 0) {
+    return {
+      reason: `${feed} accepted no input${feedError === null ? "" : `: ${feedError}`}.`,
+      remedy:
+        "Check --feed, --value and --header. If the application needs longer to start, raise --start-timeout.",
+    };
+  }
+  if (sinkError !== null) return { reason: sinkError, remedy: "Check --expect." };
+  return {
+    reason: `Even without faults, none of ${accepted} accepted inputs reached ${expect.join(" or ")}.`,
+    remedy:
+      "Check that --expect names the application's output, that the output contains the id, and that the application " +
+      `does not filter the input${feed === undefined ? "" : " (--value)"}. If its first output takes longer, raise --start-timeout.`,
+  };
+}

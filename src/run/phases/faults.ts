@@ -1,0 +1,284 @@
+// The second phase: a plan, or rounds of the scenarios that apply to the application's traffic.
+import type { Doubt } from "../../audit/api/types.ts";
+import { SystemClock } from "../../base/clock.ts";
+import { ignore } from "../../base/ignore.ts";
+import { sleep } from "../../client/wait.ts";
+import type { RunProgress } from "../../report/reporter.ts";
+import type { PlanStep } from "../../scenarios/plan.ts";
+import { burstsOf, PlanPlayer, type PlayerDependencies } from "../../scenarios/player.ts";
+import { Rounds, selectScenarios } from "../../scenarios/rounds.ts";
+import type { TargetSession } from "../../scenarios/target.ts";
+import type { ScenarioResult } from "../../scenarios/types.ts";
+import type { RunConfig } from "../config.ts";
+import type { LiveState } from "./monitor.ts";
+import type { Recovery, Setback } from "./recovery.ts";
+
+/** How long a group may take to commit for the first time. Kafka Streams commits every 30 seconds. */
+const FIRST_COMMIT_MS = 35_000;
+/** How long to wait for a command between faults. Unlike a service, it may have nothing more to send. */
+const COMMAND_PROGRESS_MS = 15_000;
+/** The max time for which a slow recovery extends the pause after it. */
+const MAX_EXTRA_PAUSE_MS = 10_000;
+/** How long a command must have fetched without writing to count as a consumer. */
+const CONSUMER_ONLY_MS = 1_500;
+const FIRST_WRITE_POLL_MS = 200;
+/** The max time limit that a plan can state. */
+const MAX_STEP_TIMEOUT_MS = 2 ** 31 - 1;
+
+const clock = new SystemClock();
+
+export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenarios"> {
+  readonly state: LiveState;
+  readonly recovery: Recovery;
+}
+
+/** Injects the faults of a run, and lets the application make progress between them. */
+export class FaultPhase {
+  /** The names of the faults and scenarios that the run can inject. */
+  readonly names: readonly string[];
+  /** What the steps have done, except those that the end of the run has cancelled. */
+  readonly results: ScenarioResult[] = [];
+  readonly #dependencies: FaultPhaseDependencies;
+  readonly #config: RunConfig;
+  readonly #player: PlanPlayer;
+  /** Null for a plan. */
+  readonly #rounds: Rounds | null = null;
+  /** The bursts of a plan that have not begun. */
+  readonly #bursts: (readonly PlanStep[])[] = [];
+  /** The session that holds a command's first write until its first scenario takes over. */
+  #firstWrite: TargetSession | null = null;
+  /** The first burst of a command's plan, which begins before the command. */
+  #armed: Promise<void> | null = null;
+  #current: readonly string[] = [];
+  #endMs: number | undefined;
+
+  constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
+    const { schedule, scenarios, situation, startTimeoutMs } = config;
+    this.#dependencies = dependencies;
+    this.#config = config;
+    this.#player = new PlanPlayer({
+      ...dependencies,
+      scenarios,
+      onNext: (names) => dependencies.onNext((this.#current = names)),
+      onResult: (result) => this.#onResult(result),
+    });
+    if (schedule.kind === "plan") {
+      this.#bursts.push(...burstsOf(withPatience(schedule.plan.steps, startTimeoutMs)));
+      this.names = schedule.plan.steps.map(nameOf);
+    } else {
+      const selected = selectScenarios(schedule.names, scenarios, situation);
+      this.#rounds = new Rounds(selected, scenarios, dependencies.state.traffic, schedule.seed);
+      this.names = selected.map(({ name }) => name);
+    }
+  }
+
+  /** The steps that have begun. As a plan, they repeat this run. */
+  get played(): readonly PlanStep[] {
+    const { isService, startTimeoutMs } = this.#config;
+    const [first, ...rest] = this.#player.played;
+    // In a replay, the first scenario also waits for the command to start.
+    if (isService || this.#rounds === null || first === undefined || !("scenario" in first))
+      return this.#player.played;
+    return withPatience([{ ...first, timeoutMs: undefined }, ...rest], startTimeoutMs);
+  }
+
+  get step(): RunProgress["step"] {
+    const [name] = this.#current;
+    const position = this.#rounds?.position ?? {
+      index: this.#player.played.length,
+      count: this.names.length,
+    };
+    return name === undefined ? null : { name, ...position };
+  }
+
+  /** Whether new traffic has made another scenario apply. */
+  get hasMore(): boolean {
+    return this.#rounds !== null && !this.#isOverdue() && this.#rounds.hasNext;
+  }
+
+  /** Rejects with INVALID_ARGUMENT if the target cannot inject one of the faults. */
+  check(): Promise<void> {
+    const { schedule } = this.#config;
+    return this.#player.check(
+      schedule.kind === "plan" ? schedule.plan.steps : this.names.map((scenario) => ({ scenario })),
+    );
+  }
+
+  /** Call it before a command starts. A command may be short, so it gets no baseline: its first write meets a fault. */
+  async arm(): Promise<void> {
+    const burst = this.#bursts.shift();
+    if (burst !== undefined) {
+      await new Promise<void>((onArmed) => {
+        this.#armed = this.#player.play(burst, onArmed);
+        this.#armed.catch(ignore);
+      });
+    } else if (this.names.length > 0) {
+      this.#firstWrite = await this.#dependencies.target.open({
+        scenario: null,
+        apis: ["Produce"],
+      });
+    }
+  }
+
+  /** Resolves when a command has written, or has shown that it only consumes, or when the time is up. */
+  async waitForFirstRequest(deadlineMs: number, signal: AbortSignal): Promise<void> {
+    const { traffic } = this.#dependencies.state;
+    const isConsumer = (): boolean =>
+      clock.wallMs() > Math.min(...traffic.firstFetchesMs.values()) + CONSUMER_ONLY_MS;
+    while (
+      this.#firstWrite !== null &&
+      !signal.aborted &&
+      !isConsumer() &&
+      clock.wallMs() < deadlineMs
+    ) {
+      const write = await this.#firstWrite.next({
+        apis: ["Produce"],
+        timeoutMs: FIRST_WRITE_POLL_MS,
+      });
+      if (write === null) continue;
+      traffic.addHeldWrite(write, clock.wallMs());
+      return;
+    }
+  }
+
+  /**
+   * Plays until the plan or the rounds are complete, or until `signal` aborts. Resolves with the setback if a
+   * service does not work again after a fault. Rejects if a step fails. It may be called again if `hasMore`.
+   */
+  async play(signal: AbortSignal): Promise<Setback | null> {
+    this.#endMs ??= clock.wallMs() + this.#config.durationMs;
+    while (!signal.aborted) {
+      const playing = this.#armed ?? this.#playNext();
+      this.#armed = null;
+      await this.#releaseFirstWrite();
+      if (playing === null) {
+        if (await this.#waitForMore(signal)) continue;
+        return null;
+      }
+      await playing;
+      const setback = await this.#waitForProgress(signal);
+      if (setback !== null) return setback;
+    }
+    return null;
+  }
+
+  /** Starts no further step, and resolves when the cluster has been restored. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#player.stop(), this.#releaseFirstWrite()]);
+    await this.#armed;
+  }
+
+  /** Returns the reason why the faults do not support a pass, if any. Call it in the end. */
+  doubts(hasCommandEnded: boolean): Doubt[] {
+    const missed = this.#missed();
+    const remedy = hasCommandEnded
+      ? "The command ended first. Run it again and again with --repeat, or choose fewer scenarios with --faults."
+      : "The application sent no request that they aim at. Supply input with --feed, or leave them out with --faults.";
+    if (missed.length > 0)
+      return [{ reason: `These faults never hit the application: ${missed.join(", ")}.`, remedy }];
+    if (this.names.length === 0 || this.#rounds?.hasHit !== false) return [];
+    return [{ reason: "No fault hit the application.", remedy }];
+  }
+
+  #missed(): string[] {
+    if (this.#rounds !== null) {
+      // With a sink, the ids show that the application's real work was done under the other faults.
+      const isDescribed = this.#config.isService && (this.#config.options.expect ?? []).length > 0;
+      return this.#rounds
+        .missed()
+        .flatMap(({ name, isIncidental }) => (isIncidental && isDescribed ? [] : name));
+    }
+    const missed = [...this.names];
+    for (const { name } of this.results.filter(({ metTraffic }) => metTraffic)) {
+      for (const part of this.#config.scenarios.has(name) ? [name] : name.split("+"))
+        missed.splice(missed.indexOf(part), 1);
+    }
+    return missed;
+  }
+
+  /** Begins the next burst. Returns null if there is none for now. */
+  #playNext(): Promise<void> | null {
+    const { isService, options } = this.#config;
+    const isHurried = !isService && options.repeat !== true;
+    const maxPatienceMs = this.#dependencies.recovery.timeoutMs;
+    const burst = this.#isOverdue()
+      ? []
+      : (this.#rounds?.next({ isHurried, maxPatienceMs }) ?? this.#bursts.shift() ?? []);
+    if (burst.length === 0) return null;
+    const playing = this.#player.play(burst, ignore);
+    playing.catch(ignore);
+    return playing;
+  }
+
+  /** The sessions of the first burst have queued up by now, so they take over the write. */
+  async #releaseFirstWrite(): Promise<void> {
+    const session = this.#firstWrite;
+    this.#firstWrite = null;
+    await session?.close();
+  }
+
+  /** At the end of a round, waits for traffic that is still to be expected. Resolves with whether to go on. */
+  async #waitForMore(signal: AbortSignal): Promise<boolean> {
+    const { state } = this.#dependencies;
+    const rounds = this.#rounds;
+    const expectsCommit = (nowMs: number): boolean =>
+      this.names.length > 0 &&
+      state.traffic.uncommittedGroups.some(({ firstMs }) => nowMs < firstMs + FIRST_COMMIT_MS);
+    if (rounds?.count === 0) {
+      await state.until((nowMs) => rounds.hasNext || !expectsCommit(nowMs), signal);
+      if (rounds.hasNext) return true;
+    }
+    if (!this.#hasTimeLeft()) return false;
+    rounds?.beginRound();
+    await state.until(() => this.hasMore || !this.#hasTimeLeft(), signal);
+    return this.#hasTimeLeft();
+  }
+
+  async #waitForProgress(signal: AbortSignal): Promise<Setback | null> {
+    const { isService } = this.#config;
+    const startMs = clock.nowMs();
+    const setback = await this.#dependencies.recovery.waitForProgress(
+      signal,
+      isService ? undefined : COMMAND_PROGRESS_MS,
+    );
+    if (isService && setback !== null) return setback;
+    // A client that backs off further after each fault would otherwise get ever less done.
+    if ((this.#rounds?.count ?? 0) > 0)
+      await sleep(Math.min(clock.nowMs() - startMs, MAX_EXTRA_PAUSE_MS), signal);
+    return null;
+  }
+
+  /** Only the first round is played to its end after the duration. */
+  #isOverdue(): boolean {
+    return (this.#rounds?.count ?? 0) > 0 && !this.#hasTimeLeft();
+  }
+
+  #hasTimeLeft(): boolean {
+    return clock.wallMs() < (this.#endMs ?? 0);
+  }
+
+  #onResult(result: ScenarioResult): void {
+    this.#current = this.#current.slice(1);
+    this.#rounds?.onResult(result);
+    // A step that was cancelled while it waited says nothing about the application's requests.
+    if (this.#player.isStopped && !result.metTraffic && result.steps.length === 0) return;
+    // A scenario that has run out of time may go on logging.
+    const copy = { ...result, steps: [...result.steps] };
+    this.results.push(copy);
+    this.#dependencies.onResult(copy);
+  }
+}
+
+/** Lets a first scenario without a time limit of its own wait for the application to start. */
+function withPatience(steps: readonly PlanStep[], startTimeoutMs: number): PlanStep[] {
+  const timeoutMs = Math.min(Math.ceil(startTimeoutMs), MAX_STEP_TIMEOUT_MS);
+  return steps.map((step, index) =>
+    index === 0 && "scenario" in step && step.timeoutMs === undefined
+      ? { ...step, timeoutMs }
+      : step,
+  );
+}
+
+function nameOf(step: PlanStep): string {
+  return "scenario" in step ? step.scenario : step.fault.kind;
+}

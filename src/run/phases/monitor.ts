@@ -1,0 +1,136 @@
+import { FEED_CLIENT_ID } from "../../audit/api/observations.ts";
+import { SystemClock } from "../../base/clock.ts";
+import type { ClusterClient } from "../../client/cluster-client.ts";
+import { groupLag } from "../../client/group-lag.ts";
+import { sleep } from "../../client/wait.ts";
+import { RequestLogTail } from "../../server/process/request-log.ts";
+import type { DeliveryProgress, DeliveryTracker } from "../delivery/tracker.ts";
+import type { Application } from "../processes/application.ts";
+import { Traffic, UNKNOWN_PROCESS } from "./traffic.ts";
+
+const TRAFFIC_POLL_MS = 50;
+const DELIVERY_POLL_MS = 200;
+const LAG_POLL_MS = 500;
+
+const clock = new SystemClock();
+
+export interface MonitorDependencies {
+  readonly requestLogPaths: readonly string[];
+  readonly application: Pick<Application, "instanceAt" | "names">;
+  readonly tracker: Pick<DeliveryTracker, "poll">;
+  /** A client whose requests get no faults. The monitor closes it. */
+  readonly client: ClusterClient;
+}
+
+/** How far a consumer group is behind. */
+export interface GroupLag {
+  /** The number of records beyond its committed offsets. */
+  readonly pending: number;
+  /** The sum of its committed offsets. */
+  readonly committed: number;
+  /** When the measurement began, in ms since the epoch. */
+  readonly timeMs: number;
+}
+
+/** The live state of the application, on which the phases of a run base their decisions. */
+export interface LiveState {
+  readonly traffic: Traffic;
+  readonly delivery: DeliveryProgress & { readonly timeMs: number };
+  /** By group. Only groups that have committed have a lag. */
+  readonly lags: ReadonlyMap<string, GroupLag>;
+  /** Resolves with true once `condition` holds, or with false when `signal` aborts. */
+  until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean>;
+}
+
+/** Keeps the live state current. Each source is polled on its own, so that a slow sink delays no other. */
+export class Monitor implements LiveState {
+  readonly traffic = new Traffic();
+  readonly lags = new Map<string, GroupLag>();
+  delivery: LiveState["delivery"] = {
+    accepted: 0,
+    arrived: 0,
+    arrivals: 0,
+    firstPendingIndex: 0,
+    lastArrivedIndex: -1,
+    feedError: null,
+    sinkError: null,
+    timeMs: 0,
+  };
+  readonly #dependencies: MonitorDependencies;
+  readonly #tails: readonly RequestLogTail[];
+  readonly #stopped = new AbortController();
+  readonly #loops: Promise<unknown>;
+  /** Older log entries belong to an earlier cluster in the same directory. */
+  readonly #startMs = clock.wallMs();
+  #failure: { readonly error: unknown } | null = null;
+
+  /** Starts to poll. Call `stop` in the end. */
+  constructor(dependencies: MonitorDependencies) {
+    this.#dependencies = dependencies;
+    this.#tails = dependencies.requestLogPaths.map((path) => new RequestLogTail(path));
+    this.#loops = Promise.all([
+      this.#every(TRAFFIC_POLL_MS, () => this.#readTraffic()),
+      this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),
+      this.#every(LAG_POLL_MS, () => this.#readLags()),
+    ]);
+  }
+
+  /** Rejects if the state can no longer be kept current, which would otherwise look like a stall. */
+  async until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean> {
+    while (!signal.aborted) {
+      if (this.#failure !== null) throw this.#failure.error;
+      if (condition(clock.wallMs())) return true;
+      await sleep(TRAFFIC_POLL_MS, signal);
+    }
+    return false;
+  }
+
+  /** Stops polling, and reads the last requests. */
+  async stop(): Promise<void> {
+    if (this.#stopped.signal.aborted) return;
+    this.#stopped.abort();
+    this.#dependencies.client.close();
+    await this.#loops;
+    try {
+      await this.#readTraffic();
+    } finally {
+      for (const tail of this.#tails) tail.close();
+    }
+  }
+
+  async #every(intervalMs: number, poll: () => Promise<void>): Promise<void> {
+    const { signal } = this.#stopped;
+    try {
+      while (!signal.aborted) {
+        await poll();
+        await sleep(intervalMs, signal);
+      }
+    } catch (error) {
+      this.#failure ??= { error };
+    }
+  }
+
+  async #readTraffic(): Promise<void> {
+    const { application } = this.#dependencies;
+    for (const request of this.#tails.flatMap((tail) => [...tail.read()])) {
+      if (request.timestampMs < this.#startMs || request.clientId === FEED_CLIENT_ID) continue;
+      const instance = await application.instanceAt(request.sender.port);
+      if (instance?.isDriver === true) continue;
+      const [only = UNKNOWN_PROCESS, ...others] = application.names;
+      this.traffic.add(request, instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS));
+    }
+  }
+
+  async #readDelivery(): Promise<void> {
+    const timeMs = clock.wallMs();
+    this.delivery = { ...(await this.#dependencies.tracker.poll()), timeMs };
+  }
+
+  async #readLags(): Promise<void> {
+    for (const { name, topics } of this.traffic.committingGroups) {
+      const timeMs = clock.wallMs();
+      const lag = await groupLag(this.#dependencies.client, name, [...topics]);
+      if (lag !== null) this.lags.set(name, { ...lag, timeMs });
+    }
+  }
+}

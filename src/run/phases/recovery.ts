@@ -1,0 +1,300 @@
+// Waits for the application after a fault. Slow is not stalled: a wait lasts as long as there is progress.
+import type { Stall } from "../../audit/api/observations.ts";
+import type { Doubt } from "../../audit/api/types.ts";
+import { SystemClock } from "../../base/clock.ts";
+import { formatSeconds } from "../../report/text.ts";
+import type { RunOptions } from "../options.ts";
+import type { GroupLag, LiveState } from "./monitor.ts";
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "./traffic.ts";
+
+/** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
+const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };
+/** Beyond this many arrivals for each accepted id, more duplicates are a loop and not progress. */
+const MAX_ARRIVALS_PER_ID = 10;
+/** A consumer that has sent no Fetch for this long has stopped. Long polls take well under this time. */
+const SILENT_CONSUMER_MS = 20_000;
+
+const clock = new SystemClock();
+
+/** Why the application has not recovered. Both lists may be empty if only some ids are missing. */
+export interface Setback {
+  readonly stalls: readonly Stall[];
+  readonly doubts: readonly Doubt[];
+}
+
+/** The state of the application when the cluster had become healthy again. */
+interface Mark {
+  readonly timeMs: number;
+  readonly delivery: LiveState["delivery"];
+  readonly lags: ReadonlyMap<string, GroupLag>;
+}
+
+interface PendingWork extends Pick<Stall, "pending" | "count" | "topic" | "group"> {
+  readonly process: ProcessTraffic | undefined;
+}
+
+/** Decides whether a service has recovered, and what is wrong if it has not. */
+export class Recovery {
+  readonly #state: LiveState;
+  readonly #options: Pick<RunOptions, "feed" | "expect" | "recoveryTimeoutMs">;
+  /** The end of the last fault. */
+  #healed: Mark | null = null;
+
+  constructor(
+    state: LiveState,
+    options: Pick<RunOptions, "feed" | "expect" | "recoveryTimeoutMs">,
+  ) {
+    this.#state = state;
+    this.#options = options;
+  }
+
+  /** How long the application may make no progress. */
+  get timeoutMs(): number {
+    const { marginMs, minMs, maxMs } = RECOVERY_TIMEOUT;
+    const announcedMs = Math.min(this.#state.traffic.maxTimeoutMs + marginMs, maxMs);
+    return this.#options.recoveryTimeoutMs ?? Math.max(announcedMs, minMs);
+  }
+
+  /**
+   * After a fault, waits until the application works again. Resolves with null then, or when `signal` aborts.
+   * Without this wait, the next fault would hit the same retry, or a restart would hide a deadlock.
+   */
+  async waitForProgress(signal: AbortSignal, timeoutMs?: number): Promise<Setback | null> {
+    const mark = await this.#mark(signal);
+    this.#healed = mark;
+    const lastProgressMs = await this.#wait(
+      () => this.#hasResumed(mark),
+      () => "",
+      signal,
+      timeoutMs,
+    );
+    return lastProgressMs === null ? null : this.#setbackOf(mark, lastProgressMs);
+  }
+
+  /** With the input stopped, waits until the sink is complete and the groups have caught up. Resolves like `waitForProgress`. */
+  async waitUntilDrained(signal: AbortSignal): Promise<Setback | null> {
+    const mark = await this.#mark(signal);
+    const isDrained = (): boolean =>
+      this.#isComplete(mark) && this.#laggingGroups(mark).length === 0;
+    const lastProgressMs = await this.#wait(isDrained, () => this.#progressOf(mark), signal);
+    return lastProgressMs === null
+      ? null
+      : this.#setbackOf(mark, lastProgressMs, this.#healed ?? mark);
+  }
+
+  /** Takes the state from polls that began after this call. */
+  async #mark(signal: AbortSignal): Promise<Mark> {
+    const [state, timeMs] = [this.#state, clock.wallMs()];
+    await state.until(() => state.delivery.timeMs >= timeMs, signal);
+    return { timeMs, delivery: state.delivery, lags: new Map(state.lags) };
+  }
+
+  /** Resolves with null once `isDone`, or with the time of the last change of `progress` if that is too long ago. */
+  async #wait(
+    isDone: () => boolean,
+    progress: () => string,
+    signal: AbortSignal,
+    timeoutMs?: number,
+  ): Promise<number | null> {
+    let [last, lastMs] = [progress(), clock.wallMs()];
+    await this.#state.until((nowMs) => {
+      if (progress() !== last) [last, lastMs] = [progress(), nowMs];
+      return isDone() || nowMs - lastMs > (timeoutMs ?? this.timeoutMs);
+    }, signal);
+    return isDone() || signal.aborted ? null : lastMs;
+  }
+
+  get #hasSink(): boolean {
+    return (this.#options.expect ?? []).length > 0;
+  }
+
+  /** With a feed and a sink, the ids show all progress. Otherwise the requests must show some of it. */
+  get #isFed(): boolean {
+    return this.#hasSink && this.#options.feed !== undefined;
+  }
+
+  #hasResumed(mark: Mark): boolean {
+    const { delivery, traffic } = this.#state;
+    if (
+      this.#hasSink &&
+      delivery.arrivals <= mark.delivery.arrivals &&
+      (this.#isFed || delivery.arrived < delivery.accepted)
+    )
+      return false;
+    const processes = [...traffic.processes.values()];
+    // What arrives from a consumer's buffer does not show that it has found the brokers again.
+    const consumers = processes.filter(({ fetches }) => fetches.isSteady);
+    if (
+      consumers.length > 0 &&
+      consumers.every(({ fetches }) => fetches.lastMs < mark.timeMs) &&
+      !this.#isFed
+    )
+      return false;
+    return this.#isFed || this.#silentWriters(mark).length === 0;
+  }
+
+  /** The processes that wrote steadily or whose last write failed, and that have not written since. */
+  #silentWriters({ timeMs }: Mark): ProcessTraffic[] {
+    return [...this.#state.traffic.processes.values()].filter(
+      (process) =>
+        process.name !== UNKNOWN_PROCESS &&
+        process.writes.lastMs < timeMs &&
+        // A pipeline without input has nothing to write.
+        (hasFailedWrite(process) || (process.writes.isSteady && process.fetches.count === 0)),
+    );
+  }
+
+  #isComplete({ delivery: { accepted } }: Mark): boolean {
+    return !this.#hasSink || this.#state.delivery.firstPendingIndex >= accepted;
+  }
+
+  /** The groups that have not committed everything that there was at the mark. */
+  #laggingGroups({ timeMs, lags }: Mark): [name: string, lag: GroupLag][] {
+    return [...this.#state.lags].filter(([name, lag]) => {
+      if (lag.timeMs < timeMs) return true;
+      // An application that supplies its own input is always a little behind.
+      const before = this.#options.feed === undefined ? lags.get(name) : undefined;
+      return (
+        lag.pending > 0 &&
+        (before === undefined || lag.committed < before.committed + before.pending)
+      );
+    });
+  }
+
+  /** Returns a text that changes whenever the application gets closer to being drained. */
+  #progressOf(mark: Mark): string {
+    const { accepted, arrivals, firstPendingIndex, lastArrivedIndex } = this.#state.delivery;
+    const commits = this.#laggingGroups(mark).map(([, { committed }]) => committed);
+    // Ids that the application has accepted after the mark say nothing about the older ones.
+    const ids = this.#isFed
+      ? [Math.min(arrivals, MAX_ARRIVALS_PER_ID * accepted)]
+      : [firstPendingIndex, lastArrivedIndex].map((index) =>
+          Math.min(index, mark.delivery.accepted),
+        );
+    return [...ids, ...commits].join();
+  }
+
+  /** Explains a wait since `mark` that ran out of time. `healed` is the end of the last fault. */
+  #setbackOf(mark: Mark, lastProgressMs: number, healed = mark): Setback {
+    const { sinkError } = this.#state.delivery;
+    if (sinkError !== null)
+      return { stalls: [], doubts: [{ reason: sinkError, remedy: "Check --expect." }] };
+    const pendingInputs = this.#pendingInputs(mark, healed);
+    const work =
+      pendingInputs.length > 0
+        ? pendingInputs
+        : [...this.#pendingWrites(healed), ...this.#pendingRecords(mark)];
+    if (work.length > 0)
+      return { stalls: work.map((each) => stallOf(each, lastProgressMs)), doubts: [] };
+    const waited = `for ${formatSeconds(clock.wallMs() - lastProgressMs)} on a healthy cluster`;
+    return { stalls: [], doubts: this.#doubtsOf(mark, healed, waited) };
+  }
+
+  #doubtsOf(mark: Mark, healed: Mark, waited: string): Doubt[] {
+    const { accepted, arrived, feedError } = this.#state.delivery;
+    const [silent] = this.#isFed ? [] : this.#silentWriters(healed);
+    if (silent !== undefined) {
+      const reason = `${nameOf(silent)} stopped writing at a fault, and wrote nothing ${waited}. It is not known whether it had more to write.`;
+      return [
+        {
+          reason,
+          remedy:
+            "Describe its input with --feed, or raise --recovery-timeout if it writes less often.",
+        },
+      ];
+    }
+    // The sink is incomplete, which the audit reports, or a group is only slow to commit.
+    if (this.#hasSink && mark !== healed) return [];
+    if (this.#isFed && arrived === accepted) {
+      const reason = `The application accepted no input ${waited}${feedError === null ? "" : `: ${feedError}`}.`;
+      return [
+        {
+          reason,
+          remedy: "See its output. If it takes longer to recover, raise --recovery-timeout.",
+        },
+      ];
+    }
+    const remedy = `${this.#hasSink ? "If it takes longer to recover," : "Describe it with --feed and --expect, or"} raise --recovery-timeout.`;
+    return [{ reason: `The application made no visible progress ${waited}.`, remedy }];
+  }
+
+  #pendingInputs(mark: Mark, healed: Mark): PendingWork[] {
+    const { accepted, arrived } = this.#state.delivery;
+    const [group = null, lag] =
+      this.#laggingGroups(mark).find(([, { pending }]) => pending > 0) ?? [];
+    if (!this.#hasSink || arrived === accepted || !this.#isBehind(healed, lag)) return [];
+    const topic = /^topic:(.*)$/s.exec(this.#options.feed ?? "")?.[1] ?? null;
+    return [
+      { process: this.#mostSilent(), pending: "inputs", count: accepted - arrived, topic, group },
+    ];
+  }
+
+  /** The steady writers whose last write failed, and was neither retried nor followed by another. */
+  #pendingWrites(healed: Mark): PendingWork[] {
+    return (this.#isFed ? [] : this.#silentWriters(healed))
+      .filter((process) => hasFailedWrite(process) && process.writes.isSteady)
+      .map((process) => ({
+        process,
+        pending: "write",
+        count: 1,
+        topic: process.lastWrite?.topics[0]?.topic ?? null,
+        group: null,
+      }));
+  }
+
+  /** Whether the ids that have not arrived are still waiting for the application, rather than dropped by it. */
+  #isBehind(healed: Mark, lag: GroupLag | undefined): boolean {
+    if (this.#options.feed?.startsWith("topic:") === true && this.#state.lags.size > 0)
+      return lag !== undefined;
+    const { accepted, lastArrivedIndex } = this.#state.delivery;
+    return accepted > healed.delivery.accepted && lastArrivedIndex < healed.delivery.accepted;
+  }
+
+  /** The groups with records to read, of which no member fetches any more. With a sink, the ids show that. */
+  #pendingRecords(mark: Mark): PendingWork[] {
+    const silentSinceMs = clock.wallMs() - Math.min(SILENT_CONSUMER_MS, this.timeoutMs);
+    return (this.#hasSink ? [] : this.#laggingGroups(mark)).flatMap(
+      ([group, { pending: count }]) => {
+        const { processes = [], topics = [] } = this.#state.traffic.groups.get(group) ?? {};
+        const [[process], [topic = null]] = [processes, topics];
+        const hasStopped = [...processes].every(({ fetches }) => fetches.lastMs < silentSinceMs);
+        return count > 0 && hasStopped ? { process, pending: "records", count, topic, group } : [];
+      },
+    );
+  }
+
+  /** The process whose last Fetch or successful write is the oldest. */
+  #mostSilent(): ProcessTraffic | undefined {
+    const lastMs = ({ writes, fetches }: ProcessTraffic): number =>
+      Math.max(writes.lastMs, fetches.lastMs);
+    return [...this.#state.traffic.processes.values()]
+      .filter((process) => process.name !== UNKNOWN_PROCESS && lastMs(process) > 0)
+      .sort((a, b) => lastMs(a) - lastMs(b))[0];
+  }
+}
+
+function hasFailedWrite({ lastWrite, writes }: ProcessTraffic): boolean {
+  return lastWrite !== null && lastWrite.timestampMs > writes.lastMs;
+}
+
+function nameOf({ name }: ProcessTraffic): string {
+  return name === "application" ? "The application" : `Process ${name}`;
+}
+
+function stallOf({ process, ...work }: PendingWork, lastProgressMs: number): Stall {
+  const request = work.pending === "write" ? process?.lastWrite : process?.lastRequest;
+  return {
+    process: process?.name ?? UNKNOWN_PROCESS,
+    lastRequest: request
+      ? {
+          api: request.api,
+          clientId: request.clientId ?? "",
+          timeMs: request.timestampMs,
+          errors: request.errors,
+        }
+      : null,
+    lastProgressMs,
+    endMs: clock.wallMs(),
+    ...work,
+  };
+}
