@@ -39,8 +39,7 @@ export function findDoubts(
   const observed = observations?.doubts ?? [];
   return [
     ...observed,
-    ...(observations?.doubts ?? []),
-    ...(observations?.hasFetched === true && consumers.deliveredCount === 0 && !hasDelivery
+    ...(observations?.hasFetched === true && consumers.deliveredCount === 0 && arrivals === null
       ? [NOTHING_RECEIVED]
       : []),
     ...source.incomplete.map((reason) => ({
