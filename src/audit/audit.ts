@@ -46,7 +46,7 @@ export async function auditCluster(
   const uncheckedGroups = auditConsumers(evidence, processed, collected);
   const arrivals =
     observations === undefined ? null : auditRun(evidence, observations, options, collected);
-  const traces = traceFindings(evidence, collected.settle(), observations);
+  const traces = traceFindings(evidence, collected.settle(), arrivals, observations?.output ?? []);
   const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
   const results = { findings, topicsWithEqualPayloads, uncheckedGroups, processed, arrivals };
   const doubts = findDoubts(evidence, options, observations, results);

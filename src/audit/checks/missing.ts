@@ -2,7 +2,7 @@ import { FEED_CLIENT_ID } from "../api/observations.ts";
 import type { FindingKind, LastSeen } from "../api/types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { type IdentifiedAttempt, journeysOf } from "../evidence/journeys.ts";
+import { type IdentifiedAttempt, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
@@ -44,34 +44,39 @@ interface Place extends Pick<Incident, "log" | "clientId" | "group"> {
  * application, or as an input that the cluster has `lost`.
  */
 export function findMissing(evidence: Evidence, run: RunEvidence, findings: Findings): void {
-  const { arrivals, observations, failOn } = run;
+  const { arrivals, failOn } = run;
   if (arrivals === null || !arrivals.isFinal) return;
+  if (arrivals.absent.length > 0) addAbsentIds(evidence, run, arrivals, findings);
+  // The application had not accepted the other abandoned writes, or has delivered them in another way.
+  if (!failOn.includes("abandoned")) findings.discard("abandoned");
+}
+
+function addAbsentIds(
+  evidence: Evidence,
+  { observations, failOn }: RunEvidence,
+  arrivals: Arrivals,
+  findings: Findings,
+): void {
   const { delivery, absent, newestArrived } = arrivals;
   const sightings = new Sightings(evidence, arrivals);
   const missing = new MissingRecords(evidence, arrivals, findings);
   const [stall] = observations.stalls;
   const pending = stall && tallyOfStall(evidence, observations, stall, findings);
-  const probes = absent.length === 0 ? [] : probesOf(arrivals);
-  for (const [index, journey] of journeysOf(evidence, delivery, [...probes, ...absent])) {
+  const isPending = (index: number, journey: Journey, { known }: Place): boolean =>
+    known?.incident.kind !== "lost" &&
+    (index > newestArrived || sightings.isAwaitingCommit(journey));
+  const probes = new Set(delivery.sinks.flatMap(({ indexes }) => indexes.slice(0, PROBE_COUNT)));
+  for (const [index, journey] of journeysOf(evidence, arrivals, [...probes, ...absent])) {
     missing.areIdsVisible ||= journey.attempts.length > 0 && !evidence.source.hasMissingEvents;
     if (probes.has(index)) continue;
     const sighting = sightings.of(journey);
     if (sighting.lastSeen === "acknowledged" && missing.addIfLostInput(index, sighting.attempt))
       continue;
     const place = missing.placeOf(index, sighting);
-    const isPending =
-      pending !== undefined &&
-      place.known?.incident.kind !== "lost" &&
-      (index > newestArrived || sightings.isAwaitingCommit(journey));
-    if (isPending) pending.addId(delivery.ids[index], null, place.timeMs);
+    if (pending !== undefined && isPending(index, journey, place))
+      pending.addId(delivery.ids[index], null, place.timeMs);
     else missing.add(index, sighting.lastSeen, place, failOn);
   }
-  // The application had not accepted the other abandoned writes, or has delivered them in another way.
-  if (!failOn.includes("abandoned")) findings.discard("abandoned");
-}
-
-function probesOf({ delivery }: Arrivals): Set<number> {
-  return new Set(delivery.sinks.flatMap(({ indexes }) => indexes.slice(0, PROBE_COUNT)));
 }
 
 /** Adds absent ids to their findings. */

@@ -1,6 +1,7 @@
 import { FEED_CLIENT_ID, type SinkContents } from "../api/observations.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { RunEvidence } from "./check.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
@@ -36,7 +37,7 @@ export function findRepeatedArrivals(
 ): void {
   if (arrivals === null) return;
   for (const { sink, repeats } of arrivals.sinks) {
-    for (const [index, journey] of journeysOf(evidence, arrivals.delivery, [...repeats.keys()])) {
+    for (const [index, journey] of journeysOf(evidence, arrivals, [...repeats.keys()])) {
       // If the feed has stored an input twice, a correct application delivers it twice.
       const positions = repeats.get(index)?.slice(Math.max(0, countFedCopies(journey) - 1)) ?? [];
       report(evidence, arrivals, { kind: "duplicated", sink, index, positions, journey }, findings);
@@ -52,9 +53,7 @@ export function findLateArrivals(
 ): void {
   if (arrivals === null) return;
   for (const { sink, latePositions } of arrivals.sinks) {
-    for (const [index, journey] of journeysOf(evidence, arrivals.delivery, [
-      ...latePositions.keys(),
-    ])) {
+    for (const [index, journey] of journeysOf(evidence, arrivals, [...latePositions.keys()])) {
       const positions = [latePositions.get(index) ?? 0];
       report(evidence, arrivals, { kind: "reordered", sink, index, positions, journey }, findings);
     }
@@ -77,26 +76,21 @@ function report(
   const { kind, sink, index, positions, journey } = arrival;
   const acceptedMs = delivery.acceptedMs[index] ?? 0;
   const lastSend = journey.attempts.findLast(({ send }) => send.topic === sink.topic)?.send;
+  const sender = lastSend ?? { arrivalMs: acceptedMs, clientId: null };
   for (const position of positions) {
     const log = evidence.logs.all.find(
       ({ topic, partition }) => topic === sink.topic && partition === sink.lanes[position],
     );
     const offset = sink.offsets[position] ?? null;
-    const copies =
-      log === undefined || offset === null ? journey.copies : [...journey.copies, { log, offset }];
-    let known: Incident | undefined;
-    for (const copy of copies) {
-      const tally = findings.tallyAt(copy.log, kind, copy.offset);
-      tally?.replaced.add(copy.offset);
-      known = tally?.incident ?? known;
-    }
+    const inSink = log === undefined || offset === null ? [] : [{ log, offset }];
+    const known = replaceAtBrokers(findings, kind, [...journey.copies, ...inSink]);
     const tally = findings.tally({
       kind,
       severity: "warning",
       isEndToEnd: true,
       sink: sink.name,
       log: log ?? null,
-      clientId: known?.clientId ?? lastSend?.clientId ?? null,
+      clientId: (known ?? sender).clientId,
       group: null,
       explanation: known?.explanation ?? explain(evidence, arrival, acceptedMs),
       describe: (count, partition) => {
@@ -106,8 +100,23 @@ function report(
           : `${subject} arrived behind records that were accepted later.`;
       },
     });
-    tally.addId(delivery.ids[index], offset, lastSend?.arrivalMs ?? acceptedMs);
+    tally.addId(delivery.ids[index], offset, sender.arrivalMs);
   }
+}
+
+/** Takes these copies out of the findings at the brokers, and returns the incident of the last. */
+function replaceAtBrokers(
+  findings: Findings,
+  kind: Arrival["kind"],
+  copies: readonly Copy[],
+): Incident | undefined {
+  let incident: Incident | undefined;
+  for (const { log, offset } of copies) {
+    const tally = findings.tallyAt(log, kind, offset);
+    tally?.replaced.add(offset);
+    incident = tally?.incident ?? incident;
+  }
+  return incident;
 }
 
 function explain(

@@ -1,5 +1,10 @@
 import type { Delivery, Observations, SinkContents } from "../api/observations.ts";
 import { getOrCreate } from "./collections.ts";
+import type { IdentifiedBatch } from "./identity.ts";
+import { IdMatcher } from "./id-matcher.ts";
+
+const NO_ID = -1;
+const SEVERAL_IDS = -2;
 
 /** What one sink shows. A position is an index into the sink's lists. */
 export interface SinkArrivals {
@@ -23,6 +28,9 @@ export class Arrivals {
   readonly newestArrived: number;
   /** Whether an absent id is known to be absent for good: all sinks were read after a full recovery. */
   readonly isFinal: boolean;
+  #matcher: IdMatcher | undefined;
+  /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
+  readonly #ledgerIds: number[] = [];
 
   constructor(delivery: Delivery, { hasRecoveryEnded }: Observations) {
     this.delivery = delivery;
@@ -39,18 +47,48 @@ export class Arrivals {
     this.isFinal = hasRecoveryEnded && readable.length === delivery.sinks.length;
   }
 
+  /** It is built on first use, which an audit without findings never makes. */
+  get matcher(): IdMatcher {
+    return (this.#matcher ??= IdMatcher.of(this.delivery.ids));
+  }
+
+  /** Returns the accepted ids in the key, value and headers of a record. */
+  idsIn(records: IdentifiedBatch, index: number): readonly number[] {
+    return this.matcher.find(records.textsAt(index).join("\n"));
+  }
+
+  /**
+   * Returns `idsIn` for one pass over the ledger, which must call it for every record in order. Later passes
+   * reuse the results, because the search takes most of the time of a pass.
+   */
+  beginPass(): Arrivals["idsIn"] {
+    let position = -1;
+    return (records, index) => {
+      position += 1;
+      const known = this.#ledgerIds[position] ?? SEVERAL_IDS;
+      if (known !== SEVERAL_IDS) return known === NO_ID ? [] : [known];
+      const ids = this.idsIn(records, index);
+      this.#ledgerIds[position] = ids.length > 1 ? SEVERAL_IDS : (ids[0] ?? NO_ID);
+      return ids;
+    };
+  }
+
   isSinkTopic(topic: string): boolean {
     return this.delivery.sinks.some((sink) => sink.topic === topic);
   }
 }
 
 function compare(delivery: Delivery, sink: SinkContents): SinkArrivals {
-  const firstPositions = new Int32Array(delivery.ids.length).fill(-1);
+  const hasArrived = new Uint8Array(delivery.ids.length);
   const repeats = new Map<number, number[]>();
   for (const [position, index] of sink.indexes.entries()) {
-    if (firstPositions[index] === -1) firstPositions[index] = position;
-    else getOrCreate(repeats, index, () => []).push(position);
+    if (hasArrived[index] === 1) getOrCreate(repeats, index, () => []).push(position);
+    hasArrived[index] = 1;
   }
+  return { sink, repeats, ...compareOrder(delivery, sink, repeats) };
+}
+
+function compareOrder(delivery: Delivery, sink: SinkContents, repeats: SinkArrivals["repeats"]) {
   const latePositions = new Map<number, number>();
   let hasOrderedPair = false;
   // By sink lane and then by source lane, the most recently accepted id that has arrived so far.
@@ -58,14 +96,15 @@ function compare(delivery: Delivery, sink: SinkContents): SinkArrivals {
   for (const [position, index] of sink.indexes.entries()) {
     const sourceLane = delivery.lanes[index] ?? -1;
     const sinkLane = sink.lanes[position] ?? -1;
-    if (sourceLane < 0 || sinkLane < 0 || firstPositions[index] !== position) continue;
-    // Of two arrivals in different lanes, either may have been the first.
-    if (repeats.get(index)?.some((each) => sink.lanes[each] !== sinkLane) === true) continue;
+    if (Math.min(sourceLane, sinkLane) < 0) continue;
+    const later = repeats.get(index) ?? [];
+    // Only a first arrival counts. Of two arrivals in different lanes, either may have been the first.
+    if (later.some((each) => each === position || sink.lanes[each] !== sinkLane)) continue;
     const indexes = getOrCreate(maxIndexes, sinkLane, () => new Map<number, number>());
     const maxIndex = indexes.get(sourceLane);
     hasOrderedPair ||= maxIndex !== undefined;
     if (index < (maxIndex ?? -1)) latePositions.set(index, position);
     else indexes.set(sourceLane, index);
   }
-  return { sink, repeats, latePositions, hasOrderedPair };
+  return { latePositions, hasOrderedPair };
 }

@@ -1,8 +1,7 @@
-import type { Delivery } from "../api/observations.ts";
+import type { Arrivals } from "./arrivals.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, Copy } from "./histories.ts";
-import { IdMatcher } from "./id-matcher.ts";
 import { readSends } from "./sends.ts";
 
 /** An attempt to send a record, with the record's identity. */
@@ -22,7 +21,7 @@ export interface Journey {
 
 const MAX_ATTEMPTS = 12;
 /** The max number of ids whose journeys are in memory at once. */
-const IDS_PER_PASS = 250_000;
+const IDS_PER_PASS = 100_000;
 
 export function emptyJourney(): Journey {
   return { attempts: [], omittedCount: 0, copies: [] };
@@ -31,34 +30,35 @@ export function emptyJourney(): Journey {
 /** Yields the journey of each of these accepted ids, with one pass over the ledger for many of them. */
 export function* journeysOf(
   evidence: Evidence,
-  { ids }: Delivery,
+  arrivals: Arrivals,
   indexes: readonly number[],
 ): Generator<readonly [index: number, journey: Journey]> {
   for (let start = 0; start < indexes.length; start += IDS_PER_PASS) {
     const share = indexes.slice(start, start + IDS_PER_PASS);
-    const byId = new Map<string, Journey>();
-    for (const index of share) byId.set(ids[index] ?? "", emptyJourney());
-    fillJourneys(evidence, byId, new Map());
-    for (const index of share) yield [index, byId.get(ids[index] ?? "") ?? emptyJourney()];
+    const byId = new Map(share.map((index) => [index, emptyJourney()]));
+    fillJourneys(evidence, arrivals, byId, new Map());
+    yield* byId;
   }
 }
 
 /** Fills empty journeys from the records that contain an id, and from those that have an identity. */
 export function fillJourneys(
   evidence: Evidence,
-  byId: ReadonlyMap<string, Journey>,
+  arrivals: Arrivals | null,
+  byId: ReadonlyMap<number, Journey>,
   byIdentity: ReadonlyMap<number, Journey>,
 ): void {
-  const matcher = new IdMatcher(byId);
   // An attempt that failed may have stored its record at an offset that only the final log shows.
   const unplaced = new Map<number, Journey[]>();
+  const idsIn = byId.size === 0 ? undefined : arrivals?.beginPass();
   readSends(evidence.source, (send, records) => {
     const log = evidence.logs.of(send);
     for (const [index, identity] of records.identities.entries()) {
-      const journeys = byId.size === 0 ? [] : matcher.find(records.textsAt(index));
-      const identified = byIdentity.get(identity);
-      if (identified !== undefined) journeys.push(identified);
+      const ids = idsIn?.(records, index) ?? [];
+      const journeys = ids.map((id) => byId.get(id));
+      if (byIdentity.size > 0) journeys.push(byIdentity.get(identity));
       for (const journey of journeys) {
+        if (journey === undefined) continue;
         const isMissing = evidence.isMissing(send, index, identity);
         addAttempt(journey, { send, index, identity, isMissing });
         const offset = send.baseOffset + index;

@@ -1,7 +1,7 @@
 import type { OutputLine } from "../api/observations.ts";
 import type { TraceStep } from "../api/types.ts";
 import { getOrCreate } from "../evidence/collections.ts";
-import { IdMatcher } from "../evidence/id-matcher.ts";
+import type { IdMatcher } from "../evidence/id-matcher.ts";
 import { readSends } from "../evidence/sends.ts";
 import type { AuditSource } from "../source/source.ts";
 
@@ -17,22 +17,23 @@ const MIN_VALUE_LENGTH = 8;
 export class OutputSelector {
   readonly #lines: readonly OutputLine[];
   /** Without the lines of stdout that name an accepted id, which are routine. */
-  readonly #remarkable: readonly OutputLine[];
+  readonly #remarkable: OutputLine[] = [];
+  /** The lines that name each accepted id, by its index. */
+  readonly #byId = new Map<number, OutputLine[]>();
 
-  constructor(lines: readonly OutputLine[], ids: IdMatcher<number> | null) {
+  constructor(lines: readonly OutputLine[], matcher: IdMatcher | null) {
     this.#lines = lines;
-    this.#remarkable = lines.filter(
-      ({ stream, text }) =>
-        text.trim() !== "" && (stream === "stderr" || (ids?.find([text]).length ?? 0) === 0),
-    );
+    for (const line of lines) {
+      const ids = matcher?.find(line.text) ?? [];
+      for (const id of ids) getOrCreate(this.#byId, id, () => []).push(line);
+      if (line.text.trim() !== "" && (line.stream === "stderr" || ids.length === 0))
+        this.#remarkable.push(line);
+    }
   }
 
-  /** Returns the first lines that name an id, and those closest to `timeMs`. */
-  select(id: string | undefined, timeMs: number): OutputLine[] {
-    const matcher = new IdMatcher(new Map(id === undefined ? [] : [[id, true]]));
-    const withId = this.#lines.filter(
-      ({ text }) => text.includes(id ?? "\n") && matcher.find([text]).length > 0,
-    );
+  /** Returns the first lines that name the id with this index, and those closest to `timeMs`. */
+  select(index: number | undefined, timeMs: number): OutputLine[] {
+    const withId = this.#byId.get(index ?? -1) ?? [];
     const distanceOf = (line: OutputLine): number => Math.abs(line.timeMs - timeMs);
     const nearby = this.#remarkable
       .filter((line) => distanceOf(line) <= NEARBY_MS)

@@ -1,8 +1,7 @@
-import type { Delivery } from "../api/observations.ts";
 import type { Tally } from "../checks/findings.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import type { IdMatcher } from "../evidence/id-matcher.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
 import type { IdentifiedBatch } from "../evidence/identity.ts";
 import {
   emptyJourney,
@@ -29,8 +28,7 @@ export interface Subject {
 export function findSubjects(
   evidence: Evidence,
   tallies: readonly Tally[],
-  matcher: IdMatcher<number> | null,
-  delivery: Delivery | null,
+  arrivals: Arrivals | null,
 ): Subject[] {
   const subjects = tallies.map((tally): Subject => ({
     tally,
@@ -58,19 +56,20 @@ export function findSubjects(
           isMissing: evidence.isMissing(send, index, identity),
         };
         subject.key = records.keyAt(index);
-        subject.id = delivery?.ids[matcher?.find(records.textsAt(index))[0] ?? -1];
+        subject.id = arrivals?.delivery.ids[arrivals.idsIn(records, index)[0] ?? -1];
       }
     });
   }
-  const byId = new Map<string, Journey>();
+  const byId = new Map<number, Journey>();
   const byIdentity = new Map<number, Journey>();
   for (const subject of subjects) {
     const { id, attempt } = subject;
-    if (id !== undefined) subject.journey = getOrCreate(byId, id, emptyJourney);
+    const index = id === undefined ? undefined : arrivals?.matcher.indexOf(id);
+    if (index !== undefined) subject.journey = getOrCreate(byId, index, emptyJourney);
     else if (attempt !== undefined)
       subject.journey = getOrCreate(byIdentity, attempt.identity, emptyJourney);
   }
-  if (byId.size + byIdentity.size > 0) fillJourneys(evidence, byId, byIdentity);
+  if (byId.size + byIdentity.size > 0) fillJourneys(evidence, arrivals, byId, byIdentity);
   for (const subject of unidentified) subject.journey = ownJourneyOf(subject);
   return subjects;
 }
@@ -82,14 +81,8 @@ function indexIn(
   send: Send,
   records: IdentifiedBatch,
 ): number {
-  if (offset === undefined) {
-    if (attempt !== undefined || send.arrivalMs !== tally.startMs) return -1;
-    const keys = new Set(tally.missingKeys.map(({ key }): string | null => key));
-    return Math.max(
-      0,
-      records.identities.findIndex((_, index) => keys.has(records.keyAt(index))),
-    );
-  }
+  if (offset === undefined)
+    return attempt === undefined ? indexOfUnstored(tally, send, records) : -1;
   const storedIdentity = tally.incident.log?.identityAt(offset) ?? 0;
   if (send.baseOffset < 0) {
     return tally.isStored && attempt === undefined
@@ -101,6 +94,16 @@ function indexIn(
   if (identity === undefined) return -1;
   if (tally.isStored) return identity === storedIdentity ? index : -1;
   return send.arrivalMs <= tally.endMs && evidence.isMissing(send, index, identity) ? index : -1;
+}
+
+/** A record that never had an offset is known by the time of its send, and by its key. */
+function indexOfUnstored(tally: Tally, send: Send, records: IdentifiedBatch): number {
+  if (send.arrivalMs !== tally.startMs) return -1;
+  const keys = new Set(tally.missingKeys.map(({ key }): string | null => key));
+  return Math.max(
+    0,
+    records.identities.findIndex((_, index) => keys.has(records.keyAt(index))),
+  );
 }
 
 /** Leaves out the other records with an equal payload, and adds a stored record that no request shows. */

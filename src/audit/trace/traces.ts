@@ -1,9 +1,9 @@
-import type { Delivery, Observations } from "../api/observations.ts";
+import type { Delivery, OutputLine } from "../api/observations.ts";
 import type { Trace, TraceStep } from "../api/types.ts";
 import type { Tally } from "../checks/findings.ts";
 import { list, quote } from "../checks/text.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { IdMatcher } from "../evidence/id-matcher.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
 import { OutputSelector, stepsOfLines } from "./output.ts";
@@ -26,24 +26,22 @@ const SLOT_REMARKS = {
 export function traceFindings(
   evidence: Evidence,
   tallies: readonly Tally[],
-  observations: Observations | undefined,
+  arrivals: Arrivals | null,
+  outputLines: readonly OutputLine[],
 ): Map<Tally, Trace> {
   if (tallies.length === 0) return new Map();
-  const delivery = observations?.delivery ?? null;
-  const indexes = new Map<string, number>();
-  for (const [index, id] of delivery?.ids.entries() ?? []) indexes.set(id, index);
-  const matcher = delivery === null ? null : new IdMatcher(indexes);
-  const subjects = findSubjects(evidence, tallies, matcher, delivery);
+  const delivery = arrivals?.delivery ?? null;
+  const subjects = findSubjects(evidence, tallies, arrivals);
   const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
-  const output = new OutputSelector(observations?.output ?? [], matcher);
+  const output = new OutputSelector(outputLines, arrivals?.matcher ?? null);
   const drafts = subjects.map((subject) => {
-    const index = subject.id === undefined ? undefined : indexes.get(subject.id);
+    const index = subject.id === undefined ? undefined : arrivals?.matcher.indexOf(subject.id);
     const own = [
       ...acceptanceOf(delivery, index),
       ...(ledgerSteps.get(subject.journey) ?? []),
       ...subject.tally.steps,
     ].sort(byTime);
-    const lines = output.select(subject.id, own.at(-1)?.timeMs ?? subject.tally.startMs);
+    const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
     const steps = [
       ...own,
       ...faultSteps(evidence, subject, own),
@@ -129,35 +127,40 @@ function leaderSteps({ cluster }: Evidence, { journey }: Subject): TraceStep[] {
 
 /** Says where the record is in the end: in the logs, and in the sinks. */
 function outcomeOf(
-  { logs }: Evidence,
-  { journey, tally, offset, id }: Subject,
+  evidence: Evidence,
+  subject: Subject,
   delivery: Delivery | null,
   index: number | undefined,
 ): string {
-  const { attempts, copies, omittedCount } = journey;
+  const { omittedCount } = subject.journey;
+  const { kind } = subject.tally.incident;
+  const sentences = describeLogs(evidence, subject);
+  if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
+  if (delivery !== null && index !== undefined) sentences.push(describeArrivals(delivery, index));
+  if (kind === "stalled") sentences.push("The run stopped waiting for progress.");
+  if (kind === "reordered") sentences.push("A later record is ahead of it.");
+  return [...new Set(sentences)].join(" ");
+}
+
+function describeLogs({ logs }: Evidence, { journey, tally, offset, id }: Subject): string[] {
+  const { attempts, copies } = journey;
   const sentences = copies.map(
     (copy) =>
       `${nameOf(copy.log)} has it at offset ${copy.offset}${SLOT_REMARKS[copy.log.slotAt(copy.offset)]}.`,
   );
-  for (const { send, index: position, isMissing } of attempts) {
+  for (const { send, index, isMissing } of attempts) {
     const log = logs.of(send);
     if (log === undefined || copies.some((copy) => copy.log === log)) continue;
     sentences.push(
       isMissing
-        ? describeDisplaced(log, send.baseOffset + position)
+        ? describeDisplaced(log, send.baseOffset + index)
         : `${nameOf(log)} does not have it.`,
     );
   }
+  if (sentences.length > 0) return sentences;
+  if (id !== undefined) return attempts.length === 0 ? ["No request to a broker shows it."] : [];
   const { log } = tally.incident;
-  if (sentences.length === 0 && id !== undefined)
-    sentences.push("No request to a broker shows it.");
-  else if (sentences.length === 0 && log !== null && offset !== undefined)
-    sentences.push(describeDisplaced(log, offset));
-  if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
-  if (delivery !== null && index !== undefined) sentences.push(describeArrivals(delivery, index));
-  if (tally.incident.kind === "stalled") sentences.push("The run stopped waiting for progress.");
-  if (tally.incident.kind === "reordered") sentences.push("A later record is ahead of it.");
-  return [...new Set(sentences)].join(" ");
+  return log === null || offset === undefined ? [] : [describeDisplaced(log, offset)];
 }
 
 function describeDisplaced(log: LogIndex, offset: number): string {

@@ -58,8 +58,8 @@ test.concurrent("an audit needs a leader for each partition, but not all nodes",
   const lost = lostRecords(producer.records(), await readLog(cluster));
   expect(lost).not.toEqual([]);
   const expectCompleteAudit = async () => {
-    const { findings, incomplete } = await cluster.audit(WAIT);
-    expect(incomplete).toEqual([]);
+    const { findings, doubts } = await cluster.audit(WAIT);
+    expect(doubts).toEqual([]);
     expectSameLosses(findings, lost);
   };
 
@@ -74,7 +74,7 @@ test.concurrent("an audit needs a leader for each partition, but not all nodes",
   await expectCompleteAudit();
 });
 
-test.concurrent("a truncated, corrupt or missing ledger makes the audit incomplete, and causes no finding", async () => {
+test.concurrent("a truncated, corrupt or missing ledger makes the audit inconclusive, and causes no finding", async () => {
   await using cluster = await startDurableCluster();
   await using producer = librdkafkaProducer(cluster, IDEMPOTENT);
   await using consumer = librdkafkaConsumer(cluster, "billing");
@@ -101,7 +101,7 @@ test.concurrent("a truncated, corrupt or missing ledger makes the audit incomple
 });
 
 function expectIncomplete(report: AuditReport, reason: string): void {
-  expect(report.incomplete).toContainEqual(expect.stringContaining(reason));
+  expect(report.doubts.map((doubt) => doubt.reason)).toContainEqual(expect.stringContaining(reason));
   expect(report).toMatchObject({ ok: false, findings: [] });
 }
 

@@ -54,8 +54,8 @@ test("under faults, the audit of Kafka Connect finds only the real duplicates", 
   // A source connector's producer is not idempotent, so the lost acknowledgements cause duplicates.
   const log = await readLog(cluster);
   expect(duplicateValues(log)).not.toEqual([]);
-  const { ok, incomplete, findings } = await cluster.audit(WAIT);
-  expect({ ok, incomplete }).toEqual({ ok: true, incomplete: [] });
+  const { ok, doubts, findings } = await cluster.audit(WAIT);
+  expect({ ok, doubts }).toEqual({ ok: true, doubts: [] });
   expect(findings.filter(({ kind }) => kind !== "duplicated")).toEqual([]);
   expectSameDuplicates(
     findings.filter(({ topic }) => topic === TOPIC),

@@ -108,8 +108,8 @@ describe.each([
       const counts = { lost: lost.length, duplicated: duplicateValues(log).length };
       for (const kind of causes) expect(counts[kind], `${kind} records`).toBeGreaterThan(0);
 
-      const { ok, incomplete, findings } = await cluster.audit(WAIT);
-      expect({ ok, incomplete }).toEqual({ ok: lost.length === 0, incomplete: [] });
+      const { ok, doubts, findings } = await cluster.audit(WAIT);
+      expect({ ok, doubts }).toEqual({ ok: lost.length === 0, doubts: [] });
       const inFlight = expectSameLosses(findings, lost);
       expectSameDuplicates(findings, log);
       for (const finding of findings) {

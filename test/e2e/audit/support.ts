@@ -186,7 +186,7 @@ export function expectSameLosses(
 /** Expects a complete audit without findings, which has seen the application and the faults. */
 export function expectNoFindings(report: AuditReport): void {
   expect(report.findings).toEqual([]);
-  expect(report).toMatchObject({ ok: true, incomplete: [] });
+  expect(report).toMatchObject({ ok: true, doubts: [] });
   expect(report.totals.clientIds).toContain(CLIENT_ID);
   expect(report.totals.acknowledged).toBeGreaterThan(0);
   expect(report.timeline.faults).not.toEqual([]);

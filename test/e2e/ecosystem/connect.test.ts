@@ -76,7 +76,7 @@ test("two distributed workers lose no record when their coordinator, a leader an
   }
 
   expect([...delivered()]).toEqual(written);
-  expect(await cluster.audit(WAIT)).toMatchObject({ ok: true, incomplete: [] });
+  expect(await cluster.audit(WAIT)).toMatchObject({ ok: true, doubts: [] });
   await verified(cluster, "connect");
 });
 

@@ -75,7 +75,7 @@ test("copies 100,000 records, topic configs and group offsets to and from Kafka 
     await expectSameRecords(flow);
     await expectConfigsToFollow(mirror, flow);
   });
-  expect(await cluster.audit(WAIT)).toMatchObject({ ok: true, incomplete: [] });
+  expect(await cluster.audit(WAIT)).toMatchObject({ ok: true, doubts: [] });
   await verified(cluster, "mirror-maker");
 });
 

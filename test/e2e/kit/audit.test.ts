@@ -2,11 +2,12 @@ import { existsSync, readdirSync, rmSync, statSync, truncateSync } from "node:fs
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { connectCluster, startCluster } from "../../../src/index.ts";
+import { textWith } from "../../support/cli.ts";
 import { START_TIMEOUT_MS, startNodes } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { send, valuesIn } from "./kafkajs.ts";
 
-// The audit operation: when a log is final, and when an audit is incomplete.
+// The audit operation: when a log is final, and when an audit is inconclusive.
 
 const topics = { orders: {} };
 const WAIT = { timeoutMs: START_TIMEOUT_MS };
@@ -28,7 +29,7 @@ test("reports what a power loss took, but nothing while the leader is down", asy
   await cluster.powerOff();
   const whileDown = await cluster.audit({ timeoutMs: 0 });
   expect(whileDown).toMatchObject({ ok: false, findings: [] });
-  expect(whileDown.incomplete[0]).toBe(
+  expect(whileDown.doubts[0]!.reason).toBe(
     "Partition orders-0 was not audited: its leader, node 1, does not respond.",
   );
 
@@ -37,7 +38,7 @@ test("reports what a power loss took, but nothing while the leader is down", asy
   await startNodes(cluster.nodes);
   expect(await auditing).toMatchObject({
     ok: false,
-    incomplete: [],
+    doubts: [],
     profile: "kafka",
     findings: [{ kind: "lost", offsets: [{ first: 0, last: 0 }], fault: { kind: "power-off" } }],
   });
@@ -73,13 +74,13 @@ test("finds no loss while traffic continues, a node is down, or records are unco
   await sendNext("strict", 1);
   const uncommitted = await cluster.audit({ timeoutMs: 0 });
   expect(uncommitted).toMatchObject({ ok: false, findings: [] });
-  expect(uncommitted.incomplete).toContainEqual(
+  expect(uncommitted.doubts.map(({ reason }) => reason)).toContainEqual(
     expect.stringContaining("Partition strict-0 was not audited"),
   );
   await producer.disconnect();
 });
 
-test("is incomplete if the ledger of a node is removed before the node is killed", async () => {
+test("is inconclusive if the ledger of a node is removed before the node is killed", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");
   rmSync(join(cluster.dataDir, "audit-ledger", "node-1.1.events"));
@@ -88,11 +89,11 @@ test("is incomplete if the ledger of a node is removed before the node is killed
   expect(await cluster.audit(WAIT)).toMatchObject({
     ok: false,
     findings: [],
-    incomplete: [expect.stringContaining("node-1.1.events")],
+    doubts: [{ reason: textWith("node-1.1.events") }],
   });
 });
 
-test("is incomplete if the ledger is truncated", async () => {
+test("is inconclusive if the ledger is truncated", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");
   const path = join(cluster.dataDir, "audit-ledger", "node-1.1.events");
@@ -100,18 +101,18 @@ test("is incomplete if the ledger is truncated", async () => {
   expect(await cluster.audit(WAIT)).toMatchObject({
     ok: false,
     findings: [],
-    incomplete: [expect.stringContaining("is truncated")],
+    doubts: [{ reason: textWith("is truncated") }],
   });
 });
 
-test("is incomplete if the ledger is full, which fails no request", async () => {
+test("is inconclusive if the ledger is full, which fails no request", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ledger: { maxBytes: 1 } });
   await send(cluster, "orders", "value");
   expect(await valuesIn(cluster, "orders")).toEqual(["value"]);
   expect(await cluster.audit(WAIT)).toMatchObject({
     ok: false,
     findings: [],
-    incomplete: [expect.stringContaining("ledger.maxBytes")],
+    doubts: [{ reason: textWith("ledger.maxBytes") }],
   });
 });
 

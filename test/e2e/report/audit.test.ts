@@ -62,14 +62,16 @@ describe("before the power loss", () => {
   test("holdfast audit passes, and prints where the report is", () => {
     expect(result).toEqual({
       code: 0,
-      stdout: textWith(/^PASSED: No acknowledged record lost\n/),
+      stdout: textWith(/^PASSED: No acknowledged record lost \(at the brokers only\)\n/),
       stderr: textWith("Report: passing/report.html"),
     });
   });
 
   test.skipIf(!hasBrowser)("the page has no error, request or accessibility problem", async () => {
     const { page, problems } = await openPage(join(directory, "passing/report.html"));
-    expect(await page.locator("h1").innerText()).toBe("No acknowledged record lost");
+    expect(await page.locator("h1").innerText()).toBe(
+      "No acknowledged record lost (at the brokers only)",
+    );
     expect(await page.locator("code").allTextContents()).toContain(CLIENT_ID_SHOWN);
     expect(await axeViolations(page)).toEqual([]);
     expect(problems).toEqual([]);
@@ -95,7 +97,7 @@ describe("before the power loss", () => {
     },
   );
 
-  test("a duplicate fails the audit only with --fail-on", async () => {
+  test("a duplicate fails the audit only with --guarantee or --fail-on", async () => {
     await cluster.injectRequestFault({ action: "drop-response", api: "Produce", times: 1 });
     await cluster.createTopic("refunds");
     await produce("refunds");
@@ -103,6 +105,7 @@ describe("before the power loss", () => {
       code: 0,
       stdout: textWith("warning [duplicated]"),
     });
+    expect((await audit("--guarantee exactly-once")).code).toBe(3);
     expect(await audit("--fail-on duplicated")).toMatchObject({
       code: 3,
       stdout: textWith("error [duplicated]"),

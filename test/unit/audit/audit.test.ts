@@ -47,10 +47,10 @@ describe("the report", () => {
     expect([bucketMs, acknowledged.length]).toEqual([5000, 721]);
   });
 
-  test("is not ok if the source is incomplete", async () => {
+  test("is inconclusive if the source is incomplete", async () => {
     const script = new Script();
     script.incomplete.push("The ledger of node 2 is unreadable.");
-    expect(await script.audit()).toMatchObject({ ok: false, incomplete: script.incomplete });
+    expect(await script.audit()).toMatchObject({ verdict: "inconclusive", ok: false, doubts: [{ reason: script.incomplete[0] }] });
   });
 
   test("says when it proves little", async () => {

@@ -169,7 +169,7 @@ describe("unprocessed", () => {
     const entry = { topic: "orders", partition: 0, offset: 0 };
     const misspelled = await script.audit({ processed: [{ ...entry, topic: "other" }] });
     expect(misspelled.findings).toEqual([]);
-    expect(misspelled.caveats.join()).toContain('offsets of topic "other" were not checked');
+    expect(misspelled.doubts[0]!.reason).toContain('offsets of topic "other" were not checked');
     expect(await script.findings({ processed: [{ ...entry, group: "other" }] })).toEqual([]);
     expect(await script.findings({ processed: [{ ...entry, group: "billing" }] })).toHaveLength(1);
   });

@@ -18,7 +18,7 @@ import {
 
 const FAILING = auditReport({ findings: [LOST, DUPLICATED] });
 const FAILED_RUN = { ...RUN, failures: ["The command never connected."] };
-const INCOMPLETE = auditReport({ incomplete: ["The ledger of node 2 is unreadable."] });
+const INCONCLUSIVE = auditReport({ doubts: [{ reason: "The ledger of node 2 is unreadable.", remedy: "Audit again." }] });
 const IDLE = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 };
 
 describe("the summary", () => {
@@ -35,6 +35,9 @@ describe("the summary", () => {
           Client:  checkout
           Fault:   Node 1 was killed (at 4.0 s, scenario unreplicated-tail)
           Cause:   With acks=1 the leader acknowledged records that no follower had.
+        Trace of the record at offset 300 of orders-0:
+             3.500 s  Node 1 acknowledged it at offset 300.
+          In the end  orders-0 does not have it.
         Fix: Wait for the ISR. (producer: acks=all)
 
       warning [duplicated]: 1 record duplicated
@@ -50,16 +53,17 @@ describe("the summary", () => {
   });
 
   test.each([
-    ["PASSED: No acknowledged record lost", auditReport(), RUN],
-    ["PASSED: No record was produced or consumed", auditReport({ totals: IDLE }), undefined],
+    ["PASSED: Every accepted record arrived (end to end)", auditReport({ scope: "end-to-end" }), RUN],
+    ["PASSED: No acknowledged record lost (at the brokers only)", auditReport(), RUN],
+    ["PASSED: No record was produced or consumed (at the brokers only)", auditReport({ totals: IDLE }), undefined],
     [
-      "PASSED: No acknowledged record lost, but 1 record duplicated",
+      "PASSED: No acknowledged record lost (at the brokers only), but 1 record duplicated",
       auditReport({ findings: [DUPLICATED] }),
       RUN,
     ],
     ["FAILED: 24 acknowledged records lost", auditReport({ findings: [LOST, LOST] }), FAILED_RUN],
-    ["FAILED: The command never connected", auditReport(), FAILED_RUN],
-    ["INCOMPLETE: The audit cannot rule out data loss", INCOMPLETE, RUN],
+    ["INCONCLUSIVE: The command never connected", auditReport(), FAILED_RUN],
+    ["INCONCLUSIVE: Data loss is neither shown nor ruled out", INCONCLUSIVE, RUN],
   ])("opens with %s", (verdict, report, run) => {
     expect(formatSummary(report, { run }).split("\n")[0]).toBe(verdict);
   });
@@ -85,20 +89,33 @@ describe("the summary", () => {
   });
 });
 
+test.each([
+  ["summary", (...[report, run]: Parameters<typeof renderHtml>) => formatSummary(report, { run })],
+  ["HTML page", renderHtml],
+  ["JUnit file", renderJunit],
+])("the %s shows remedies, notices and the options that widen a pass", (_name, render) => {
+  const text = render(INCONCLUSIVE, { ...RUN, notices: ["The service was restarted."] });
+  expect(text).toContain("Audit again.");
+  expect(text).toContain("The service was restarted.");
+  expect(render(auditReport(), RUN)).toContain("--expect");
+  expect(render(auditReport({ scope: "end-to-end" }), RUN)).not.toContain("--expect");
+});
+
 describe("the JUnit file", () => {
   const failedCases = (xml: string) =>
-    [...xml.matchAll(/name="([^"]*)">\s*<failure/g)].map(([, name]) => name);
+    [...xml.matchAll(/name="([^"]*)">\s*<(?:failure|error)/g)].map(([, name]) => name);
 
   test.each([
     ["no test case for a warning", auditReport({ findings: [DUPLICATED] }), RUN, []],
     ["the test case of an error's kind", FAILING, undefined, ["no lost records"]],
-    ["a test case for an incomplete audit", INCOMPLETE, RUN, ["the audit is complete"]],
+    ["a test case for an inconclusive audit", INCONCLUSIVE, RUN, ["the audit is conclusive"]],
     ["a test case for a failed run", auditReport(), FAILED_RUN, ["the application ran"]],
   ])("fails %s", (_name, report, run, expected) => {
     const xml = renderJunit(report, run);
     expect(failedCases(xml)).toEqual(expected);
+    const count = (element: string) => xml.split(`<${element} `).length - 1;
     expect(xml).toContain(
-      `tests="${xml.split("<testcase").length - 1}" failures="${expected.length}"`,
+      `tests="${count("testcase")}" failures="${count("failure")}" errors="${count("error")}"`,
     );
   });
 
@@ -141,6 +158,7 @@ test("writeReports creates the directory, and report.json of a failed run is not
   const paths = await writeReports(join(parent, "a", "b"), report, FAILED_RUN);
   expect(JSON.parse(await readFile(paths.json, "utf8"))).toEqual({
     ...report,
+    verdict: "inconclusive",
     ok: false,
     run: FAILED_RUN,
   });

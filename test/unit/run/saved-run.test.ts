@@ -36,6 +36,16 @@ async function save(options: Partial<RunOptions> = {}) {
   return { path, evidence, problem: saveEvidence(evidence, directory.evidence) };
 }
 
+test("the observations are saved with the evidence", async () => {
+  const path = emptyDirectory();
+  const directory = await RunDirectory.prepare(path, configOf({ command }));
+  await directory.save(plan);
+  const doubts = [{ reason: "No fault hit.", remedy: "Use --repeat." }];
+  const observations = { delivery: null, stalls: [], output: [], doubts, hasRecoveryEnded: true };
+  saveEvidence({ source: new Script().source(), options: {}, observations }, directory.evidence);
+  expect(openSavedEvidence(path).observations).toEqual(observations);
+});
+
 describe("the saved options", () => {
   test("come back with the plan, and without secrets, environment and functions", async () => {
     const { path } = await save({

@@ -19,8 +19,8 @@ test("fails at once for a report with an error, with the summary as its message"
   expect(report).not.toHaveNoDataLoss();
 });
 
-test("fails for an incomplete audit, also when negated", () => {
-  const report = auditReport({ incomplete: ["The ledger is unreadable."] });
+test("fails for an inconclusive audit, also when negated", () => {
+  const report = auditReport({ doubts: [{ reason: "The ledger is unreadable.", remedy: "Audit again." }] });
   expect(() => expect(report).toHaveNoDataLoss()).toThrow("The ledger is unreadable.");
   expect(() => expect(report).not.toHaveNoDataLoss()).toThrow("The ledger is unreadable.");
 });

@@ -81,7 +81,7 @@ describe("while leaders and coordinators are killed, paused and powered off", ()
         expect(auditExactlyOnce(pipeline.inputCount, each)).toEqual([]);
       }
       expect(auditTimeouts(log, LIMITS)).toEqual([]);
-      expect(await pipeline.cluster.audit()).toMatchObject({ findings: [], incomplete: [] });
+      expect(await pipeline.cluster.audit()).toMatchObject({ findings: [], doubts: [] });
 
       // The run has covered both protocols, timeouts, and records that a consumer must skip.
       const versionsOf = (prefix: string) =>
@@ -129,7 +129,7 @@ describe("while leaders and coordinators are killed, paused and powered off", ()
       expect(auditExactlyOnce(pipeline.inputCount, outputs)).toEqual([]);
       expect(auditTotals(outputs)).toEqual([]);
       expect(auditTimeouts(log, LIMITS)).toEqual([]);
-      expect(await pipeline.cluster.audit()).toMatchObject({ findings: [], incomplete: [] });
+      expect(await pipeline.cluster.audit()).toMatchObject({ findings: [], doubts: [] });
       const { partitions } = await pipeline.cluster.status();
       expect(partitions.map(({ topic }) => topic)).toEqual(
         expect.arrayContaining(["streams-totals-repartition", "streams-totals-changelog"]),
