@@ -193,6 +193,7 @@ class Run {
       onLine: (line) => this.#onLine(line),
       onOutput: (text, stream) => reporters.emit((each) => each.onOutput?.(text, stream)),
       onNotice: (sentence) => this.#notify(sentence),
+      expireClients: (expiry) => owned.target.expireClients(expiry),
     });
   }
 

@@ -90,6 +90,8 @@ export interface Target {
   }): Promise<TargetSession>;
   /** Ends the waits for a request in all sessions so far, and resolves when they have closed. */
   cancel(): Promise<void>;
+  /** Like `TargetSession.expireClients`, for a process that has exited by itself. It waits for no session. */
+  expireClients(expiry: ClientExpiry): Promise<readonly string[]>;
 }
 
 /**

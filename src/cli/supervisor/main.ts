@@ -81,6 +81,7 @@ async function callTarget(target: Target, request: TargetCall, id: number): Prom
     sessions.set(id, await target.open(request.options));
     return id;
   }
+  if (request.method === "expireClients") return target.expireClients(request.expiry);
   if (request.method !== "session") return target[request.method]();
   const session = sessions.get(request.sessionId);
   if (session === undefined) {

@@ -17,6 +17,7 @@ export interface NodeLogEntry {
 /** A call of a method of `Target`, or of one of its sessions. */
 export type TargetCall =
   | { readonly method: "capabilities" | "cancel" }
+  | { readonly method: "expireClients"; readonly expiry: Parameters<Target["expireClients"]>[0] }
   | { readonly method: "open"; readonly options: Parameters<Target["open"]>[0] }
   | {
       readonly method: "session";

@@ -10,6 +10,7 @@ export function remoteTarget(send: Send): Target {
   return {
     capabilities: () => send({ method: "capabilities" }) as Promise<readonly Capability[]>,
     cancel: () => send({ method: "cancel" }) as Promise<void>,
+    expireClients: (expiry) => send({ method: "expireClients", expiry }) as Promise<string[]>,
     open: async (options) => remoteSession(send, Number(await send({ method: "open", options }))),
   };
 }

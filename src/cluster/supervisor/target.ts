@@ -1,6 +1,7 @@
+import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import { CAPABILITIES, type Capability } from "../../scenarios/faults.ts";
-import type { Target, TargetSession } from "../../scenarios/target.ts";
+import type { ClientExpiry, Target, TargetSession } from "../../scenarios/target.ts";
 import type { SupervisedNode } from "./node.ts";
 import { ClusterSession, type SessionDependencies } from "./target-session.ts";
 
@@ -56,6 +57,12 @@ export class ClusterTarget implements Target {
     // Calls run in order, so a node that has responded holds the requests.
     await Promise.all(this.#nodes.map((node) => node.call("ping", null)));
     return session;
+  }
+
+  expireClients(expiry: ClientExpiry): Promise<readonly string[]> {
+    // This session holds no request and injects no fault, so it needs neither the lock nor closing.
+    const session = new ClusterSession(this.#dependencies, this.#cancellation.signal, ignore);
+    return session.expireClients(expiry);
   }
 
   cancel(): Promise<void> {

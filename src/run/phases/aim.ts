@@ -12,6 +12,7 @@ export function aimedAt(application: Pick<Application, "instanceAt">, target: Ta
   return {
     capabilities: () => target.capabilities(),
     cancel: () => target.cancel(),
+    expireClients: (expiry) => target.expireClients(expiry),
     async open(options) {
       const session = await target.open(options);
       const next: TargetSession["next"] = async (query) => {

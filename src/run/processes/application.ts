@@ -3,6 +3,7 @@ import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../scenarios/application.ts";
+import type { Target } from "../../scenarios/target.ts";
 import type { RunOptions } from "../options.ts";
 import { type ApplicationExit, exitOf } from "./exit.ts";
 import { Instance } from "./instance.ts";
@@ -39,6 +40,8 @@ export interface ApplicationDependencies {
   readonly onOutput: (text: string, stream: Stream) => void;
   /** Receives a sentence for the report, such as that a service exited and was restarted. */
   readonly onNotice: (sentence: string) => void;
+  /** Ends the group sessions and transactions of a service that has exited by itself, so that its restart need not wait for them. */
+  readonly expireClients?: Target["expireClients"] | undefined;
 }
 
 /** The user's processes. It starts and restarts them, as their orchestrator would. */
@@ -183,8 +186,20 @@ export class Application {
         onLine({ timeMs: clock.wallMs(), process: spec.name, stream, text });
       },
       onNotice,
+      expireClients: isService(options) && !spec.isDriver ? (ports) => this.#expire(ports) : null,
       onExit: this.#restartPolicyOf(spec),
     });
+  }
+
+  async #expire(ports: readonly number[]): Promise<void> {
+    if (ports.length === 0 || this.#stopped.signal.aborted) return;
+    // The system may have given one of the ports to another instance since.
+    const inUse = (await Promise.all(this.#instances.map((each) => each.localPorts()))).flat();
+    const clientPorts = ports.filter((port) => !inUse.includes(port));
+    // This only saves time. If it fails, the clients' own timeouts apply.
+    await this.#dependencies
+      .expireClients?.({ clientPorts, abortsTransactions: true })
+      .catch(ignore);
   }
 
   #restartPolicyOf(spec: InstanceSpec) {

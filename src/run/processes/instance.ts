@@ -12,6 +12,8 @@ const STOP_TIMEOUT_MS = 10_000;
 const RESTART_TIMEOUT_MS = 30_000;
 /** How long a process gets to read the rest of its input before a restart. The pipe is lost with it. */
 const STDIN_DRAIN_MS = 1_000;
+/** How often to note the connections of a service. They cannot be found out once it has exited. */
+const PORT_SAMPLE_MS = 1_000;
 const READY_POLL_MS = 100;
 const READY_COMMAND_TIMEOUT_MS = 10_000;
 
@@ -19,6 +21,8 @@ const clock = new SystemClock();
 
 export interface InstanceDependencies extends Omit<ProcessGroupOptions, "command" | "env"> {
   readonly onNotice: (sentence: string) => void;
+  /** Called before a restart after an exit that was not requested, with the ports that the process has used. */
+  readonly expireClients: ((clientPorts: readonly number[]) => Promise<void>) | null;
   /** Decides about an exit that was not requested: returns the delay until the next start, or how it has ended for good. */
   readonly onExit: (exit: ApplicationExit, uptimeMs: number) => number | ApplicationExit;
 }
@@ -119,6 +123,7 @@ export class Instance {
     const { signal } = this.#stopped;
     const startMs = clock.nowMs();
     const group = this.#spawn();
+    void this.#samplePorts(group);
     const outcome = await group.exited;
     const exit = exitOf(outcome, group.stopSignal);
     const fault = this.#fault;
@@ -127,11 +132,22 @@ export class Instance {
       if (typeof next !== "number") return next;
       // Children that the command has left behind may hold its ports and locks.
       await this.#close(group, STOP_TIMEOUT_MS);
+      await this.#dependencies.expireClients?.([...group.seenPorts]);
       await sleep(next, signal);
     }
     if (this.#fault !== null)
       await sleep(Infinity, AbortSignal.any([signal, this.#fault.ended.signal]));
     return null;
+  }
+
+  /** Keeps the group's `seenPorts` up to date until the command has exited. */
+  async #samplePorts(group: ProcessGroup): Promise<void> {
+    const exited = new AbortController();
+    void group.exited.then(() => exited.abort());
+    while (this.#dependencies.expireClients !== null && !exited.signal.aborted) {
+      await group.localPorts();
+      await sleep(PORT_SAMPLE_MS, exited.signal);
+    }
   }
 
   #spawn(): ProcessGroup {

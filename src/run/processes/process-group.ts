@@ -37,6 +37,8 @@ export class ProcessGroup {
   /** The last signal that requested the processes to exit. */
   stopSignal: NodeJS.Signals | null = null;
   hasExited = false;
+  /** All ports that `localPorts` has found. */
+  readonly seenPorts = new Set<number>();
   readonly #options: ProcessGroupOptions;
   readonly #watchdog = new Watchdog(null);
   readonly #lines = { stdout: new LineSplitter(), stderr: new LineSplitter() };
@@ -92,8 +94,10 @@ export class ProcessGroup {
     return new Promise((resolve) => void stdin.write(`${line}\n`, (error) => resolve(!error)));
   }
 
-  localPorts(): Promise<readonly number[]> {
-    return this.#id === undefined ? Promise.resolve([]) : localPortsOf(this.#id);
+  async localPorts(): Promise<readonly number[]> {
+    const ports = this.#id === undefined ? [] : await localPortsOf(this.#id);
+    for (const port of ports) this.seenPorts.add(port);
+    return ports;
   }
 
   #spawn(): Promise<Outcome> {

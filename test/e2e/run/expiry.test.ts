@@ -41,7 +41,8 @@ async function expireAt(
   const session = await owned.target.open({ scenario: null, apis: [api] });
   const response = send();
   const { clientPort } = (await session.next({ apis: [api], timeoutMs: LONG_MS }))!;
-  const groups = await session.expireClients({ clientPorts: [clientPort], abortsTransactions });
+  const expirer = api === "EndTxn" ? owned.target : session;
+  const groups = await expirer.expireClients({ clientPorts: [clientPort], abortsTransactions });
   await session.close();
   return { groups, error: errorName((await response).errorCode) };
 }

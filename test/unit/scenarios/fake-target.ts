@@ -51,6 +51,10 @@ export class FakeTarget implements Target {
     });
   }
 
+  expireClients(): Promise<readonly string[]> {
+    return Promise.resolve([]);
+  }
+
   cancel(): Promise<void> {
     this.#isCancelled = true;
     return this.#mutex.settled();

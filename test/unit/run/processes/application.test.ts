@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -18,18 +18,21 @@ const sh = (script: string): string[] => ["/bin/sh", "-c", script];
 function setUp(options: RunOptions) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-processes-"));
   const [lines, notices]: [string[], string[]] = [[], []];
+  const expired: number[] = [];
   const application = new Application({
     options,
     bootstrapServers: "b:1",
     env: { DIR: directory },
     onLine: ({ process, text }) => lines.push(`${process}: ${text}`),
+    expireClients: ({ clientPorts }) =>
+      Promise.resolve(expired.push(...clientPorts)).then(() => []),
     onOutput: () => undefined,
     onNotice: (sentence) => notices.push(sentence),
   });
   onTestFinished(() => application.stop().then(() => rmSync(directory, { recursive: true })));
   const start = (timeoutMs = Infinity) => application.start(timeoutMs, NEVER);
   const untilLines = (count: number) => until(() => lines.length >= count, `${count} lines came`);
-  return { application, lines, notices, start, untilLines };
+  return { application, expired, lines, notices, start, untilLines };
 }
 
 describe("a command", () => {
@@ -119,6 +122,23 @@ describe("a service", () => {
       "application#1: a,application#2: a,application#2: b,application#2: b",
     );
     expect(await application.stop()).toMatchObject({ code: 0 });
+  });
+
+  test("that exits by itself has its clients expired", async () => {
+    const server = createServer().listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    const { port } = server.address() as AddressInfo;
+    const command = [process.execPath, "-e", `net.connect(${port}, "127.0.0.1").resume()`];
+    const { application, expired, start } = setUp({ command, service: true });
+    const connected = once(server, "connection");
+    await start();
+    const [socket] = (await connected) as [Socket];
+    const { remotePort } = socket;
+    await (await application.control.instanceAt(null))!.clientPorts();
+    socket.destroy();
+    await until(() => expired.length > 0, "its clients have expired");
+    expect(expired).toEqual([remotePort]);
   });
 
   test("has a fault hit only the instance whose child owns the connection", async () => {
