@@ -40,7 +40,13 @@ export async function auditCluster(
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
-  const topicsWithEqualPayloads = auditProducers(evidence, collected, suspectsPerPass);
+  const mustBeUnique = needsUniquePayloads(options, observations);
+  const topicsWithEqualPayloads = auditProducers(
+    evidence,
+    collected,
+    mustBeUnique,
+    suspectsPerPass,
+  );
   const processed =
     options.processed === undefined ? null : new ProcessedOffsets(options.processed);
   const uncheckedGroups = auditConsumers(evidence, processed, collected);
@@ -81,19 +87,27 @@ export async function auditCluster(
   };
 }
 
+/** Whether duplicates fail the audit, and only equal payloads can show them. */
+function needsUniquePayloads(options: AuditOptions, observations?: Observations): boolean {
+  return failingKindsOf(options).includes("duplicated") && !observations?.delivery;
+}
+
 /** Adds the findings about sent records. Returns the topics in which equal payloads limit them. */
 function auditProducers(
   evidence: Evidence,
   findings: Findings,
+  mustBeUnique: boolean,
   suspectsPerPass?: number,
 ): Set<string> {
   const { identities, uniqueCounts } = evidence.suspects.finish(evidence.logs.all);
   const topicsWithEqualPayloads = new Set<string>();
   for (const pass of readHistories(evidence, identities, suspectsPerPass)) {
     const histories = sortHistories(evidence, pass, uniqueCounts);
-    const suspects = { histories, neighbors: pass.neighbors };
+    const resent = mustBeUnique ? histories.resent : new Map<never, never>();
+    const suspects = { histories, resent, neighbors: pass.neighbors };
     for (const { onSuspects } of Object.values(CHECKS)) onSuspects?.(evidence, suspects, findings);
-    for (const { topic } of histories.repeated) topicsWithEqualPayloads.add(topic);
+    for (const history of histories.repeated)
+      if (!resent.has(history)) topicsWithEqualPayloads.add(history.topic);
   }
   return topicsWithEqualPayloads;
 }

@@ -197,7 +197,10 @@ export interface OffsetRange {
 export interface Advice {
   /** The change as an imperative sentence. */
   readonly text: string;
-  /** The configs to set, by their Kafka names. Empty if the application's code must change. */
+  /**
+   * The configs to set, by their names in the client's library, or by Kafka's if that is not known. Empty if
+   * only the application's code can change.
+   */
   readonly configs: readonly {
     readonly scope: "producer" | "consumer" | "topic";
     readonly name: string;

@@ -6,12 +6,19 @@ import {
   wasNeverStored,
 } from "./failure-cause.ts";
 import type { SuspectPass } from "./check.ts";
-import type { Explanation, Findings } from "./findings.ts";
+import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
-import { agree, changeCode, records } from "./text.ts";
+import { advise } from "./advice.ts";
+import type { Change } from "./advice-table.ts";
+import type { RecordHistory } from "../evidence/histories.ts";
+import { agree, records } from "./text.ts";
 
 /** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */
 const DELIVERY_TIMEOUT_MS = 120_000;
+/** The clients that limit their retries by default make at most this many attempts. */
+const MAX_LIMITED_ATTEMPTS = 11;
+/** The longest that most producers wait before a retry. */
+const MAX_BACKOFF_MS = 1000;
 
 /** Finds the records that failed, were never stored, and were not sent again although others were. */
 export function findAbandoned(
@@ -21,6 +28,7 @@ export function findAbandoned(
 ): void {
   // The missing events may include the retry.
   if (evidence.source.hasMissingEvents) return;
+  const maxAttempts = maxAttemptsOf(histories.single);
   for (const { attempts, copies, key } of histories.single) {
     const sends = attempts.map(({ send }) => send);
     const last = sends.at(-1);
@@ -31,11 +39,10 @@ export function findAbandoned(
     if (sends.some((send) => !send.hasRequestFailed)) continue;
     const tally = findings.tally({
       kind: "abandoned",
-      severity: "warning",
       log,
       clientId: last.clientId,
       group: null,
-      explanation: explain(evidence, last, sends.length > 1),
+      ...assess(evidence, last, sends, maxAttempts),
       describe: (count, partition) =>
         `${records(count)} for ${partition} failed and ${agree(count, "was", "were")} never sent again.`,
     });
@@ -56,30 +63,82 @@ function isGivenUp({ producers, source }: Evidence, send: Send): boolean {
   return [...lastAcknowledgedSendsMs.keys()].some(hasGoneOn);
 }
 
-function explain(evidence: Evidence, last: Send, wasRetried: boolean): Explanation {
-  const fault = faultBehindFailure(evidence, last);
-  if (!isRetriable(last)) {
-    return {
-      fault,
-      cause:
-        `The request ${describeFailure(last)}, which producers do not retry. The application ` +
-        "went on with later records.",
-      fix: changeCode(
-        "Check the result of every send. When one fails, stop, or keep the record somewhere else.",
-      ),
-    };
+/** Returns, for each client id, the max number of attempts that it made for one record. */
+function maxAttemptsOf(histories: readonly RecordHistory[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const { attempts } of histories) {
+    const clientId = attempts[0]?.send.clientId ?? "";
+    counts.set(clientId, Math.max(counts.get(clientId) ?? 0, attempts.length));
   }
-  const attempts = wasRetried
-    ? `The producer ran out of retries: its last attempt ${describeFailure(last)}.`
-    : `The request ${describeFailure(last)}, and the producer did not retry it.`;
+  return counts;
+}
+
+/**
+ * Whether the broker accepted an idempotent producer's later batch as its first (KAFKA-15591), and the
+ * producer is librdkafka, which takes that for an acknowledgement of the earlier one.
+ */
+function isImplicitlyAcknowledged({ source, producers, clients }: Evidence, send: Send): boolean {
+  return (
+    source.profile === "kafka" &&
+    clients.libraryOf(send.clientId) === "librdkafka" &&
+    isRetriable(send) &&
+    producers.isBeforeFirstAccepted(send)
+  );
+}
+
+function assess(
+  evidence: Evidence,
+  last: Send,
+  sends: readonly Send[],
+  maxAttempts: ReadonlyMap<string, number>,
+): Pick<Incident, "severity" | "explanation"> {
+  if (isImplicitlyAcknowledged(evidence, last))
+    return { severity: "error", explanation: explainFirstBatch(evidence, last) };
+  const explanation = explain(evidence, last, sends, maxAttempts.get(last.clientId) ?? 0);
+  return { severity: "warning", explanation };
+}
+
+function explainFirstBatch(evidence: Evidence, last: Send): Explanation {
   return {
-    fault,
-    cause: `${attempts} The application went on with later records.`,
-    fix: {
-      text:
-        "Let the producer retry for longer than a failover takes: raise retries (in kafkajs, " +
-        "retry.retries) and delivery.timeout.ms. Check the result of every send.",
-      configs: [{ scope: "producer", name: "retries", value: "2147483647" }],
-    },
+    fault: faultBehindFailure(evidence, last),
+    cause:
+      `The idempotent producer's first request for the partition ${describeFailure(last)}. Like Kafka ` +
+      "(KAFKA-15591), the kafka profile then accepted the next batch without it, and librdkafka reports both as delivered.",
+    fix: advise(evidence, last.clientId, ["one-in-flight"]),
   };
+}
+
+function explain(
+  evidence: Evidence,
+  last: Send,
+  sends: readonly Send[],
+  maxAttempts: number,
+): Explanation {
+  const fault = faultBehindFailure(evidence, last);
+  const because = (cause: string, ...changes: Change[]): Explanation => ({
+    fault,
+    cause: `${cause} The application went on with later records.`,
+    fix: advise(evidence, last.clientId, [...changes, "check-results"]),
+  });
+  const failure = describeFailure(last);
+  if (!isRetriable(last)) return because(`The request ${failure}, which producers do not retry.`);
+  const exit = evidence.cluster.applicationFault(last.arrivalMs, last.resultMs + MAX_BACKOFF_MS);
+  if (exit !== null) {
+    const cause = `The request ${failure}, and the application was interrupted before it had retried it.`;
+    return { ...because(cause, "flush-on-exit"), fault: exit };
+  }
+  if (last.resultMs - (sends[0] ?? last).arrivalMs >= DELIVERY_TIMEOUT_MS)
+    return because(`The producer retried for minutes, and its last attempt ${failure}.`);
+  if (sends.length < maxAttempts || sends.length > MAX_LIMITED_ATTEMPTS) {
+    return because(
+      `The last attempt ${failure}. The producer does retry, so a deadline probably ended its attempts.`,
+      "delivery-timeout",
+    );
+  }
+  return because(
+    sends.length > 1
+      ? `The producer ran out of retries or of time: its last attempt ${failure}.`
+      : `The request ${failure}, and the producer did not retry it.`,
+    "retries",
+  );
 }

@@ -1,22 +1,16 @@
 import type { Evidence } from "../evidence/evidence.ts";
-import type { Explanation, Findings } from "./findings.ts";
+import { advise } from "./advice.ts";
+import type { Findings } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import { records, setConfigs } from "./text.ts";
+import { records } from "./text.ts";
 
-const READ_UNCOMMITTED: Explanation = {
-  fault: null,
-  cause:
-    "The consumer fetches with isolation.level=read_uncommitted, which is the default of the Java " +
-    "client. It receives the records of a transaction whether or not the transaction commits.",
-  fix: setConfigs(
-    [{ scope: "consumer", name: "isolation.level", value: "read_committed" }],
-    "In kafkajs, the option is readUncommitted: false.",
-  ),
-};
+const CAUSE =
+  "The consumer fetches with the isolation level read_uncommitted. It receives the records of a " +
+  "transaction whether or not the transaction commits.";
 
 /** Finds the records of aborted transactions that were delivered to a read_uncommitted consumer. */
-export function findAbortedReads({ consumers }: Evidence, log: LogIndex, findings: Findings): void {
-  for (const { clientId, aborted } of consumers.readersOf(log)) {
+export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Findings): void {
+  for (const { clientId, aborted } of evidence.consumers.readersOf(log)) {
     if (aborted === null) continue;
     const tally = findings.tally({
       kind: "aborted-read",
@@ -24,7 +18,11 @@ export function findAbortedReads({ consumers }: Evidence, log: LogIndex, finding
       log,
       clientId,
       group: null,
-      explanation: READ_UNCOMMITTED,
+      explanation: {
+        fault: null,
+        cause: CAUSE,
+        fix: advise(evidence, clientId, ["read-committed"]),
+      },
       describe: (count, partition) =>
         `A consumer received ${records(count, "aborted")} from ${partition}.`,
     });

@@ -36,6 +36,8 @@ export interface RunEvidence {
 /** Records that failed, are missing or are stored twice, each with every attempt to send it. */
 export interface SuspectPass {
   readonly histories: SortedHistories;
+  /** `histories.resent` if duplicates fail the audit and no ids show them end to end. Otherwise empty. */
+  readonly resent: SortedHistories["resent"];
   /** See `HistoryPass.neighbors`. */
   readonly neighbors: readonly Send[];
 }

@@ -3,6 +3,7 @@ import type { AuditOptions, Doubt, Finding, FindingKind } from "../api/types.ts"
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProcessedOffsets } from "./processed-offsets.ts";
+import { doubtOrder } from "./reordered.ts";
 import { agree, list, quote, records } from "./text.ts";
 
 const NOTHING_RECEIVED: Doubt = {
@@ -30,11 +31,12 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
 
 /** Returns the reasons why the absence of an error is not a pass. */
 export function findDoubts(
-  { source, consumers }: Evidence,
+  evidence: Evidence,
   options: AuditOptions,
   observations: Observations | undefined,
   results: CheckResults,
 ): Doubt[] {
+  const { source, consumers } = evidence;
   const { arrivals } = results;
   const observed = observations?.doubts ?? [];
   return [
@@ -50,6 +52,7 @@ export function findDoubts(
       ? [
           ...doubtAbandoned(results.findings),
           ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
+          ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
         ]
       : doubtArrivals(options, arrivals, observed.length > 0)),
     ...doubtCommits(options, results.uncheckedGroups),

@@ -4,19 +4,21 @@ import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { Send } from "../evidence/sends.ts";
-import { ACKS_ALL, agree, changeCode, IDEMPOTENCE, records, setConfigs } from "./text.ts";
+import { advise } from "./advice.ts";
+import { agree, changeCode, records } from "./text.ts";
 
-/** Finds the records that a retry stored again. It reports every copy but the first. */
+/** Finds the records that a retry or the application stored again. It reports every copy but the first. */
 export function findDuplicated(
   evidence: Evidence,
-  { histories }: SuspectPass,
+  { histories, resent }: SuspectPass,
   findings: Findings,
 ): void {
-  for (const history of histories.single) {
+  for (const history of [...histories.single, ...resent.keys()]) {
     if (history.copies.length < 2) continue;
     const [original, ...duplicates] = committedCopiesOf(history);
     // Copies beyond the number of attempts are older than this cluster.
     if (original === undefined || duplicates.length >= history.attempts.length) continue;
+    const reason = resent.get(history);
     for (const { log, offset, send } of duplicates) {
       const tally = findings.tally({
         kind: "duplicated",
@@ -24,9 +26,12 @@ export function findDuplicated(
         log,
         clientId: send.clientId,
         group: null,
-        explanation: explain(evidence, original.send, send),
+        explanation:
+          reason === undefined
+            ? explain(evidence, original.send, send)
+            : explainResent(evidence, original.send, send, reason),
         describe: (count, partition) =>
-          `${records(count)} in ${partition} ${agree(count, "is a duplicate", "are duplicates")} that a retry stored.`,
+          `${records(count)} in ${partition} ${agree(count, "is a duplicate", "are duplicates")} that ${reason === undefined ? "a retry stored" : "the application sent again"}.`,
       });
       tally.addStored([{ first: offset, last: offset }], send.arrivalMs);
     }
@@ -56,18 +61,13 @@ function explain(evidence: Evidence, original: Send, retry: Send): Explanation {
     return {
       fault,
       cause: `${stored} Without idempotence, the broker cannot recognize a retry.`,
-      fix: setConfigs(
-        retry.acks === -1 ? [IDEMPOTENCE] : [IDEMPOTENCE, ACKS_ALL],
-        "In kafkajs, the option is idempotent: true.",
-      ),
+      fix: advise(evidence, retry.clientId, ["idempotence"]),
     };
   }
   if (retry.partition !== original.partition) {
     return {
       fault,
-      cause:
-        `${stored} The retry went to another partition, and idempotence works only within one. ` +
-        "kafkajs chooses the partition of a record without a key again on each retry.",
+      cause: `${stored} The retry went to another partition, and idempotence works only within one.`,
       fix: changeCode("Give each record a key or an explicit partition."),
     };
   }
@@ -76,11 +76,48 @@ function explain(evidence: Evidence, original: Send, retry: Send): Explanation {
     cause:
       `${stored} The retry had another producer id or sequence number, so idempotence did not ` +
       "apply. This happens when the application, and not the client library, sends a record again, " +
-      "and when kafkajs or librdkafka retries one of several requests in flight.",
-    fix: changeCode(
-      "Leave retries to the client library. In kafkajs wait for each send before the next, and in " +
-        "librdkafka set max.in.flight=1. Or give each record a unique id by which consumers can skip duplicates.",
+      "and when the library starts a new sequence with several requests in flight. The requests do not show which.",
+    fix: advise(
+      evidence,
+      retry.clientId,
+      ["one-in-flight"],
+      [],
+      "Leave retries to the client library.",
     ),
+  };
+}
+
+function explainResent(
+  evidence: Evidence,
+  original: Send,
+  copy: Send,
+  reason: "replay" | "unexplained",
+): Explanation {
+  if (reason === "unexplained") {
+    return {
+      fault: null,
+      cause:
+        "The application sent these records twice, although the topic's other records are unique. The cause is not known.",
+      fix: changeCode(
+        "Check whether the application sends a record again after a timeout. If the records are equal on purpose, give each a unique id.",
+      ),
+    };
+  }
+  const [fromMs, toMs] = [original.arrivalMs, copy.arrivalMs];
+  const fault = evidence.cluster.applicationFault(fromMs, toMs);
+  if (!evidence.consumers.hasRedelivery(fromMs, toMs, copy.topic)) {
+    return {
+      fault,
+      cause:
+        "The application was interrupted after it had sent these records, and then sent them again.",
+      fix: changeCode("Give each record a unique id by which consumers can skip duplicates."),
+    };
+  }
+  return {
+    fault: fault ?? evidence.cluster.lastFault(["rebalance"], fromMs, toMs),
+    cause:
+      "The application's group received input again that it had not committed, and the application wrote the output again.",
+    fix: advise(evidence, copy.clientId, ["transactions"]),
   };
 }
 

@@ -7,16 +7,16 @@ import {
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Explanation } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import { advise } from "./advice.ts";
 import {
-  ACKS_ALL,
   acksConfig,
   changeCode,
+  CLUSTERS_LOSS,
   type ConfigChange,
   FSYNC,
   list,
   MIN_ISR_2,
   NO_UNCLEAN_ELECTION,
-  setConfigs,
   THREE_REPLICAS,
 } from "./text.ts";
 import type { Advice } from "../api/types.ts";
@@ -30,10 +30,13 @@ export interface Loss {
   readonly timeMs: number;
   /** The producer's `acks`. A delivered record was on all in-sync replicas, as with -1. */
   readonly acks: number;
+  /** The producer, if the record is known by its acknowledgement. */
+  readonly clientId?: string;
 }
 
 /** The partition at the time of a loss, and what happened to it until the offset was written again. */
 interface Scene extends Loss {
+  readonly evidence: Evidence;
   readonly cluster: ClusterHistory;
   readonly profile: Evidence["source"]["profile"];
   readonly state: PartitionState;
@@ -50,6 +53,7 @@ export function explainLoss(evidence: Evidence, loss: Loss): Explanation {
   const config = cluster.configAt(log.topicId, timeMs);
   if (state === undefined || config === undefined) return unexplained(null);
   const sceneUntil = (endMs: number): Scene => ({
+    evidence,
     cluster,
     profile: source.profile,
     state,
@@ -67,11 +71,9 @@ export function explainLoss(evidence: Evidence, loss: Loss): Explanation {
   const firstOverwriteMs = Math.min(overwrites.firstAfter(log, offset, timeMs), endMs);
   // What looks like an overwrite may be the acknowledgement of a retry of the record itself.
   const scene = sceneUntil(endMs);
-  return (
-    explainScene(sceneUntil(firstOverwriteMs)) ??
-    explainScene(scene) ??
-    unexplained(scene.laterFaults.at(-1) ?? null)
-  );
+  const found = explainScene(sceneUntil(firstOverwriteMs)) ?? explainScene(scene);
+  if (found === null) return unexplained(scene.laterFaults.at(-1) ?? null);
+  return loss.acks === -1 ? { ...found, cause: `${found.cause} ${CLUSTERS_LOSS}` } : found;
 }
 
 function explainScene(scene: Scene): Explanation | null {
@@ -100,7 +102,7 @@ function deposedLeader(scene: Scene): Explanation | null {
       `Node ${nodeId} had been replaced as the leader by node ${state.leader}, but did not know it yet. ` +
       `With ${acksConfig(acks)} it kept accepting records on its own, and truncated them when it ` +
       `rejoined as a follower. ${limit}`,
-    fix: advise(scene, acks === -1 ? [NO_UNCLEAN_ELECTION] : []),
+    fix: adviseFor(scene, acks === -1 ? [NO_UNCLEAN_ELECTION] : []),
   };
 }
 
@@ -125,7 +127,7 @@ function uncleanElection(scene: Scene): Explanation | null {
     return { fault, cause, fix: changeCode(text) };
   }
   const remark = "The partition then stays offline until a replica with all records returns.";
-  return { fault, cause, fix: advise(scene, [NO_UNCLEAN_ELECTION], remark) };
+  return { fault, cause, fix: adviseFor(scene, [NO_UNCLEAN_ELECTION], remark) };
 }
 
 /** Explains a loss for which every in-sync replica lost its page cache or its disk. */
@@ -154,7 +156,7 @@ function lostOnAllReplicas(scene: Scene): Explanation | null {
     cause:
       `All in-sync replicas (${replicas}) lost power before any of them had fsynced these records. ` +
       flushPolicy(scene),
-    fix: advise(scene, [FSYNC], "Or place the replicas where they cannot lose power together."),
+    fix: adviseFor(scene, [FSYNC], "Or place the replicas where they cannot lose power together."),
   };
 }
 
@@ -183,12 +185,12 @@ function lostOnOnlyReplica(scene: Scene, fault: LedgerFault): Explanation {
       ? `Node ${nodeId} is the partition's only replica.`
       : `Node ${nodeId} was the only in-sync replica, and ${permission} let it accept records alone.`;
   if (fault.kind === "wipe-disk") {
-    return { fault, cause: `${alone} It then lost its disk.`, fix: advise(scene, []) };
+    return { fault, cause: `${alone} It then lost its disk.`, fix: adviseFor(scene, []) };
   }
   return {
     fault,
     cause: `${alone} It lost power before it had fsynced them. ${flushPolicy(scene)}`,
-    fix: advise(scene, state.replicas.length === 1 ? [FSYNC] : []),
+    fix: adviseFor(scene, state.replicas.length === 1 ? [FSYNC] : []),
   };
 }
 
@@ -203,7 +205,7 @@ function unreplicatedTail(scene: Scene): Explanation | null {
   return {
     fault: faultBehindElection(scene, successor),
     cause: `${promise}, but node ${successor.leader} became the leader before it had replicated them.`,
-    fix: advise(scene, []),
+    fix: adviseFor(scene, []),
   };
 }
 
@@ -222,15 +224,15 @@ function lostOnLeader(scene: Scene): Explanation | null {
       cause:
         "A replica lost power before it had fsynced these records, and then became the leader " +
         `without them. ${flushPolicy(scene)}${election}`,
-      fix: advise(scene, [FSYNC]),
+      fix: adviseFor(scene, [FSYNC]),
     };
   }
   const fault = powerLoss ?? onLeader.at(-1);
-  if (fault === undefined || replicationFixes(scene).length === 0) return null;
+  if (fault === undefined || isReplicated(scene)) return null;
   return {
     fault,
     cause: `Node ${nodeId} had the only copy of these records, and failed before they were safe on its disk.`,
-    fix: advise(scene, fault.kind === "disk-fault" && config.flushMessages !== 1 ? [FSYNC] : []),
+    fix: adviseFor(scene, fault.kind === "disk-fault" && config.flushMessages !== 1 ? [FSYNC] : []),
   };
 }
 
@@ -269,16 +271,21 @@ function flushPolicy({ config: { flushMessages, flushMs } }: Scene): string {
 }
 
 /** Returns advice to make the `specific` changes, and those that the record lacked to be replicated. */
-function advise(scene: Scene, specific: readonly ConfigChange[], remark = ""): Advice {
+function adviseFor(scene: Scene, specific: readonly ConfigChange[], remark = ""): Advice {
   const configs = [...specific, ...replicationFixes(scene)];
-  return configs.length === 0 ? unexplained(null).fix : setConfigs(configs, remark);
+  if (scene.acks === -1 && configs.length === 0) return unexplained(null).fix;
+  const changes = scene.acks === -1 ? [] : (["acks-all"] as const);
+  return advise(scene.evidence, scene.clientId ?? null, changes, configs, remark);
 }
 
-/** Returns the changes after which every acknowledged record is on at least two replicas. */
-function replicationFixes({ acks, state, config }: Scene): ConfigChange[] {
+function isReplicated(scene: Scene): boolean {
+  return scene.acks === -1 && replicationFixes(scene).length === 0;
+}
+
+/** Returns the topic configs with which every record that is acknowledged under acks=all is on at least two replicas. */
+function replicationFixes({ state, config }: Scene): ConfigChange[] {
   const isSingleReplica = state.replicas.length === 1;
   return [
-    ...(acks === -1 ? [] : [ACKS_ALL]),
     ...(isSingleReplica ? [THREE_REPLICAS] : []),
     ...(config.minInsyncReplicas < 2 ? [MIN_ISR_2] : []),
   ];

@@ -8,7 +8,8 @@ import type { LogIndex } from "../evidence/log-index.ts";
 import { explainLoss } from "./loss-cause.ts";
 import { wasHeldByPause } from "../evidence/retries.ts";
 import type { Send } from "../evidence/sends.ts";
-import { ACKS_ALL, agree, changeCode, FSYNC, records, setConfigs } from "./text.ts";
+import { advise } from "./advice.ts";
+import { agree, changeCode, FSYNC, records } from "./text.ts";
 
 /** Finds the records that were acknowledged, or received under acks=0, and are not in the log. */
 export function findLost(evidence: Evidence, { histories }: SuspectPass, findings: Findings): void {
@@ -79,7 +80,7 @@ function isPromised({ source, transactions }: Evidence, send: Send): boolean {
 }
 
 function explain(evidence: Evidence, log: LogIndex, send: Send, offset: number): Explanation {
-  const { nodeId, acks, resultMs } = send;
+  const { nodeId, acks, resultMs, clientId } = send;
   if (isMistakenForDuplicate(evidence, log, send, offset))
     return explainReusedSequence(evidence, send);
   if (log.slotAt(offset) === "aborted" && !isOverwritten(evidence, log, send, offset)) {
@@ -94,7 +95,7 @@ function explain(evidence: Evidence, log: LogIndex, send: Send, offset: number):
       },
     };
   }
-  return explainLoss(evidence, { log, offset, nodeId, acks, timeMs: resultMs });
+  return explainLoss(evidence, { log, offset, nodeId, acks, timeMs: resultMs, clientId });
 }
 
 /** Whether the record at `offset` was written in a leader epoch that began after the acknowledgement. */
@@ -126,11 +127,11 @@ function explainReusedSequence({ cluster, producers }: Evidence, send: Send): Ex
       cluster.faultBehind(send.nodeId, send.arrivalMs),
     cause:
       "The idempotent producer gave these records the sequence numbers of an earlier batch, so the " +
-      "broker took them for a retry and acknowledged them without storing them. kafkajs does this " +
-      "after a request that failed although its batch was stored.",
+      "broker took them for a retry and acknowledged them without storing them. That is a defect " +
+      "of the client library, after a request that failed although its batch was stored.",
     fix: changeCode(
       "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
-        "After a send has failed, replace the producer with a new one.",
+        "After a send has failed, replace the producer with a new one. A later version of the library may fix it.",
     ),
   };
 }
@@ -141,6 +142,6 @@ function explainDropped(evidence: Evidence, send: Send): Explanation {
     cause:
       `Node ${send.nodeId} received these records but did not store them. With acks=0 there is no ` +
       "response, so the producer could neither notice the failure nor retry.",
-    fix: setConfigs([ACKS_ALL]),
+    fix: advise(evidence, send.clientId, ["acks-all"]),
   };
 }

@@ -1,5 +1,7 @@
+import type { Advice } from "../api/types.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
+import { advise, adviseGroup, typicalProducer } from "./advice.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
 import type { Explanation } from "./findings.ts";
 import type { StoredSighting } from "./last-seen.ts";
@@ -8,17 +10,11 @@ import { changeCode } from "./text.ts";
 
 // The causes of missing records that no finding at the brokers explains.
 
-const WAIT_FOR_ACK = changeCode(
+const WAIT_FOR_ACK =
   "Accept an input, or commit its offset, only after the broker has acknowledged its record. Check the " +
-    "result of every send, and retry a failed one or report it to the caller.",
-);
-const FLUSH = changeCode(
-  "Accept an input only after the broker has acknowledged its record, or keep it on disk until then. " +
-    "Flush the producer on SIGTERM.",
-);
-const COMMIT_LAST = changeCode(
-  "Commit an offset only after the result of its record is in the sink, and do not commit past a record whose processing failed.",
-);
+  "result of every send, and retry a failed one or report it to the caller.";
+const KEEP_UNTIL_ACK =
+  "To survive a crash too, accept an input only after the broker has acknowledged its record, or keep it on disk until then.";
 const READ_TRACE = changeCode(
   "Follow the trace in the application's output. If the application drops these records on purpose, " +
     "supply input that it keeps (--value), or name the place where they go (--expect).",
@@ -44,19 +40,29 @@ export function explainUnsent(
   if (isInterruption(fault)) {
     const cause =
       "The application accepted these records, and was interrupted before it had sent them.";
-    return { fault, cause, fix: FLUSH };
+    return {
+      fault,
+      cause,
+      fix: advise(evidence, typicalProducer(evidence), ["flush-on-exit"], [], KEEP_UNTIL_ACK),
+    };
   }
   const cause =
     "The application accepted these records around the time of the fault, and no broker received them. " +
     "The application or its client discarded them, for example after a failed connection, a timeout or a full queue.";
-  return { fault, cause, fix: WAIT_FOR_ACK };
+  return { fault, cause, fix: adviseWaiting(evidence, typicalProducer(evidence)) };
+}
+
+/** Under acks=0, there is no acknowledgement to wait for. */
+function adviseWaiting(evidence: Evidence, clientId: string | null): Advice {
+  const lacksAcks = evidence.producers.ofClient(clientId).some(({ acks }) => acks.has(0));
+  return advise(evidence, clientId, lacksAcks ? ["acks-all"] : [], [], WAIT_FOR_ACK);
 }
 
 export function explainRejected(evidence: Evidence, send: Send): Explanation {
   return {
     fault: faultBehindFailure(evidence, send),
     cause: `The last request with these records ${describeFailure(send)}. The application had accepted them, and did not send them again.`,
-    fix: WAIT_FOR_ACK,
+    fix: adviseWaiting(evidence, send.clientId),
   };
 }
 
@@ -79,11 +85,17 @@ export function explainUnreadable(evidence: Evidence, send: Send): Explanation {
 
 export function explainUnconsumed(
   evidence: Evidence,
-  { lastSeen, commit }: StoredSighting,
+  { lastSeen, commit, log, offset, group }: StoredSighting,
   acceptedMs: number,
 ): Explanation {
   const fault = faultNear(evidence, acceptedMs);
   if (lastSeen === "stored") {
+    const jumper = evidence.consumers.clientThatJumpedPast(log, offset);
+    if (jumper !== undefined) {
+      const cause =
+        "No consumer fetched these records. A consumer without a committed offset started behind them, at the end of the log.";
+      return { fault, cause, fix: advise(evidence, jumper, ["earliest"]) };
+    }
     const cause =
       commit === undefined
         ? "No consumer fetched these records, and no group has committed past them."
@@ -98,14 +110,15 @@ export function explainUnconsumed(
       "A consumer fetched these records, but no result reached a broker or a sink, and no group has committed past them. The cause is not known.";
     return { fault, cause, fix: READ_TRACE };
   }
+  const fix = adviseGroup(evidence, log, group);
   const interruption = interruptionAfter(evidence, commit.timeMs);
   if (interruption !== null) {
     const cause =
       "The group committed past these records before their results were in a sink, and the application was then interrupted. The group resumed after them.";
-    return { fault: interruption, cause, fix: COMMIT_LAST };
+    return { fault: interruption, cause, fix };
   }
   const cause =
     "The group committed past these records, but no result reached a broker or a sink. The application " +
     "dropped them, for example after an error. The brokers cannot see why.";
-  return { fault, cause, fix: fault === null ? READ_TRACE : COMMIT_LAST };
+  return { fault, cause, fix: fault === null ? READ_TRACE : fix };
 }

@@ -1,3 +1,4 @@
+import type { Doubt } from "../api/types.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
@@ -6,7 +7,8 @@ import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
-import { ACKS_ALL, agree, changeCode, IDEMPOTENCE, records, setConfigs } from "./text.ts";
+import { advise } from "./advice.ts";
+import { agree, list, records } from "./text.ts";
 
 /** The first position of a record in the partition to which it was first sent. */
 interface Landing {
@@ -63,6 +65,32 @@ export function findReordered(
     });
     tally.addStored([{ first: offset, last: offset }], first.arrivalMs);
   }
+}
+
+/**
+ * Returns why `findReordered` may have missed records. It knows the order of sending only from first attempts,
+ * and an attempt that went to a node that was down or paused is not in the ledger.
+ */
+export function doubtOrder({ producers, cluster, logs }: Evidence): Doubt[] {
+  const topics = producers
+    .all()
+    .filter(
+      ({ hasUnsequencedPipeline, firstSendMs, lastSendMs, topicId, partitions }) =>
+        hasUnsequencedPipeline &&
+        (cluster.mayHaveMissedRequest(firstSendMs, lastSendMs) ||
+          [...partitions].some((partition) => logs.of({ topicId, partition })?.isWhole() !== true)),
+    )
+    .map(({ topic }) => topic);
+  if (topics.length === 0) return [];
+  return [
+    {
+      reason:
+        `The check for reordered records could not be made in ${list([...new Set(topics)].sort())}: a producer ` +
+        "without idempotence had several requests in flight, and a failed node or the removal of records hides their order.",
+      remedy:
+        "Make the producer idempotent, or describe the application with --feed or --accepted, and --expect.",
+    },
+  ];
 }
 
 function landingOf(history: RecordHistory): Landing[] {
@@ -126,18 +154,14 @@ function explain(evidence: Evidence, first: Send): Explanation {
   if (first.producerId >= 0) {
     return {
       fault,
-      cause:
-        `${overtaken} The idempotent producer gave the retry a new sequence number, as kafkajs ` +
-        "does with concurrent sends, so the broker could not keep the order.",
-      fix: changeCode("Wait for each send to a partition before you start the next."),
+      cause: `${overtaken} The idempotent producer gave the retry a new sequence number, so the broker could not keep the order.`,
+      fix: advise(evidence, first.clientId, ["one-in-flight"]),
     };
   }
+  const canBeIdempotent = evidence.clients.libraryOf(first.clientId) !== "kafka-go";
   return {
     fault,
     cause: `${overtaken} Without idempotence, the broker stores batches in the order in which they arrive.`,
-    fix: setConfigs(
-      first.acks === -1 ? [IDEMPOTENCE] : [IDEMPOTENCE, ACKS_ALL],
-      "Or set max.in.flight.requests.per.connection=1. In kafkajs, wait for each send before the next.",
-    ),
+    fix: advise(evidence, first.clientId, [canBeIdempotent ? "idempotence" : "one-in-flight"]),
   };
 }

@@ -1,13 +1,14 @@
 import type { TopicDurability } from "../source/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
+import { advise } from "./advice.ts";
+import type { Change } from "./advice-table.ts";
+import { getOrCreate } from "../evidence/collections.ts";
 import {
-  ACKS_ALL,
   acksConfig,
   agree,
   changeCode,
   FSYNC,
-  IDEMPOTENCE,
   list,
   MIN_ISR_2,
   NO_UNCLEAN_ELECTION,
@@ -27,7 +28,8 @@ interface RiskRule {
   readonly kind: Risk["kind"];
   readonly applies: (usage: Usage) => boolean;
   readonly describe: (usages: readonly Usage[]) => string;
-  readonly fix: Advice;
+  /** A change to the producer, or advice for the topic. */
+  readonly fix: Change | Advice;
 }
 
 const RULES: readonly RiskRule[] = [
@@ -38,13 +40,13 @@ const RULES: readonly RiskRule[] = [
       const levels = [0, 1].filter((level) => usages.some(({ acks }) => acks.has(level)));
       return `With ${list(levels.map(acksConfig))}, a leader failure loses the records that the followers have not replicated yet.`;
     },
-    fix: setConfigs([ACKS_ALL]),
+    fix: "acks-all",
   },
   {
     kind: "no-idempotence",
     applies: ({ lacksIdempotence }) => lacksIdempotence,
     describe: () => "Without idempotence, a retry can store a record twice or out of order.",
-    fix: setConfigs([IDEMPOTENCE], "In kafkajs, the option is idempotent: true."),
+    fix: "idempotence",
   },
   {
     kind: "single-replica",
@@ -65,7 +67,8 @@ const RULES: readonly RiskRule[] = [
     kind: "no-fsync",
     applies: ({ configs }) => configs.some(({ flushMessages }) => flushMessages !== 1),
     describe: () =>
-      "Records are acknowledged before they are fsynced, so a power loss on all replicas loses the most recent ones.",
+      "Records are acknowledged before they are fsynced, so a power loss of all nodes loses the most recent ones. " +
+      "That is Kafka's default, and no change to the application prevents it.",
     fix: setConfigs([FSYNC], "Or place the replicas where they cannot lose power together."),
   },
   {
@@ -81,10 +84,15 @@ const RULES: readonly RiskRule[] = [
 export function findRisks(evidence: Evidence): Risk[] {
   const usages = evidence.producers.all().flatMap((activity) => usageOf(evidence, activity));
   const risks = RULES.flatMap(({ kind, applies, describe, fix }) => {
-    const affected = usages.filter(applies);
-    return affected.length === 0
-      ? []
-      : [{ kind, message: describe(affected), ...namesOf(affected), fix }];
+    // Producers with different libraries need different advice.
+    const byAdvice = new Map<string, { advice: Advice; affected: Usage[] }>();
+    for (const usage of usages.filter(applies)) {
+      const advice = typeof fix === "string" ? advise(evidence, usage.clientId, [fix]) : fix;
+      getOrCreate(byAdvice, advice.text, () => ({ advice, affected: [] })).affected.push(usage);
+    }
+    return [...byAdvice.values()].map(({ advice, affected }) => {
+      return { kind, message: describe(affected), ...namesOf(affected), fix: advice };
+    });
   });
   return [...risks, ...findRedelivery(evidence)];
 }

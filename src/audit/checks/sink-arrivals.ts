@@ -1,9 +1,12 @@
 import { FEED_CLIENT_ID, type SinkContents } from "../api/observations.ts";
+import type { Advice } from "../api/types.ts";
+import type { Send } from "../evidence/sends.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { RunEvidence } from "./check.ts";
+import { advise } from "./advice.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import { faultNear, interruptionAfter } from "./nearby-fault.ts";
@@ -136,7 +139,7 @@ function explain(
       cause:
         "The application processed these records again. After a restart, a rebalance or a failure, a " +
         "consumer resumes at its last committed offset, and receives the records after it a second time.",
-      fix,
+      fix: adviseOnRedelivery(evidence, sink, sends.at(-1)),
     };
   }
   if (failed !== undefined) {
@@ -147,6 +150,11 @@ function explain(
   const guess = kind === "duplicated" ? "read its source again" : "process records concurrently";
   const cause = `No request with these records failed, so the cause is not known. The application may ${guess}.`;
   return { fault: faultNear(evidence, timeMs), cause, fix };
+}
+
+function adviseOnRedelivery(evidence: Evidence, sink: SinkContents, send?: Send): Advice {
+  if (sink.topic === null || send === undefined) return DEDUPLICATE;
+  return advise(evidence, send.clientId, ["transactions"]);
 }
 
 /** Whether the id is in a partition from which some records were fetched more than once. */

@@ -3,8 +3,9 @@ import { type Commit, commitPast, type GroupProgress } from "../evidence/consume
 import type { Evidence } from "../evidence/evidence.ts";
 import type { GroupCommits } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
+import { advise, consumerOf } from "./advice.ts";
 import { explainLoss } from "./loss-cause.ts";
-import { changeCode, quote, records, setConfigs } from "./text.ts";
+import { changeCode, quote, records } from "./text.ts";
 import type { OffsetRange } from "../api/types.ts";
 
 /** The faults after which a consumer looks up its position again. */
@@ -26,14 +27,14 @@ export function findSkipped(
 ): void {
   // The missing events may include the fetch.
   if (evidence.source.hasMissingEvents) return;
-  const { log, group, commits, fetched, clientId } = progress;
+  const { log, group, fetched, clientId } = progress;
   // Records that are older than this cluster may have been consumed before it started.
   const firstAcknowledged = evidence.firstAcknowledgedOffsets.get(log) ?? Infinity;
   const first = Math.max(firstAcknowledged, log.retainedFrom());
-  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
+  const start = firstPositionOf(evidence, progress);
   const spans = [
-    { severity: "warning", first, last: lowestCommit - 1 },
-    { severity: "error", first: Math.max(first, lowestCommit), last: Infinity },
+    { severity: "warning", first, last: start - 1 },
+    { severity: "error", first: Math.max(first, start), last: Infinity },
   ] as const;
   for (const span of spans) {
     for (const gap of passed.within(span).flatMap((range) => fetched.missingFrom(range))) {
@@ -53,6 +54,23 @@ export function findSkipped(
       tally.addStored(skipped, commit.timeMs);
     }
   }
+}
+
+/** Returns the offset from which on the group was reading. A new group may leave out the records below it. */
+function firstPositionOf({ cluster }: Evidence, progress: GroupProgress): number {
+  const { log, commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
+  // The partition was added to a topic that the group was reading.
+  if (joinedMs < (cluster.statesOf(log)[0]?.timeMs ?? -Infinity)) return 0;
+  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
+  // The fetches and lookups may be those of another group.
+  if (hasSharedReaders) return lowestCommit;
+  return readers
+    .flatMap(({ latestLookups }) => [...latestLookups])
+    .filter(([, timeMs]) => timeMs > joinedMs)
+    .reduce(
+      (lowest, [offset]) => Math.min(lowest, offset),
+      Math.min(lowestCommit, fetched.ranges()[0]?.first ?? Infinity),
+    );
 }
 
 function explain(
@@ -87,20 +105,16 @@ function explain(
     };
   }
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
-  const hasStartedEarlier =
-    previous !== undefined || progress.fetched.within({ first: 0, last: gap.first }).length > 0;
+  const hasStartedEarlier = firstPositionOf(evidence, progress) <= gap.first;
   const reason =
     previous === undefined
-      ? "The group had no committed offset for the partition, so auto.offset.reset=latest started it at the end of the log."
-      : "The consumer jumped to the end of the log. auto.offset.reset=latest does that when the committed offset is lost or out of range, and so does a seek to the end.";
+      ? "The group had no committed offset for the partition, so its offset reset policy started it at the end of the log."
+      : 'The consumer jumped to the end of the log. The offset reset policy "latest" does that when the committed offset is lost or out of range, and so does a seek to the end.';
   return {
     fault: hasStartedEarlier
       ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)
       : null,
     cause: reason,
-    fix: setConfigs(
-      [{ scope: "consumer", name: "auto.offset.reset", value: "earliest" }],
-      "In kafkajs, subscribe with fromBeginning: true.",
-    ),
+    fix: advise(evidence, consumerOf(progress), ["earliest"]),
   };
 }

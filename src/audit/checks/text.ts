@@ -25,14 +25,12 @@ export function acksConfig(acks: number): string {
   return `acks=${acks === -1 ? "all" : acks}`;
 }
 
+/** Ends the cause of a loss that happened although the producer did everything right. */
+export const CLUSTERS_LOSS =
+  "This loss is the cluster's: no change to the application prevents it.";
+
 export type ConfigChange = Advice["configs"][number];
 
-export const ACKS_ALL: ConfigChange = { scope: "producer", name: "acks", value: "all" };
-export const IDEMPOTENCE: ConfigChange = {
-  scope: "producer",
-  name: "enable.idempotence",
-  value: "true",
-};
 export const THREE_REPLICAS: ConfigChange = {
   scope: "topic",
   name: "replication.factor",

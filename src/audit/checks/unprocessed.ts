@@ -4,7 +4,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { GroupCommits } from "./check.ts";
 import type { Findings } from "./findings.ts";
 import { quote, records } from "./text.ts";
-import type { Advice } from "../api/types.ts";
+import { adviseCommits } from "./advice.ts";
 
 /** The faults that make a consumer drop the records that it has fetched but not yet processed. */
 const INTERRUPTING_FAULTS: readonly FaultKind[] = [
@@ -14,22 +14,16 @@ const INTERRUPTING_FAULTS: readonly FaultKind[] = [
   "rebalance",
 ];
 
-const COMMIT_AFTER_PROCESSING: Advice = {
-  text:
-    "Commit an offset only after its record has been processed. Set enable.auto.commit=false if " +
-    "records are processed outside the poll loop; in kafkajs, await the work inside eachMessage.",
-  configs: [{ scope: "consumer", name: "enable.auto.commit", value: "false" }],
-};
-
 /** Finds the records among `passed` that a group fetched and the application did not process. */
 export function findUnprocessed(
-  { cluster }: Evidence,
+  evidence: Evidence,
   { progress, passed, processed: allProcessed }: GroupCommits,
   findings: Findings,
 ): void {
   const processed = allProcessed?.of(progress) ?? null;
   if (processed === null) return;
   const { log, group, fetched, clientId } = progress;
+  const fix = adviseCommits(evidence, progress);
   const gaps = passed
     .within({ first: startOffsetOf(progress), last: Infinity })
     .flatMap((range) => fetched.within(range))
@@ -42,7 +36,7 @@ export function findUnprocessed(
     // The consumer was interrupted after this commit, and before it had committed beyond the gap.
     const resumedMs = commitPast(progress, gap.last + 1)?.timeMs ?? Infinity;
     const fault =
-      cluster.faults.find(
+      evidence.cluster.faults.find(
         ({ kind, startMs }) =>
           INTERRUPTING_FAULTS.includes(kind) && commit.timeMs <= startMs && startMs <= resumedMs,
       ) ?? null;
@@ -56,7 +50,7 @@ export function findUnprocessed(
       log,
       clientId,
       group,
-      explanation: { fault, cause, fix: COMMIT_AFTER_PROCESSING },
+      explanation: { fault, cause, fix },
       describe: (count, partition) =>
         `Group ${quote(group)} committed ${records(count)} of ${partition} that the application never processed.`,
     });

@@ -155,6 +155,13 @@ export class ClusterHistory {
     );
   }
 
+  /** Returns the first fault between the two times that stopped, killed or froze a process of the application. */
+  applicationFault(fromMs: number, toMs: number): LedgerFault | null {
+    const matches = ({ kind, startMs }: LedgerFault): boolean =>
+      kind.startsWith("application-") && fromMs <= startMs && startMs <= toMs;
+    return this.faults.find(matches) ?? null;
+  }
+
   /** Returns the most recent fault of one of these kinds that began between the two times. */
   lastFault(kinds: readonly FaultKind[], fromMs: number, toMs: number): LedgerFault | null {
     const matches = ({ kind, startMs }: LedgerFault): boolean =>

@@ -40,7 +40,7 @@ export interface Reader {
   readonly latestLookups: Map<number, number>;
 }
 
-/** An acknowledged offset commit for one partition. */
+/** An offset commit for one partition that the coordinator has accepted. */
 export interface Commit {
   readonly timeMs: number;
   /** When the group last repeated it, or else `timeMs`. */
@@ -61,6 +61,8 @@ export interface GroupProgress {
   readonly commits: readonly Commit[];
   /** Whether the partition has been assigned to a member of the group. */
   readonly isMembershipKnown: boolean;
+  /** When a member of the group was first assigned a partition of the topic, or Infinity. */
+  readonly joinedMs: number;
   /** Every client that may have fetched for the group. */
   readonly readers: readonly Reader[];
   /** The offsets that those clients fetched. */
@@ -75,6 +77,8 @@ interface GroupPartition {
   /** The client ids of the members to which the partition has been assigned. */
   readonly assignees: Set<string>;
   readonly commits: Commit[];
+  /** The highest offset that has been delivered to a client of this group alone, or -1. */
+  lastDeliveredOffset: number;
 }
 
 /** The consumers' fetches and offset commits, for the partitions that have a final log. */
@@ -83,6 +87,10 @@ export class Consumers {
   readonly #logs: LogIndexes;
   readonly #readers = new Map<LogIndex, Map<string, Reader>>();
   readonly #groups = new Map<LogIndex, Map<string, GroupPartition>>();
+  /** By topic id and group. */
+  readonly #joinsMs = new Map<string, number>();
+  /** For each topic, the times at which a group received records of it again, in ascending order. */
+  readonly #redeliveriesMs = new Map<string, number[]>();
 
   constructor(logs: LogIndexes) {
     this.#logs = logs;
@@ -92,6 +100,7 @@ export class Consumers {
     for (const fetched of event.partitions) {
       this.#logs.of(fetched)?.noteDeletion(fetched.logStartOffset);
       for (const batch of fetched.batches) this.#readBatch(event, fetched, batch);
+      this.#noteDelivery(event, fetched);
     }
   }
 
@@ -104,10 +113,12 @@ export class Consumers {
     }
   }
 
-  readAssignment({ partitions, group, clientId }: AssignmentEvent): void {
+  readAssignment({ partitions, group, clientId, timeMs }: AssignmentEvent): void {
     for (const partition of partitions) {
       const log = this.#logs.of(partition);
-      if (log !== undefined) this.#group(log, group).assignees.add(clientId);
+      if (log === undefined) continue;
+      this.#group(log, group).assignees.add(clientId);
+      getOrCreate(this.#joinsMs, `${log.topicId}/${group}`, () => timeMs);
     }
   }
 
@@ -144,6 +155,30 @@ export class Consumers {
     }
   }
 
+  /** Whether a group received records again between the two times, from a topic other than `topic`. */
+  hasRedelivery(fromMs: number, toMs: number, topic: string): boolean {
+    for (const [source, timesMs] of this.#redeliveriesMs) {
+      const nextMs = timesMs[partitionPoint(timesMs, (timeMs) => timeMs < fromMs)] ?? Infinity;
+      if (source !== topic && nextMs <= toMs) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Returns a member of a group without a commit at or below `offset` that looked up a higher end offset.
+   */
+  clientThatJumpedPast(log: LogIndex, offset: number): string | undefined {
+    const groups = [...(this.#groups.get(log)?.values() ?? [])].filter(
+      ({ commits }) => (commits[0]?.offset ?? Infinity) > offset,
+    );
+    return groups
+      .flatMap(({ assignees }) => [...assignees])
+      .find((clientId) => {
+        const lookups = this.#readers.get(log)?.get(clientId)?.latestLookups.keys() ?? [];
+        return [...lookups].some((endOffset) => endOffset > offset);
+      });
+  }
+
   /** Returns the clients that fetched from a partition. */
   readersOf(log: LogIndex): Reader[] {
     const readers = [...(this.#readers.get(log)?.values() ?? [])];
@@ -165,7 +200,7 @@ export class Consumers {
     return [...(this.#groups.get(log) ?? [])].flatMap(([group, { assignees, commits: all }]) => {
       const commits = all.filter(
         ({ transaction, timeMs }) =>
-          transaction === null || transactions.commitTimeOf(transaction, timeMs, timeMs) !== null,
+          transaction === null || transactions.isCommitted(transaction, timeMs),
       );
       if (commits.length === 0) return [];
       noteRewinds(commits);
@@ -183,10 +218,34 @@ export class Consumers {
       );
       const [first = null, ...others] = isMembershipKnown ? assignees : clientIds;
       const clientId = others.length === 0 ? first : null;
+      const joinedMs = this.#joinsMs.get(`${log.topicId}/${group}`) ?? Infinity;
       return [
-        { group, log, commits, isMembershipKnown, readers, fetched, hasSharedReaders, clientId },
+        {
+          group,
+          log,
+          commits,
+          isMembershipKnown,
+          joinedMs,
+          readers,
+          fetched,
+          hasSharedReaders,
+          clientId,
+        },
       ];
     });
+  }
+
+  #noteDelivery({ clientId, timeMs }: FetchEvent, fetched: FetchedPartition): void {
+    const log = this.#logs.of(fetched);
+    if (log === undefined) return;
+    const [group, other] = [...(this.#groups.get(log)?.values() ?? [])].filter(({ assignees }) =>
+      assignees.has(clientId),
+    );
+    if (group === undefined || other !== undefined) return;
+    if (fetched.fetchOffset <= group.lastDeliveredOffset)
+      getOrCreate(this.#redeliveriesMs, log.topic, () => []).push(timeMs);
+    const lastOffset = fetched.batches.at(-1)?.lastOffset ?? -1;
+    group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
   }
 
   #readBatch(event: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
@@ -226,7 +285,11 @@ export class Consumers {
 
   #group(log: LogIndex, group: string): GroupPartition {
     const groups = getOrCreate(this.#groups, log, () => new Map<string, GroupPartition>());
-    return getOrCreate(groups, group, () => ({ assignees: new Set(), commits: [] }));
+    return getOrCreate(groups, group, () => ({
+      assignees: new Set(),
+      commits: [],
+      lastDeliveredOffset: -1,
+    }));
   }
 }
 

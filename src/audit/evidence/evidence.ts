@@ -1,6 +1,7 @@
 import { FEED_CLIENT_ID } from "../api/observations.ts";
-import type { LedgerEvent } from "../source/events.ts";
+import type { DeleteRecordsEvent, LedgerEvent } from "../source/events.ts";
 import type { AuditSource } from "../source/source.ts";
+import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
@@ -19,6 +20,7 @@ export class Evidence {
   readonly source: AuditSource;
   readonly cluster: ClusterHistory;
   readonly logs: LogIndexes;
+  readonly clients = new Clients();
   readonly producers = new Producers();
   readonly overwrites: Overwrites;
   readonly consumers: Consumers;
@@ -77,6 +79,9 @@ export class Evidence {
 
   #read(event: LedgerEvent): void {
     switch (event.kind) {
+      case "api-versions":
+        this.clients.read(event);
+        break;
       case "produce":
       case "produce-result":
         this.#sends.read(event);
@@ -100,8 +105,12 @@ export class Evidence {
         this.transactions.read(event);
         break;
       case "delete-records":
-        for (const each of event.partitions) this.logs.of(each)?.noteDeletion(each.offset);
+        this.#readDeletion(event);
     }
+  }
+
+  #readDeletion({ partitions }: DeleteRecordsEvent): void {
+    for (const each of partitions) this.logs.of(each)?.noteDeletion(each.offset);
   }
 
   #readSend(send: Send, { identities }: IdentifiedBatch): void {

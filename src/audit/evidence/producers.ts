@@ -10,12 +10,16 @@ export interface ProducerActivity {
   readonly acks: Set<number>;
   /** Whether it sent a batch without a producer id and waited for a response. */
   lacksIdempotence: boolean;
+  /** Whether it sent a batch in a transaction. */
+  isTransactional: boolean;
   readonly firstSendMs: number;
   lastSendMs: number;
   /** For each partition, when the most recent of its acknowledged batches arrived. */
   readonly lastAcknowledgedSendsMs: Map<number, number>;
   /** Whether it was still producing during the audit. */
   hasPendingSend: boolean;
+  /** Whether it had several batches without a producer id in flight to a partition on one connection. */
+  hasUnsequencedPipeline: boolean;
 }
 
 type Failure = Pick<Send, "resultMs" | "faultId">;
@@ -29,6 +33,10 @@ export class Producers {
   readonly #failures = new Map<string, Failure[]>();
   /** For each connection, the most recent request fault that left one of its sends without a response. */
   readonly #connectionFaultIds = new Map<string, number>();
+  /** For each connection and partition, when its last send without a producer id ended. */
+  readonly #lastResultsMs = new Map<string, number>();
+  /** For each producer epoch and partition, the sequence number of its first acknowledged batch. */
+  readonly #firstSequences = new Map<string, number>();
 
   read(send: Send, recordCount: number): void {
     const activity = this.activityOf(send);
@@ -40,7 +48,9 @@ export class Producers {
     activity.partitions.add(send.partition);
     activity.acks.add(send.acks);
     activity.lacksIdempotence ||= send.producerId < 0 && send.acks !== 0;
+    activity.isTransactional ||= send.transactionalId !== null;
     activity.lastSendMs = Math.max(activity.lastSendMs, send.arrivalMs);
+    this.#readOrder(send, activity);
     if (send.outcome === "acknowledged") {
       this.acknowledgedCount += recordCount;
       const previousMs = activity.lastAcknowledgedSendsMs.get(send.partition) ?? -Infinity;
@@ -53,8 +63,24 @@ export class Producers {
     }
   }
 
+  #readOrder(send: Send, activity: ProducerActivity): void {
+    if (send.producerId >= 0) {
+      if (send.outcome === "acknowledged" && send.transactionalId === null)
+        getOrCreate(this.#firstSequences, sequenceKeyOf(send), () => send.baseSequence);
+    } else if (send.acks !== 0) {
+      const lane = `${send.connectionId}/${send.topicId}/${send.partition}`;
+      activity.hasUnsequencedPipeline ||= send.arrivalMs < (this.#lastResultsMs.get(lane) ?? 0);
+      this.#lastResultsMs.set(lane, send.resultMs);
+    }
+  }
+
   all(): ProducerActivity[] {
     return [...this.#activity.values()].flatMap((byClient) => [...byClient.values()]);
+  }
+
+  ofClient(clientId: string | null): ProducerActivity[] {
+    if (clientId === null) return [];
+    return [...this.#activity.values()].flatMap((byClient) => byClient.get(clientId) ?? []);
   }
 
   activityOf({ clientId, topic, topicId, arrivalMs }: Send): ProducerActivity {
@@ -70,11 +96,18 @@ export class Producers {
       partitions: new Set(),
       acks: new Set(),
       lacksIdempotence: false,
+      isTransactional: false,
       firstSendMs: arrivalMs,
       lastSendMs: arrivalMs,
       lastAcknowledgedSendsMs: new Map(),
       hasPendingSend: false,
+      hasUnsequencedPipeline: false,
     }));
+  }
+
+  /** Whether the first batch that a partition accepted from the producer of `send` was a later one. */
+  isBeforeFirstAccepted(send: Send): boolean {
+    return send.baseSequence < (this.#firstSequences.get(sequenceKeyOf(send)) ?? -1);
   }
 
   /** Returns the id of the last request fault that left a send on this connection without a response. */
@@ -87,4 +120,8 @@ export class Producers {
     const failures = this.#failures.get(clientId) ?? [];
     return failures[partitionPoint(failures, ({ resultMs }) => resultMs <= timeMs) - 1];
   }
+}
+
+function sequenceKeyOf({ producerId, producerEpoch, topicId, partition }: Send): string {
+  return `${producerId}/${producerEpoch}/${topicId}/${partition}`;
 }

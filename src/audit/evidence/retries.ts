@@ -1,7 +1,7 @@
 import { FAULT_TIME_SLACK_MS } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
-import type { HistoryPass, RecordHistory } from "./histories.ts";
+import type { Attempt, HistoryPass, RecordHistory } from "./histories.ts";
 import type { Send } from "./sends.ts";
 
 // A broker cannot see whether a client sends equal content again as a retry or as a new record. This
@@ -14,9 +14,11 @@ import type { Send } from "./sends.ts";
  *   missed the response, or resent a whole call of which another part failed.
  * - `unknown`: something near it failed, but the client has evidently received the response, or the
  *   ledger ends too early to tell.
+ * - `replay`: in between, the application was interrupted or received its input again.
  * - `deliberate`: nothing explains it but the application.
  */
-type Reason = "retry" | "possible-retry" | "unknown" | "deliberate";
+type Reason = "retry" | "possible-retry" | "unknown" | "replay" | "deliberate";
+const WEAKEST_FIRST: readonly Reason[] = ["deliberate", "replay", "unknown", "possible-retry"];
 
 /** No client's request timeout is shorter than this. */
 const MIN_TIMEOUT_MS = 100;
@@ -35,6 +37,11 @@ export interface SortedHistories {
   readonly single: readonly RecordHistory[];
   /** Each may be several records with equal content. */
   readonly repeated: readonly RecordHistory[];
+  /**
+   * Those of `repeated` that stand out in a topic whose payloads are otherwise unique. They are duplicates
+   * if the application has promised to have none.
+   */
+  readonly resent: ReadonlyMap<RecordHistory, "replay" | "unexplained">;
 }
 
 /** Tells retries from equal payloads. `uniqueCounts` has the records of each topic that are stored once. */
@@ -43,28 +50,52 @@ export function sortHistories(
   { histories, nextFreshSendsMs, share }: HistoryPass,
   uniqueCounts: ReadonlyMap<string, number>,
 ): SortedHistories {
-  const reasons = histories.map((history) => weakestReason(evidence, history, nextFreshSendsMs));
   const counts = new Map<string, Record<Reason, number>>();
-  for (const [index, { topic }] of histories.entries()) {
-    const count = getOrCreate(counts, topic, () => ({
+  const entries = histories.map((history) => {
+    const reason = weakestReason(evidence, history, nextFreshSendsMs);
+    const isReplay = mayBeReplay(evidence, history, reason);
+    const count = getOrCreate(counts, history.topic, () => ({
       retry: 0,
       "possible-retry": 0,
       unknown: 0,
+      replay: 0,
       deliberate: 0,
     }));
-    count[reasons[index] ?? "deliberate"] += 1 / share;
-  }
+    if (reason !== "replay") count[reason] += 1 / share;
+    if (isReplay) count.replay += 1 / share;
+    return { history, reason, isReplay, count };
+  });
   const single: RecordHistory[] = [];
   const repeated: RecordHistory[] = [];
-  for (const [index, history] of histories.entries()) {
-    const count = counts.get(history.topic);
+  const resent = new Map<RecordHistory, "replay" | "unexplained">();
+  for (const { history, reason, isReplay, count } of entries) {
+    const uniqueCount = uniqueCounts.get(history.topic) ?? 0;
     const isSingle =
       (history.attempts.length === 1 && !history.isTruncated) ||
-      (count !== undefined &&
-        isCredible(reasons[index], count, uniqueCounts.get(history.topic) ?? 0));
+      isCredible(reason, count, uniqueCount);
     (isSingle ? single : repeated).push(history);
+    if (isSingle || !isOtherwiseUnique(count, uniqueCount)) continue;
+    if (isReplay) resent.set(history, "replay");
+    // A payload that keeps coming back without a reason is a heartbeat or the like.
+    else if (history.copies.length === 2) resent.set(history, "unexplained");
   }
-  return { single, repeated };
+  return { single, repeated, resent };
+}
+
+/** Whether an interruption explains a repeat. One that may be a retry may as well be a replay. */
+function mayBeReplay(evidence: Evidence, { attempts }: RecordHistory, reason: Reason): boolean {
+  const [first, last] = [attempts[0]?.send, attempts.at(-1)?.send];
+  if (reason !== "possible-retry" || !first || !last) return reason === "replay";
+  return wasInterrupted(evidence, first, last);
+}
+
+/** Whether nearly all of a topic's payloads would be unique if the application had not been interrupted. */
+function isOtherwiseUnique(counts: Readonly<Record<Reason, number>>, uniqueCount: number): boolean {
+  const unexplained = counts.deliberate + counts.unknown;
+  return (
+    uniqueCount + counts.replay >=
+    Math.max(MIN_UNIQUE_RECORDS, unexplained * UNIQUE_RECORDS_PER_REPEAT)
+  );
 }
 
 /** Whether a request may have waited in the socket of a paused node, so that it arrived late. */
@@ -83,7 +114,7 @@ export function wasHeldByPause(
 
 /** Whether a reason proves a retry, given how often the topic's other records repeat. */
 function isCredible(
-  reason: Reason | undefined,
+  reason: Reason,
   counts: Readonly<Record<Reason, number>>,
   uniqueCount: number,
 ): boolean {
@@ -94,24 +125,51 @@ function isCredible(
 
 function weakestReason(
   evidence: Evidence,
-  { attempts, isTruncated }: RecordHistory,
+  { attempts: all, isTruncated }: RecordHistory,
   nextFreshSendsMs: HistoryPass["nextFreshSendsMs"],
 ): Reason {
   if (isTruncated) return "deliberate";
-  let weakest: Reason = "retry";
-  for (const [index, { send }] of attempts.entries()) {
+  const attempts = all.filter((attempt) => !isAborted(evidence, attempt));
+  const reasons = attempts.flatMap(({ send }, index) => {
     const earlier = attempts[index - 1]?.send;
-    if (earlier === undefined) continue;
-    const reason = reasonFor(evidence, earlier, send);
-    if (reason === "deliberate") return reason;
-    if (reason === "retry" || weakest === "unknown") continue;
-    // Responses arrive in order, and the client did not miss the one to the fresh send.
-    const wasReceived = (nextFreshSendsMs.get(earlier) ?? Infinity) < send.arrivalMs;
-    // The ledger has no responses from after the audit's beginning, so it cannot show that.
-    const isPending = earlier.outcome === "pending" || send.outcome === "pending";
-    weakest = wasReceived || isPending ? "unknown" : reason;
-  }
-  return weakest;
+    if (earlier === undefined) return [];
+    const reason = checkedReasonFor(evidence, earlier, send, nextFreshSendsMs);
+    const isNoRetry = reason === "deliberate" || reason === "unknown";
+    return isNoRetry && wasInterrupted(evidence, earlier, send) ? "replay" : reason;
+  });
+  return WEAKEST_FIRST.find((reason) => reasons.includes(reason)) ?? "retry";
+}
+
+function checkedReasonFor(
+  evidence: Evidence,
+  earlier: Send,
+  later: Send,
+  nextFreshSendsMs: HistoryPass["nextFreshSendsMs"],
+): Reason {
+  const reason = reasonFor(evidence, earlier, later);
+  if (reason !== "possible-retry") return reason;
+  // Responses arrive in order, and the client did not miss the one to the fresh send.
+  const wasReceived = (nextFreshSendsMs.get(earlier) ?? Infinity) < later.arrivalMs;
+  // The ledger has no responses from after the audit's beginning, so it cannot show that.
+  const isPending = earlier.outcome === "pending" || later.outcome === "pending";
+  return wasReceived || isPending ? "unknown" : reason;
+}
+
+/** Whether an attempt was part of a transaction that did not commit, so that sending it again repeats nothing. */
+function isAborted({ transactions }: Evidence, { send, isMissing }: Attempt): boolean {
+  return (
+    send.transactionalId !== null &&
+    (isMissing || send.outcome === "failed") &&
+    transactions.commitTimeOf(send, send.arrivalMs, send.resultMs) === null
+  );
+}
+
+/** Whether the application had a reason to do its work again between two sends. */
+function wasInterrupted({ cluster, consumers }: Evidence, earlier: Send, later: Send): boolean {
+  return (
+    cluster.applicationFault(earlier.arrivalMs, later.arrivalMs) !== null ||
+    consumers.hasRedelivery(earlier.arrivalMs, later.arrivalMs, later.topic)
+  );
 }
 
 function reasonFor(evidence: Evidence, earlier: Send, later: Send): Reason {

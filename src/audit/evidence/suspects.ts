@@ -58,8 +58,13 @@ export class SuspectCollector {
 function sortedIdentities(logs: readonly LogIndex[]): Float64Array {
   const all = new Float64Array(logs.reduce((count, log) => count + log.recordCount(), 0));
   let count = 0;
-  for (const { identities } of logs) {
-    for (const identity of identities) if (identity !== 0) all[count++] = identity;
+  for (const log of logs) {
+    for (let index = 0; index < log.identities.length; index += 1) {
+      const identity = log.identities[index] ?? 0;
+      // An aborted record is no copy: its application sends it again.
+      if (identity !== 0 && log.slotAt(log.startOffset + index) !== "aborted")
+        all[count++] = identity;
+    }
   }
   return all.subarray(0, count).sort();
 }

@@ -1,6 +1,7 @@
 // The events that an audit reads. They are defined beside their writer, because a node cannot import
 // from src/lab.
 export type {
+  ApiVersionsEvent,
   AssignmentEvent,
   DeleteRecordsEvent,
   DeliveredBatch,

@@ -118,7 +118,7 @@ class StepReader {
         const text =
           `Group ${quote(group)} committed offset ${committed.offset} of ${nameOf(log)}` +
           `${transaction === null ? "" : " in a transaction"}, past this record${isFetched ? "" : ", which no client had fetched"}.` +
-          (committed.isAcknowledged ? "" : " The commit was not acknowledged.");
+          (committed.isAcknowledged ? "" : " The coordinator did not accept the commit.");
         steps.push({ kind: "commit", timeMs, text });
       }
     }

@@ -4,6 +4,7 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 
 /** An entry of the ledger. */
 export type LedgerEvent =
+  | ApiVersionsEvent
   | ProduceEvent
   | ProduceResultEvent
   | FetchEvent
@@ -35,6 +36,15 @@ export interface PartitionRef {
   /** Null if the request named the topic by a name that the node did not know. */
   readonly topicId: string | null;
   readonly partition: number;
+}
+
+/** An ApiVersions request, with which a client opens a connection. */
+export interface ApiVersionsEvent extends EventOrigin {
+  readonly kind: "api-versions";
+  readonly apiVersion: number;
+  /** The client library (KIP-511). Both are empty before version 3. */
+  readonly softwareName: string;
+  readonly softwareVersion: string;
 }
 
 /** The arrival of a Produce request. Exactly one `produce-result` with its `requestId` follows. */
@@ -132,7 +142,10 @@ export interface ListOffsetsEvent extends EventOrigin {
   })[];
 }
 
-/** An OffsetCommit or TxnOffsetCommit request, recorded when the node has finished with it. */
+/**
+ * An OffsetCommit or TxnOffsetCommit request. It is recorded with the coordinator's result, before a fault
+ * can withhold or change the response: a commit moves the group whether or not the client learns of it.
+ */
 export interface OffsetCommitEvent extends EventOrigin {
   readonly kind: "offset-commit";
   readonly group: string;
@@ -145,7 +158,7 @@ export interface OffsetCommitEvent extends EventOrigin {
   readonly partitions: readonly (PartitionRef & {
     /** The offset of the next record to consume. */
     readonly offset: number;
-    /** False after an error or without a response. The commit may have taken effect even so. */
+    /** Whether the coordinator accepted it. After an error, the commit may have taken effect even so. */
     readonly isAcknowledged: boolean;
   })[];
 }
@@ -182,6 +195,8 @@ export interface EndTransactionEvent extends EventOrigin, TransactionalProducer 
   readonly isCommit: boolean;
   /** False after an error or without a response. The request may have taken effect even so. */
   readonly isAcknowledged: boolean;
+  /** When the coordinator accepted it, if it did, even if a fault then withheld the response. */
+  readonly effectMs?: number | undefined;
 }
 
 /**

@@ -2,6 +2,7 @@ import { must } from "../../base/assert.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { ProduceRequest, ProduceResponse } from "../../protocol/messages/00-produce.ts";
+import type { Struct } from "../../protocol/requests/layout.ts";
 import {
   type Call,
   type CallContext,
@@ -30,6 +31,13 @@ export interface LedgerRecorderDependencies extends RequestLookups {
 /** Records the end of a request. `sent` is the response that is about to be sent, or why there is none. */
 type Finish = (sent: Exclude<CallResult, symbol> | "not-expected" | "dropped") => void;
 
+/** The recording of a request in flight. */
+interface Recording {
+  readonly finish: Finish;
+  /** Receives the handler's response, before a fault can withhold or change it. */
+  readonly onServed?: (response: Struct) => void;
+}
+
 /** A partition of a Produce request. */
 interface Produced {
   readonly key: TopicKey;
@@ -57,9 +65,10 @@ export class LedgerRecorder {
 
   /** Runs a request through the fault injector, and records it. */
   readonly intercept: Interceptor = (call, connection) => {
-    const finish = this.#guarded(() => this.#begin(call));
-    const result = this.#dependencies.injector.intercept(call, connection);
-    return finish ? this.#follow(call.context, result, finish) : result;
+    const recording = this.#guarded(() => this.#begin(call));
+    const observed = recording?.onServed ? this.#observe(call, recording.onServed) : call;
+    const result = this.#dependencies.injector.intercept(observed, connection);
+    return recording ? this.#follow(call.context, result, recording.finish) : result;
   };
 
   /** Receives the offsets of an acks=0 request from the Produce handler. */
@@ -76,17 +85,48 @@ export class LedgerRecorder {
     });
   }
 
-  #begin({ api, request, context }: Call): Finish | undefined {
+  #begin({ api, request, context }: Call): Recording | undefined {
     const { host } = this.#dependencies;
     if (context.clientId === host.exemptClientId) return undefined;
     // The request was decoded with the schema of its API.
-    if (api === APIS.produce) return this.#beginProduce(request as ProduceRequest, context);
-    const describe = DESCRIBERS.get(api)?.(request, this.#dependencies, context.principal);
+    if (api === APIS.produce)
+      return { finish: this.#beginProduce(request as ProduceRequest, context) };
+    const describe = DESCRIBERS.get(api)?.(request, this.#dependencies, context);
     if (describe === undefined) return undefined;
-    return (sent) => {
+    const write = (sent: Parameters<Finish>[0], extra = {}): void => {
       const body = describe(typeof sent === "string" ? null : sent);
-      if (body !== null) host.writeEvent(Object.assign(this.#originOf(context), body));
+      if (body !== null) host.writeEvent(Object.assign(this.#originOf(context), body, extra));
     };
+    let effectMs: number | undefined;
+    if (api === APIS.offsetCommit || api === APIS.txnOffsetCommit) {
+      return {
+        onServed: (response) => {
+          effectMs = host.nowMs();
+          write(response);
+        },
+        finish: (sent) => {
+          if (effectMs === undefined) write(sent);
+        },
+      };
+    }
+    if (api !== APIS.endTxn) return { finish: write };
+    return {
+      onServed: (response) => {
+        if (response["errorCode"] === 0) effectMs = host.nowMs();
+      },
+      finish: (sent) => write(sent, { effectMs }),
+    };
+  }
+
+  /** Returns the call with a handler that also passes its response to `onServed`. */
+  #observe(call: Call, onServed: (response: Struct) => void): Call {
+    const handle = async (request: Struct): Promise<CallResult> => {
+      const result = await call.handle(request);
+      this.recordMetadata();
+      if (typeof result !== "symbol") this.#guarded(() => onServed(result));
+      return result;
+    };
+    return { api: call.api, request: call.request, context: call.context, handle };
   }
 
   /** Calls `finish` once, when it is certain whether the response is sent. */

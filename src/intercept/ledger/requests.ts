@@ -16,6 +16,7 @@ import type {
   OffsetCommitResponse,
 } from "../../protocol/messages/08-offset-commit.ts";
 import type { SyncGroupRequest, SyncGroupResponse } from "../../protocol/messages/14-sync-group.ts";
+import type { ApiVersionsRequest } from "../../protocol/messages/18-api-versions.ts";
 import type {
   DeleteRecordsRequest,
   DeleteRecordsResponse,
@@ -79,11 +80,12 @@ type Finish<Response> = (response: Response | null) => EventBody | null;
 type Describe<Request, Response> = (
   request: Request,
   lookups: RequestLookups,
-  principal: CallContext["principal"],
+  context: CallContext,
 ) => Finish<Response>;
 
 /** The APIs that are recorded, other than Produce. */
 export const DESCRIBERS: ReadonlyMap<Api, Describe<Struct, Struct>> = new Map([
+  describer(APIS.apiVersions, describeApiVersions),
   describer(APIS.fetch, describeFetch),
   describer(APIS.listOffsets, describeListOffsets),
   describer(APIS.offsetCommit, (request, lookups) => describeCommit(request, lookups, null)),
@@ -105,10 +107,23 @@ function describer<Req extends Message, Res extends Message>(
   return [api, describe as Describe<Struct, Struct>];
 }
 
+function describeApiVersions(
+  request: ApiVersionsRequest,
+  _lookups: RequestLookups,
+  { apiVersion }: CallContext,
+): Finish<unknown> {
+  return () => ({
+    kind: "api-versions",
+    apiVersion,
+    softwareName: request.clientSoftwareName,
+    softwareVersion: request.clientSoftwareVersion,
+  });
+}
+
 function describeFetch(
   request: FetchRequest,
   lookups: RequestLookups,
-  principal: CallContext["principal"],
+  { principal }: CallContext,
 ): Finish<FetchResponse> {
   // An incremental Fetch lists only the partitions whose position has changed.
   const targets = lookups.fetchSessions.targetsOf(request, principal.name).map((target) => {

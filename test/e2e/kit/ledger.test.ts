@@ -125,6 +125,34 @@ test("records a consumer's assignment, offset reset, deliveries and commit", asy
   });
 });
 
+test.each([
+  ["drop-response", true],
+  ["drop-request", false],
+] as const)("records whether commits took effect under %s", async (action, hasEffect) => {
+  const topic = action;
+  await cluster.createTopic(topic);
+  const options = { transactionalId: action, retry: { retries: 1 } };
+  const producer = await connected(kafkaClient(...cluster.brokers).producer(options));
+  const transaction = await producer.transaction();
+  const topics = [{ topic, partitions: [{ partition: 0, offset: "5" }] }];
+  for (const api of ["TxnOffsetCommit", "EndTxn"])
+    await cluster.injectRequestFault({ api, action, times: 1 });
+  // Only the first attempt of each request matters here, so the client may give up.
+  await transaction.sendOffsets({ consumerGroupId: action, topics }).catch(() => undefined);
+  await transaction.commit().catch(() => undefined);
+
+  expect(eventsOf("offset-commit", topic)[0]?.partitions).toMatchObject([
+    { isAcknowledged: hasEffect },
+  ]);
+  const end = eventsOf("end-transaction").find((each) => each.transactionalId === action);
+  expect([end?.isAcknowledged, end?.effectMs !== undefined]).toEqual([false, hasEffect]);
+});
+
+test("records how a client introduces itself", async () => {
+  await withAdmin(cluster.node(1), (admin) => admin.listTopics());
+  expect(eventsOf("api-versions").at(-1)).toMatchObject({ clientId: "test", apiVersion: 2 });
+});
+
 test("records a transaction with its offsets", async () => {
   const topic = "transactional";
   await cluster.createTopic(topic);
@@ -136,7 +164,7 @@ test("records a transaction with its offsets", async () => {
   await transaction.sendOffsets({ consumerGroupId: "copier", topics });
   await transaction.abort();
 
-  const [init] = eventsOf("init-producer-id");
+  const init = eventsOf("init-producer-id").at(-1);
   expect(init).toMatchObject({ transactionalId: "t", transactionTimeoutMs: 45_000 });
   const { producerId } = init!;
   expect(eventsOf("offset-commit", topic).at(-1)).toMatchObject({

@@ -17,10 +17,10 @@ interface Expectation {
 
 /** The pitfalls that an audit can see. `exit-without-flush` is the one that it cannot. */
 const AUDITED: Readonly<Record<string, Expectation>> = {
-  "acks-0": { kind: "lost", fix: "acks=all" },
-  "acks-1": { kind: "lost", fix: "acks=all" },
+  "acks-0": { kind: "lost", fix: "acks=-1" },
+  "acks-1": { kind: "lost", fix: "acks=-1" },
   "retries-off": { kind: "abandoned", fix: /retr/i },
-  "no-idempotence": { kind: "duplicated", fix: "enable.idempotence=true" },
+  "no-idempotence": { kind: "duplicated", fix: "idempotent=true" },
   "requests-in-flight": { kind: "reordered", fix: "enable.idempotence=true" },
   "min-isr-1": { kind: "lost", fix: "min.insync.replicas=2" },
   "unclean-election": { kind: "lost", fix: "unclean.leader.election.enable=false" },

@@ -105,6 +105,21 @@ describe("missing", () => {
     ]);
   });
 
+  test.each([
+    [true, [{ name: "Consumer.Offsets.Initial" }]],
+    [false, []],
+  ])(
+    "advises an offset reset policy if the consumer started at the end: %s",
+    async (isLate, configs) => {
+      const script = new Script();
+      script.connect("reader", "sarama");
+      script.send(IDS, FED);
+      script.join();
+      if (isLate) script.lookUpLatest();
+      expect((await script.audit(observed([3]))).findings[0]!.fix.configs).toMatchObject(configs);
+    },
+  );
+
   test("tells unsent, rejected and acknowledged records apart, and counts each once in the headline", async () => {
     const script = new Script();
     script.send(["101"]);

@@ -40,7 +40,7 @@ describe("lost", () => {
         cause:
           "With acks=1 the leader does not wait for its followers. Node 1 acknowledged these " +
           "records, but node 2 became the leader before it had replicated them.",
-        fix: { text: "Set acks=all on the producer." },
+        fix: { configs: [{ scope: "producer", name: "acks", value: "all" }] },
       },
     ]);
   });

@@ -182,9 +182,9 @@ describe("abandoned", () => {
   });
 
   test.each([
-    [1, "NOT_ENOUGH_REPLICAS", "did not retry it", 1],
-    [3, "NOT_ENOUGH_REPLICAS", "ran out of retries", 1],
-    [1, "no-response", "got no response", 1],
+    [1, "NOT_ENOUGH_REPLICAS", "did not retry it", 2],
+    [3, "NOT_ENOUGH_REPLICAS", "ran out of retries", 2],
+    [1, "no-response", "got no response", 2],
     [1, "MESSAGE_TOO_LARGE", "producers do not retry", 0],
   ] as const)(
     "reports %d attempts that end in %s",

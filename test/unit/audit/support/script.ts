@@ -166,6 +166,12 @@ export class Script {
     );
   }
 
+  /** Sends the ApiVersions request of a client. */
+  connect(clientId: string, softwareName = "", apiVersion = 3, softwareVersion = "1.0"): void {
+    const software = { apiVersion, softwareName, softwareVersion };
+    this.events.push({ kind: "api-versions", ...software, ...this.#origin(clientId) });
+  }
+
   fault(
     kind: FaultKind,
     nodeIds: number[] = [],

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { APIS } from "../../../../../src/protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { DESCRIBERS } from "../../../../../src/intercept/ledger/requests.ts";
-import { ANONYMOUS } from "../../../../../src/server/security/principal.ts";
+import type { CallContext } from "../../../../../src/intercept/call.ts";
 import { newFetchSessions } from "../../support/fetch-sessions.ts";
 
 test.each([
@@ -20,7 +20,8 @@ test.each([
         topics: { topicByName: () => undefined, topicById: () => undefined },
         fetchSessions: newFetchSessions(),
       };
-      const event = DESCRIBERS.get(APIS[api])!(message, lookups, ANONYMOUS)(message);
+      // These describers read nothing of the context.
+      const event = DESCRIBERS.get(APIS[api])!(message, lookups, {} as CallContext)(message);
       return event !== null && (!("partitions" in event) || event.partitions.length > 0);
     };
     expect([hasEffect("REQUEST_TIMED_OUT"), hasEffect(denial)]).toEqual([true, false]);

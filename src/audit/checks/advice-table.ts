@@ -1,0 +1,204 @@
+import type { Library } from "../evidence/clients.ts";
+
+// How each client library spells each change. A name appears here only if that library's source has it.
+
+/** How one library makes a change. */
+export interface Recipe {
+  /** The library's own configs, with values as they are written in its language. */
+  readonly configs?: Readonly<Record<string, string>>;
+  /** Sentences that follow the configs, or replace them. */
+  readonly text?: string;
+}
+
+/** A change to a producer or consumer. `unknown` has Kafka's names, and serves each library that is not listed. */
+interface Row extends Partial<Record<Library, Recipe>> {
+  readonly scope: "producer" | "consumer";
+  readonly unknown: Recipe;
+}
+
+/** A row with configs must list every library, so that none gets a name that it lacks. */
+type ConfigRow = Row & Record<Library, Recipe>;
+
+const FIVE_MINUTES_MS = "300000";
+const MAX_INT = "2147483647";
+const COMMIT_LATER = "Commit an offset only after its record has been processed.";
+const WAIT_FOR_EACH = "Wait for each send to a partition before you start the next.";
+
+/** The Java client's configs, also with the prefixes under which Kafka Streams and Kafka Connect pass them on. */
+function java(scope: Row["scope"], configs: Record<string, string>, text = "") {
+  const prefixed = (prefix: string): Recipe => ({
+    configs: Object.fromEntries(
+      Object.entries(configs).map(([name, value]) => [prefix + name, value]),
+    ),
+    text,
+  });
+  return {
+    scope,
+    unknown: prefixed(""),
+    java: prefixed(""),
+    streams: prefixed(`${scope}.`),
+    connect: prefixed(`${scope}.override.`),
+  };
+}
+
+function set(name: string, value: string, text = ""): Recipe {
+  return { configs: { [name]: value }, text };
+}
+
+const COMMIT_AFTER_PROCESSING = {
+  scope: "consumer",
+  unknown: { text: COMMIT_LATER },
+  streams: { text: "Finish the work on a record before its processor returns." },
+  connect: { text: "Let the task's preCommit return only the offsets that it has written." },
+  kafkajs: { text: `${COMMIT_LATER} Await the work inside eachMessage or eachBatch.` },
+  sarama: { text: `${COMMIT_LATER} Call MarkMessage only when the work is done.` },
+  "kafka-go": {
+    text: `${COMMIT_LATER} Use FetchMessage and then CommitMessages, because ReadMessage commits at once.`,
+  },
+} satisfies Row;
+
+/** The changes that the audit can advise for a client. */
+export const CHANGES = {
+  "acks-all": {
+    ...java("producer", { acks: "all" }),
+    librdkafka: set("acks", "all"),
+    kafkajs: set("acks", "-1", "It is an option of each send."),
+    sarama: set("Producer.RequiredAcks", "sarama.WaitForAll"),
+    "kafka-go": set("RequiredAcks", "kafka.RequireAll"),
+    "franz-go": set("kgo.RequiredAcks", "kgo.AllISRAcks()"),
+    "kafka-python": set("acks", "all"),
+    aiokafka: set("acks", "all"),
+  } satisfies ConfigRow,
+
+  idempotence: {
+    ...java("producer", { "enable.idempotence": "true" }),
+    librdkafka: set("enable.idempotence", "true"),
+    kafkajs: set("idempotent", "true", WAIT_FOR_EACH),
+    sarama: { configs: { "Producer.Idempotent": "true", "Net.MaxOpenRequests": "1" } },
+    "kafka-go": {
+      text: "kafka-go has no idempotent producer: give each record a unique id by which consumers can skip duplicates.",
+    },
+    "franz-go": { text: "Remove the option kgo.DisableIdempotentWrite." },
+    "kafka-python": set("enable_idempotence", "True", "That needs kafka-python 2.2 or later."),
+    aiokafka: set("enable_idempotence", "True"),
+  } satisfies ConfigRow,
+
+  /** For a producer that gave up after few attempts. */
+  retries: {
+    ...java("producer", { retries: MAX_INT, "delivery.timeout.ms": FIVE_MINUTES_MS }),
+    librdkafka: {
+      configs: { "message.send.max.retries": MAX_INT, "message.timeout.ms": FIVE_MINUTES_MS },
+    },
+    kafkajs: set("retry.retries", "30"),
+    sarama: set("Producer.Retry.Max", "3000"),
+    "kafka-go": set("MaxAttempts", "300"),
+    "franz-go": {
+      text: "Remove kgo.RecordRetries and kgo.RecordDeliveryTimeout, and produce with a context that outlasts a failover.",
+    },
+    "kafka-python": set("retries", MAX_INT),
+    aiokafka: set("request_timeout_ms", FIVE_MINUTES_MS, "It limits the time for retries."),
+  } satisfies ConfigRow,
+
+  /** For a producer whose retries evidently go on, so that only a deadline can have ended them. */
+  "delivery-timeout": {
+    ...java("producer", { "delivery.timeout.ms": FIVE_MINUTES_MS }),
+    librdkafka: set("message.timeout.ms", FIVE_MINUTES_MS),
+    kafkajs: { text: "When a send is rejected, send its records again." },
+    sarama: { text: "When the producer returns an error, send that message again." },
+    "kafka-go": { text: "Call WriteMessages with a context that outlasts a failover." },
+    "franz-go": {
+      text: "Remove kgo.RecordDeliveryTimeout, and produce with a context that outlasts a failover.",
+    },
+    "kafka-python": set("delivery_timeout_ms", FIVE_MINUTES_MS),
+    aiokafka: set("request_timeout_ms", FIVE_MINUTES_MS, "It limits the time for retries."),
+  } satisfies ConfigRow,
+
+  "one-in-flight": {
+    ...java("producer", { "max.in.flight.requests.per.connection": "1" }),
+    librdkafka: set("max.in.flight.requests.per.connection", "1"),
+    kafkajs: { text: WAIT_FOR_EACH },
+    // With idempotence, these have one batch in flight for a partition, or keep the order themselves.
+    sarama: { text: WAIT_FOR_EACH },
+    "kafka-go": { text: WAIT_FOR_EACH },
+    "franz-go": { text: WAIT_FOR_EACH },
+    "kafka-python": { text: WAIT_FOR_EACH },
+    aiokafka: { text: WAIT_FOR_EACH },
+  } satisfies ConfigRow,
+
+  "check-results": {
+    scope: "producer",
+    unknown: {
+      text: "Check the result of every send. When one fails, stop, or keep the record somewhere else.",
+    },
+  },
+
+  "flush-on-exit": {
+    scope: "producer",
+    unknown: { text: "Wait for all pending sends before the process exits, also on SIGTERM." },
+    java: { text: "Call close() on the producer before the process exits, also on SIGTERM." },
+    librdkafka: { text: "Flush the producer before the process exits, also on SIGTERM." },
+    kafkajs: { text: "Await every send before the process exits, also on SIGTERM." },
+    sarama: { text: "Call Close on the producer before the process exits, also on SIGTERM." },
+    "kafka-go": { text: "Call Close on the Writer before the process exits, also on SIGTERM." },
+    "franz-go": { text: "Call Flush before the process exits, also on SIGTERM." },
+    "kafka-python": { text: "Call flush() before the process exits, also on SIGTERM." },
+    aiokafka: { text: "Await the producer's stop() before the process exits, also on SIGTERM." },
+  },
+
+  transactions: {
+    scope: "producer",
+    unknown: {
+      text: "Write the output and commit the input's offsets in one transaction, or let consumers skip duplicates by a unique id.",
+    },
+    streams: set("processing.guarantee", "exactly_once_v2"),
+    connect: {
+      text: "Enable exactly.once.source.support on the workers, if the connector supports it.",
+    },
+    "kafka-go": { text: "Give each record a unique id by which consumers can skip duplicates." },
+  },
+
+  earliest: {
+    ...java("consumer", { "auto.offset.reset": "earliest" }),
+    librdkafka: set("auto.offset.reset", "earliest"),
+    kafkajs: set("fromBeginning", "true", "It is an option of subscribe."),
+    sarama: set("Consumer.Offsets.Initial", "sarama.OffsetOldest"),
+    "kafka-go": set("StartOffset", "kafka.FirstOffset"),
+    "franz-go": set("kgo.ConsumeResetOffset", "kgo.NewOffset().AtStart()"),
+    "kafka-python": set("auto_offset_reset", "earliest"),
+    aiokafka: set("auto_offset_reset", "earliest"),
+  } satisfies ConfigRow,
+
+  "read-committed": {
+    ...java("consumer", { "isolation.level": "read_committed" }),
+    librdkafka: set("isolation.level", "read_committed"),
+    kafkajs: set("readUncommitted", "false"),
+    sarama: set("Consumer.IsolationLevel", "sarama.ReadCommitted"),
+    "kafka-go": set("IsolationLevel", "kafka.ReadCommitted"),
+    "franz-go": set("kgo.FetchIsolationLevel", "kgo.ReadCommitted()"),
+    "kafka-python": set("isolation_level", "read_committed"),
+    aiokafka: set("isolation_level", "read_committed"),
+  } satisfies ConfigRow,
+
+  "commit-after-processing": COMMIT_AFTER_PROCESSING,
+
+  /** Replaces `commit-after-processing` for a consumer that commits on a timer. */
+  "no-auto-commit": {
+    ...COMMIT_AFTER_PROCESSING,
+    unknown: set("enable.auto.commit", "false", COMMIT_LATER),
+    java: set("enable.auto.commit", "false", COMMIT_LATER),
+    librdkafka: set("enable.auto.commit", "false", COMMIT_LATER),
+    "franz-go": {
+      text: `${COMMIT_LATER} With kgo.AutoCommitMarks, call MarkCommitRecords when the work is done.`,
+    },
+    "kafka-python": set("enable_auto_commit", "False", COMMIT_LATER),
+    aiokafka: set("enable_auto_commit", "False", COMMIT_LATER),
+  } satisfies ConfigRow,
+} satisfies Record<string, Row>;
+
+export type Change = keyof typeof CHANGES;
+
+/** Returns how a library makes a change, and whether that is a change to the producer or the consumer. */
+export function recipeOf(change: Change, library: Library): Recipe & Pick<Row, "scope"> {
+  const row: Row = CHANGES[change];
+  return { scope: row.scope, ...(row[library] ?? row.unknown) };
+}
