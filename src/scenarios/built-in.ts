@@ -65,6 +65,26 @@ export const SCENARIOS = defineScenarios({
     },
   },
 
+  "leader-move": {
+    apis: WRITES,
+    needs: ["admin"],
+    isBrief: true,
+    isDefault: true,
+    async play(run, write) {
+      const { topic, partition, leader, replicas } = write;
+      if (replicas.length === 1) {
+        run.log(`${partitionOf(write)} has no other replica that could become its leader.`);
+        return;
+      }
+      await run.inject({ kind: "move-leader", topic, partition });
+      run.log(
+        `Node ${leader} handed over ${partitionOf(write)} while a write to it was on its way.`,
+      );
+      await run.release(write);
+      await spareNextWrite(run);
+    },
+  },
+
   "unreplicated-tail": {
     apis: WRITES,
     needs: ["network", "processes"],

@@ -137,7 +137,7 @@ export class ClusterSession implements TargetSession {
         `inject: unknown kind ${JSON.stringify(kind)}; the choices are ${choices}`,
       );
     }
-    this.#needsRecovery ||= kind !== "rebalance";
+    this.#needsRecovery ||= CLUSTER_FAULTS[kind] !== "admin";
     this.#hasSkewedClocks ||= kind === "skew-clock";
     if (kind === "disk-fault") {
       this.#diskFaultId = (await invoke(this.#cluster, "injectDiskFault", input)).id;
