@@ -7,6 +7,4 @@ env:
   JAVA_TOOL_OPTIONS: -Xmx128m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
 topic: [orders:3]
 feed: http://127.0.0.1:8080/orders
-header:
-  Content-Type: application/json
 expect: [topic:orders]
