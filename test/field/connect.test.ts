@@ -3,20 +3,18 @@ import { describeApplication } from "./support/suite.ts";
 
 describeApplication({
   name: "connect-source",
-  configFile: "worker.properties",
+  configFile: "connector.properties",
   observe: observeLogShipper,
   lossy: {
     harm: "missing",
     needsAdvisedConfig: true,
-    apply(file, { scope, name, value }) {
-      setProperty(file, name.startsWith(`${scope}.`) ? name : `${scope}.${name}`, value);
-    },
+    apply: (file, { name, value }) => setProperty(file, name, value),
   },
 });
 
 describeApplication({
   name: "connect-sink",
-  configFile: "worker.properties",
+  configFile: "connector.properties",
   observe: (folder) => ({
     read: async (idsIn) => ({
       accepted: await idsIn("orders"),

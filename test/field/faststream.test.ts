@@ -20,9 +20,8 @@ describeApplication({
     harm: "missing",
     needsAdvisedConfig: true,
     apply(file, { name, value }) {
-      const argument = name.replaceAll(".", "_");
-      if (argument === "enable_auto_commit") setJsonField(file, "ack_policy", "nack_on_error");
-      else setJsonField(file, argument, value);
+      if (name === "enable_auto_commit") setJsonField(file, "ack_policy", "nack_on_error");
+      else setJsonField(file, name, value);
     },
   },
 });

@@ -12,8 +12,7 @@ const lossy: NonNullable<FieldApplication["lossy"]> = {
   harm: "missing",
   needsAdvisedConfig: true,
   apply(file, { scope, name, value }) {
-    const property = name.startsWith("spring.") ? name : `spring.kafka.${scope}.properties.${name}`;
-    setProperty(file, property, value);
+    setProperty(file, `spring.kafka.${scope}.properties.${name}`, value);
   },
 };
 

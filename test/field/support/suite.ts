@@ -87,10 +87,12 @@ function expectTrueCounts({ report, truth }: Outcome): void {
   const count = (kind: string) =>
     report.findings.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
   expect(truth.accepted).toBeGreaterThan(0);
-  expect({ missing: count("missing"), duplicated: count("duplicated") }).toEqual({
-    missing: truth.missing,
-    duplicated: truth.duplicated,
-  });
+  expect({
+    accepted: report.totals.accepted,
+    arrived: report.totals.arrived,
+    missing: count("missing") + count("stalled"),
+    duplicated: count("duplicated"),
+  }).toEqual({ ...truth, arrived: truth.accepted - truth.missing });
 }
 
 function advisedConfigs({ report }: Outcome) {
