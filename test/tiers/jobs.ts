@@ -147,7 +147,9 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     suite("monitoring", { needs: ["prometheus"] }),
   ),
   only(suite("ecosystem", { needs: ["kafka"] })),
-  ...["connect", "faststream", "rsyslog", "spring", "streams"].map((name) => field(name)),
+  ...["connect", "faststream", "rsyslog", "spring", "streams", "verdicts"].map((name) =>
+    field(name),
+  ),
   field("watermill", "go"),
   compat(
     "clients",

@@ -1,7 +1,6 @@
 // The first phase: wait until the application works without faults. If it does not, nothing that a fault
 // does to it would mean anything.
 import type { Doubt } from "../../audit/api/types.ts";
-import { SystemClock } from "../../base/clock.ts";
 import type { RunConfig } from "../config.ts";
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import type { LiveState } from "./monitor.ts";
@@ -15,8 +14,6 @@ const FIRST_ARRIVAL_MS = 15_000;
 const OBSERVATION_MS = 1_500;
 /** How long a consumer may take to find its position in all partitions, after its first Fetch. */
 const POSITION_MS = 500;
-
-const clock = new SystemClock();
 
 export interface BaselineDependencies {
   readonly state: LiveState;
@@ -33,7 +30,7 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   const { feed, expect = [] } = config.options;
   const within = async (condition: (nowMs: number) => boolean): Promise<boolean> => {
     await state.until((nowMs) => condition(nowMs) || nowMs > deadlineMs, signal);
-    return condition(clock.wallMs()) || signal.aborted;
+    return condition(state.nowMs) || signal.aborted;
   };
   const inputTopic = /^topic:(.*)$/s.exec(feed ?? "")?.[1];
   // With auto.offset.reset=latest, a new group rightly ignores what was written before it started.

@@ -38,6 +38,8 @@ export interface LiveState {
   readonly delivery: DeliveryProgress & { readonly timeMs: number };
   /** By group. Only groups that have committed have a lag. */
   readonly lags: ReadonlyMap<string, GroupLag>;
+  /** The time in ms since the epoch. */
+  readonly nowMs: number;
   /** Resolves with true once `condition` holds, or with false when `signal` aborts. */
   until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean>;
 }
@@ -73,6 +75,10 @@ export class Monitor implements LiveState {
       this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),
       this.#every(LAG_POLL_MS, () => this.#readLags()),
     ]);
+  }
+
+  get nowMs(): number {
+    return clock.wallMs();
   }
 
   /** Rejects if the state can no longer be kept current, which would otherwise look like a stall. */

@@ -1,7 +1,6 @@
 // Waits for the application after a fault. Slow is not stalled: a wait lasts as long as there is progress.
 import type { Stall } from "../../audit/api/observations.ts";
 import type { Doubt } from "../../audit/api/types.ts";
-import { SystemClock } from "../../base/clock.ts";
 import { formatSeconds } from "../../report/text.ts";
 import type { RunOptions } from "../options.ts";
 import type { GroupLag, LiveState } from "./monitor.ts";
@@ -13,8 +12,6 @@ const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 }
 const MAX_ARRIVALS_PER_ID = 10;
 /** A consumer that has sent no Fetch for this long has stopped. Long polls take well under this time. */
 const SILENT_CONSUMER_MS = 20_000;
-
-const clock = new SystemClock();
 
 /** Why the application has not recovered. Both lists may be empty if only some ids are missing. */
 export interface Setback {
@@ -84,7 +81,7 @@ export class Recovery {
 
   /** Takes the state from polls that began after this call. */
   async #mark(signal: AbortSignal): Promise<Mark> {
-    const [state, timeMs] = [this.#state, clock.wallMs()];
+    const [state, timeMs] = [this.#state, this.#state.nowMs];
     await state.until(() => state.delivery.timeMs >= timeMs, signal);
     return { timeMs, delivery: state.delivery, lags: new Map(state.lags) };
   }
@@ -96,7 +93,7 @@ export class Recovery {
     signal: AbortSignal,
     timeoutMs?: number,
   ): Promise<number | null> {
-    let [last, lastMs] = [progress(), clock.wallMs()];
+    let [last, lastMs] = [progress(), this.#state.nowMs];
     await this.#state.until((nowMs) => {
       if (progress() !== last) [last, lastMs] = [progress(), nowMs];
       return isDone() || nowMs - lastMs > (timeoutMs ?? this.timeoutMs);
@@ -185,8 +182,11 @@ export class Recovery {
         ? pendingInputs
         : [...this.#pendingWrites(healed), ...this.#pendingRecords(mark)];
     if (work.length > 0)
-      return { stalls: work.map((each) => stallOf(each, lastProgressMs)), doubts: [] };
-    const waited = `for ${formatSeconds(clock.wallMs() - lastProgressMs)} on a healthy cluster`;
+      return {
+        stalls: work.map((each) => stallOf(each, { lastProgressMs, endMs: this.#state.nowMs })),
+        doubts: [],
+      };
+    const waited = `for ${formatSeconds(this.#state.nowMs - lastProgressMs)} on a healthy cluster`;
     return { stalls: [], doubts: this.#doubtsOf(mark, healed, waited) };
   }
 
@@ -252,7 +252,7 @@ export class Recovery {
 
   /** The groups with records to read, of which no member fetches any more. With a sink, the ids show that. */
   #pendingRecords(mark: Mark): PendingWork[] {
-    const silentSinceMs = clock.wallMs() - Math.min(SILENT_CONSUMER_MS, this.timeoutMs);
+    const silentSinceMs = this.#state.nowMs - Math.min(SILENT_CONSUMER_MS, this.timeoutMs);
     return (this.#hasSink ? [] : this.#laggingGroups(mark)).flatMap(
       ([group, { pending: count }]) => {
         const { processes = [], topics = [] } = this.#state.traffic.groups.get(group) ?? {};
@@ -281,7 +281,10 @@ function nameOf({ name }: ProcessTraffic): string {
   return name === "application" ? "The application" : `Process ${name}`;
 }
 
-function stallOf({ process, ...work }: PendingWork, lastProgressMs: number): Stall {
+function stallOf(
+  { process, ...work }: PendingWork,
+  times: Pick<Stall, "lastProgressMs" | "endMs">,
+): Stall {
   const request = work.pending === "write" ? process?.lastWrite : process?.lastRequest;
   return {
     process: process?.name ?? UNKNOWN_PROCESS,
@@ -293,8 +296,7 @@ function stallOf({ process, ...work }: PendingWork, lastProgressMs: number): Sta
           errors: request.errors,
         }
       : null,
-    lastProgressMs,
-    endMs: clock.wallMs(),
+    ...times,
     ...work,
   };
 }

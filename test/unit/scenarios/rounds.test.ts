@@ -1,59 +1,119 @@
 import { describe, expect, test } from "vitest";
 import { SCENARIOS } from "../../../src/scenarios/built-in.ts";
-import { roundsOf, selectScenarios } from "../../../src/scenarios/rounds.ts";
+import { Rounds, selectScenarios } from "../../../src/scenarios/rounds.ts";
+import type { Situation } from "../../../src/scenarios/types.ts";
+import { ScriptedState } from "../run/phases/support.ts";
 
 const scenarios = new Map(Object.entries(SCENARIOS));
+const COMMAND: Situation = {
+  profile: "durable",
+  isService: false,
+  instanceCount: 1,
+  survivesKill: false,
+};
+const OPTIONS = { isHurried: false, maxPatienceMs: 45_000 };
 
-function stepsOf(faults: string, seed: number, count: number) {
-  const rounds = roundsOf(selectScenarios(faults.split(","), scenarios), scenarios, seed);
-  return Array.from({ length: count }, () => rounds.next()).flatMap((step) =>
-    step.done === true ? [] : step.value,
+function setUp(faults: string, seed = 1) {
+  const state = new ScriptedState();
+  const rounds = new Rounds(
+    selectScenarios(faults.split(","), scenarios, COMMAND),
+    scenarios,
+    state.traffic,
+    seed,
   );
+  /** Plays the rest of the round, and returns each scenario with its topic. */
+  const finishRound = (metTraffic = true): string[] => {
+    const played: string[] = [];
+    for (let steps; (steps = rounds.next(OPTIONS)).length > 0;) {
+      for (const { scenario, topic = "" } of steps) {
+        played.push(`${scenario} ${topic}`.trim());
+        rounds.onResult({ name: scenario, metTraffic, steps: [] });
+      }
+    }
+    return played;
+  };
+  return { state, rounds, finishRound };
 }
 
-const namesIn = (steps: ReturnType<typeof stepsOf>) => steps.map(({ scenario }) => scenario);
-
-describe("the rounds of scenarios", () => {
-  test("are the same for the same seed, and differ for another", () => {
-    expect(stepsOf("all", 7, 50)).toEqual(stepsOf("all", 7, 50));
-    expect(namesIn(stepsOf("all", 7, 50))).not.toEqual(namesIn(stepsOf("all", 8, 50)));
+describe("a round", () => {
+  test("has only the scenarios for a consumer's requests, and grows when it commits", () => {
+    const { state, rounds, finishRound } = setUp("default");
+    state.send("Fetch");
+    state.send("Heartbeat", { group: "billing" });
+    expect(finishRound()).toEqual(["leader-crash", "rebalance-storm"]);
+    state.send("OffsetCommit", { group: "billing" });
+    expect(finishRound()).toEqual(["coordinator-failover"]);
+    expect(rounds.missed()).toEqual([]);
   });
 
-  test.for([1, 2, 3])("begin with three scenarios without a gap for seed %i", (seed) => {
-    expect(
-      stepsOf("default", seed, 4).map(({ scenario, pauseMs }) => [scenario, pauseMs !== undefined]),
-    ).toEqual([
+  test("aims at a careless writer too, although a careful one writes first and more", () => {
+    const { state, finishRound } = setUp("unreplicated-tail");
+    state.sendSteadily("Produce", { topic: "in" });
+    state.send("Produce", { topic: "out", acks: 1 });
+    expect(finishRound()).toEqual(["unreplicated-tail in", "unreplicated-tail out"]);
+  });
+
+  test("begins without a gap up to the first long scenario for a short command", () => {
+    const { state, rounds } = setUp("default");
+    state.send("Produce");
+    const steps = rounds.next({ ...OPTIONS, isHurried: true });
+    expect(steps.map(({ scenario, pauseMs }) => [scenario, pauseMs !== undefined])).toEqual([
       ["lost-ack", false],
       ["retriable-errors", false],
+      ["leader-move", false],
       ["unreplicated-tail", true],
-      ["power-loss-all", true],
     ]);
   });
 
-  test("have every scenario once in each round", () => {
-    const first = ["unreplicated-tail", "leader-crash", "zombie-leader", "lost-ack"];
-    const names = namesIn(stepsOf(first.join(), 1, 12));
-    expect(names.slice(0, 4)).toEqual(first);
-    for (const start of [4, 8])
-      expect(new Set(names.slice(start, start + 4))).toEqual(new Set(first));
+  test("does not wait again for requests that have ceased, and reports what it has missed", () => {
+    const { state, rounds, finishRound } = setUp("lost-ack,zombie-leader,coordinator-failover");
+    state.send("Produce");
+    expect(finishRound(false)).toEqual(["lost-ack orders"]);
+    expect(rounds.missed().map(({ name }) => name)).toEqual([
+      "lost-ack",
+      "zombie-leader",
+      "coordinator-failover",
+    ]);
   });
 
-  test("are empty for none", () => {
-    expect(stepsOf("none", 1, 1)).toEqual([]);
+  test("after the first has every scenario once, in an order that the seed determines", () => {
+    const secondRoundOf = (seed: number): string[] => {
+      const { state, rounds, finishRound } = setUp("all", seed);
+      state.send("Produce");
+      const first = finishRound();
+      rounds.beginRound();
+      const second = finishRound();
+      expect(second.toSorted()).toEqual(first.toSorted());
+      return second;
+    };
+    expect(secondRoundOf(7)).toEqual(secondRoundOf(7));
+    expect(secondRoundOf(7)).not.toEqual(secondRoundOf(8));
   });
 });
 
-test("selectScenarios expands sets, drops repetitions and rejects an unknown name", () => {
-  const selected = selectScenarios(["leader-crash", "default"], scenarios);
-  expect(selected).toEqual([
-    "leader-crash",
-    "lost-ack",
-    "retriable-errors",
-    "unreplicated-tail",
-    "power-loss-all",
-    "coordinator-failover",
-  ]);
-  expect(() => selectScenarios(["constructor"], scenarios)).toThrow(
-    'Unknown scenario "constructor"',
-  );
+describe("selectScenarios", () => {
+  const namesOf = (situation: Partial<Situation>, ...faults: string[]) =>
+    selectScenarios(faults, scenarios, { ...COMMAND, ...situation }).map(({ name }) => name);
+
+  test.for<[Partial<Situation>, string[]]>([
+    [{}, []],
+    [{ isService: true }, ["restart"]],
+    [
+      { isService: true, survivesKill: true, instanceCount: 2 },
+      ["restart", "crash", "crash-before-commit", "freeze"],
+    ],
+  ])("chooses the application faults for %o", ([situation, expected]) => {
+    expect(namesOf(situation, "default").filter((name) => name.startsWith("application-"))).toEqual(
+      expected.map((name) => `application-${name}`),
+    );
+  });
+
+  test("leaves the power loss of all nodes out under the kafka profile, unless it is named", () => {
+    expect(namesOf({ profile: "kafka" }, "default")).not.toContain("power-loss-all");
+    expect(namesOf({ profile: "kafka" }, "default", "power-loss-all")).toContain("power-loss-all");
+  });
+
+  test("rejects an unknown name", () => {
+    expect(() => namesOf({}, "constructor")).toThrow('Unknown scenario "constructor"');
+  });
 });

@@ -2,7 +2,11 @@ import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { readRequestLog, RequestLogWriter } from "../../../../src/server/process/request-log.ts";
+import {
+  readRequestLog,
+  RequestLogTail,
+  RequestLogWriter,
+} from "../../../../src/server/process/request-log.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 
@@ -22,7 +26,8 @@ function setUp(maxFileBytes?: number) {
 
 function request(correlationId: number) {
   const header = { api: "Heartbeat", apiVersion: 4, clientId: "app", correlationId };
-  return { ...header, topics: [], groups: ["g"], transactionalIds: [], fault: null };
+  const sender = { port: 40_000, acks: null, timeoutMs: 0 };
+  return { ...header, topics: [], groups: ["g"], transactionalIds: [], fault: null, sender };
 }
 
 test("has a request by the end of the tick, and its errors before the response is sent", async () => {
@@ -61,4 +66,25 @@ test("does not fail a request if the file cannot be written", () => {
   const { open, folder } = setUp();
   rmSync(folder, { recursive: true });
   expect(() => open().add(request(1))([])).not.toThrow();
+});
+
+test("a tail yields each arrival and each response once, also when a new file begins", () => {
+  const { open, path } = setUp(300);
+  const [writer, tail] = [open(), new RequestLogTail(path)];
+  onTestFinished(() => tail.close());
+  const seen = [...tail.read()];
+  for (let id = 1; id <= 6; id += 1) {
+    const respond = writer.add(request(id));
+    writer.flush();
+    seen.push(...tail.read());
+    respond([]);
+    seen.push(...tail.read());
+  }
+  expect(statSync(`${path}.1`).size).toBeGreaterThan(0);
+  expect(seen.map(({ correlationId, errors }) => [correlationId, errors])).toEqual(
+    [1, 2, 3, 4, 5, 6].flatMap((id) => [
+      [id, null],
+      [id, []],
+    ]),
+  );
 });

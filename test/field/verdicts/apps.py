@@ -1,0 +1,87 @@
+"""Small confluent-kafka applications whose right verdict is known. The first argument names one."""
+
+import itertools
+import json
+import os
+import signal
+import sys
+import threading
+import time
+
+from confluent_kafka import Consumer, Producer
+
+CLUSTER = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], "log_level": 0}
+SAFE = {**CLUSTER, "enable.idempotence": True}
+
+stopping = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+
+
+def batch_job():
+    """Ends after so few requests that most faults cannot hit it."""
+    producer = Producer({**CLUSTER, "acks": 1})
+    for number in range(1000):
+        producer.produce("orders", f"{os.getpid()}-{number}")
+    producer.flush()
+
+
+def paced_job(address=None):
+    """Waits for each of its 60 records."""
+    producer = Producer({**SAFE, **({"bootstrap.servers": address} if address else {})})
+    for number in range(60):
+        producer.produce("orders", str(number))
+        producer.flush()
+        time.sleep(0.25)
+
+
+def failing_suite():
+    """Fails in the end, like a test runner, and exits without a trace of that if it is stopped."""
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    paced_job()
+    sys.exit(1)
+
+
+def steady_producer(burst="1", pause="0.03"):
+    producer = Producer(SAFE)
+    for number in itertools.count():
+        producer.produce("orders", f"{os.getpid()}-{number}")
+        print(f"accepted {os.getpid()}-{number}")
+        producer.poll(0)
+        if (number + 1) % int(burst) == 0 and stopping.wait(float(pause)):
+            break
+    producer.flush()
+
+
+def pipeline(acks="all", work="0"):
+    """Copies orders to invoices, and commits only what it has flushed."""
+    producer = Producer(SAFE if acks == "all" else {**CLUSTER, "acks": acks})
+    consumer = Consumer({**CLUSTER, "group.id": "billing", "auto.offset.reset": "earliest",
+                         "enable.auto.offset.store": False, "auto.commit.interval.ms": 1000})
+    consumer.subscribe(["orders"])
+    while not stopping.is_set():
+        order = consumer.poll(0.2)
+        if order is None or order.error():
+            continue
+        time.sleep(float(work))
+        producer.produce("invoices", json.dumps({"order": json.loads(order.value())["id"]}))
+        producer.flush()
+        try:
+            consumer.store_offsets(order)
+        except Exception:  # The partition has been revoked, and its next owner repeats the order.
+            pass
+    consumer.close()
+
+
+def share_consumer():
+    from confluent_kafka import ShareConsumer
+
+    producer, consumer = Producer(SAFE), ShareConsumer({**CLUSTER, "group.id": "workers"})
+    consumer.subscribe(["orders"])
+    for number in range(40):
+        producer.produce("orders", str(number))
+        producer.flush()
+        consumer.poll(0.1)
+    consumer.close()
+
+
+globals()[sys.argv[1]](*sys.argv[2:])

@@ -1,0 +1,45 @@
+import { expect, test } from "vitest";
+import { waitForBaseline } from "../../../../src/run/phases/baseline.ts";
+import { ScriptedState } from "./support.ts";
+
+function setUp() {
+  const state = new ScriptedState();
+  const startMs = state.nowMs;
+  const feed = { startMs: null as number | null };
+  const baseline = () =>
+    waitForBaseline({
+      state,
+      tracker: { startFeed: () => (feed.startMs = state.nowMs) },
+      config: { options: { feed: "topic:orders", expect: ["topic:invoices"] } },
+      deadlineMs: startMs + 60_000,
+      signal: new AbortController().signal,
+    });
+  return { state, startMs, feed, baseline };
+}
+
+test("feeds a topic only once the application fetches from it", async () => {
+  const { state, startMs, feed, baseline } = setUp();
+  state.onTick = () => {
+    if (state.nowMs === startMs + 20_000) state.send("Fetch");
+    if (feed.startMs !== null) state.deliver(5, 5);
+  };
+  expect(await baseline()).toBeNull();
+  expect(feed.startMs).toBe(startMs + 21_000);
+});
+
+test("names the topic that the application reads instead of the fed one", async () => {
+  const { state, feed, baseline } = setUp();
+  state.send("Fetch", { topic: "order" });
+  expect((await baseline())?.reason).toBe(
+    "The application never fetched from orders, only from order.",
+  );
+  expect(feed.startMs).toBeNull();
+});
+
+test("doubts the description long before the start timeout if no input arrives", async () => {
+  const { state, startMs, baseline } = setUp();
+  state.send("Fetch");
+  state.deliver(40, 0);
+  expect((await baseline())?.reason).toContain("none of 40 accepted inputs reached topic:invoices");
+  expect(state.nowMs - startMs).toBeLessThan(20_000);
+});

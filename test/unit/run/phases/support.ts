@@ -1,0 +1,86 @@
+import type { GroupLag, LiveState } from "../../../../src/run/phases/monitor.ts";
+import { Traffic } from "../../../../src/run/phases/traffic.ts";
+
+export interface RequestOptions {
+  readonly topic?: string;
+  readonly group?: string;
+  readonly acks?: number;
+  readonly timeoutMs?: number;
+  /** The errors of the response, or null for none. Default: a success. */
+  readonly errors?: readonly string[] | null;
+  readonly process?: string;
+}
+
+/** A live state on a scripted clock. Each tick of a wait takes a second, and runs `onTick`. */
+export class ScriptedState implements LiveState {
+  readonly traffic = new Traffic();
+  readonly lags = new Map<string, GroupLag>();
+  delivery: LiveState["delivery"] = {
+    accepted: 0,
+    arrived: 0,
+    arrivals: 0,
+    firstPendingIndex: 0,
+    lastArrivedIndex: -1,
+    feedError: null,
+    sinkError: null,
+    timeMs: 0,
+  };
+  nowMs = 1_000_000;
+  onTick = (): void => undefined;
+
+  until(condition: (nowMs: number) => boolean): Promise<boolean> {
+    while (!condition(this.nowMs)) this.tick();
+    return Promise.resolve(true);
+  }
+
+  tick(count = 1): void {
+    for (let index = 0; index < count; index += 1) {
+      this.nowMs += 1_000;
+      this.onTick();
+      this.delivery = { ...this.delivery, timeMs: this.nowMs };
+      for (const [name, lag] of this.lags) this.lags.set(name, { ...lag, timeMs: this.nowMs });
+    }
+  }
+
+  /** Sets the number of accepted ids, and of the oldest ones that have arrived. */
+  deliver(accepted: number, arrived: number): void {
+    const counts = { accepted, arrived, arrivals: arrived, firstPendingIndex: arrived };
+    this.delivery = { ...this.delivery, ...counts, lastArrivedIndex: arrived - 1 };
+  }
+
+  send(api: string, options: RequestOptions = {}): void {
+    const {
+      topic = "orders",
+      group,
+      timeoutMs = 0,
+      errors = [],
+      process = "application",
+    } = options;
+    const acks = api === "Produce" ? (options.acks ?? -1) : null;
+    const arrival = {
+      ...{
+        api,
+        apiVersion: 1,
+        clientId: "app",
+        correlationId: 1,
+        timestampMs: this.nowMs,
+        fault: null,
+        errors: null,
+      },
+      topics: [{ topic, partitions: [0] }],
+      groups: group === undefined ? [] : [group],
+      transactionalIds: [],
+      sender: { port: 40_000, acks, timeoutMs },
+    };
+    this.traffic.add(arrival, process);
+    if (errors !== null) this.traffic.add({ ...arrival, errors }, process);
+  }
+
+  /** Sends a request each second, for long enough that the requests are steady. */
+  sendSteadily(api: string, options: RequestOptions = {}): void {
+    for (let count = 0; count < 5; count += 1) {
+      this.send(api, options);
+      this.tick();
+    }
+  }
+}
