@@ -65,7 +65,7 @@ export class Recovery {
       signal,
       timeoutMs,
     );
-    return lastProgressMs === null ? null : this.#setbackOf(mark, lastProgressMs);
+    return lastProgressMs === null ? null : this.#setbackOf(mark, lastProgressMs, false);
   }
 
   /** With the input stopped, waits until the sink is complete and the groups have caught up. Resolves like `waitForProgress`. */
@@ -76,7 +76,7 @@ export class Recovery {
     const lastProgressMs = await this.#wait(isDrained, () => this.#progressOf(mark), signal);
     return lastProgressMs === null
       ? null
-      : this.#setbackOf(mark, lastProgressMs, this.#healed ?? mark);
+      : this.#setbackOf(mark, lastProgressMs, true);
   }
 
   /** Takes the state from polls that began after this call. */
@@ -171,8 +171,9 @@ export class Recovery {
     return [...ids, ...commits].join();
   }
 
-  /** Explains a wait since `mark` that ran out of time. `healed` is the end of the last fault. */
-  #setbackOf(mark: Mark, lastProgressMs: number, healed = mark): Setback {
+  /** Explains a wait since `mark` that ran out of time. */
+  #setbackOf(mark: Mark, lastProgressMs: number, isDraining: boolean): Setback {
+    const healed = this.#healed ?? mark;
     const { sinkError } = this.#state.delivery;
     if (sinkError !== null)
       return { stalls: [], doubts: [{ reason: sinkError, remedy: "Check --expect." }] };
@@ -187,10 +188,10 @@ export class Recovery {
         doubts: [],
       };
     const waited = `for ${formatSeconds(this.#state.nowMs - lastProgressMs)} on a healthy cluster`;
-    return { stalls: [], doubts: this.#doubtsOf(mark, healed, waited) };
+    return { stalls: [], doubts: this.#doubtsOf(healed, waited, isDraining) };
   }
 
-  #doubtsOf(mark: Mark, healed: Mark, waited: string): Doubt[] {
+  #doubtsOf(healed: Mark, waited: string, isDraining: boolean): Doubt[] {
     const { accepted, arrived, feedError } = this.#state.delivery;
     const [silent] = this.#isFed ? [] : this.#silentWriters(healed);
     if (silent !== undefined) {
@@ -204,7 +205,7 @@ export class Recovery {
       ];
     }
     // The sink is incomplete, which the audit reports, or a group is only slow to commit.
-    if (this.#hasSink && mark !== healed) return [];
+    if (this.#hasSink && isDraining) return [];
     if (this.#isFed && arrived === accepted) {
       const reason = `The application accepted no input ${waited}${feedError === null ? "" : `: ${feedError}`}.`;
       return [
