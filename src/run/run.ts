@@ -13,6 +13,7 @@ import { withFilePaths } from "../cluster/security/files.ts";
 import { SUPERVISOR_CLIENT_ID } from "../intercept/call.ts";
 import { createDirectories, fileReporters } from "../report/files.ts";
 import type { RunPhase, RunReport } from "../report/reporter.ts";
+import { runReportOf } from "../report/verdict.ts";
 import { PLAN_VERSION } from "../scenarios/plan.ts";
 import { requestLogPathOf } from "../server/process/request-log.ts";
 import { configOf, type RunConfig } from "./config.ts";
@@ -161,21 +162,18 @@ class Run {
       directory?.evidence,
       observations,
     );
-    return {
-      ...audit,
-      run: {
-        command: processesOf(options)[0]?.[1].command ?? [],
-        seed,
-        faults: [...new Set(this.#faults.names)],
-        scenarios: this.#faults.results,
-        exitStatus: exit.status,
-        exitCode: exit.code,
-        isInterrupted,
-        failures,
-        notices: this.#notices,
-        replay: directory?.replayCommand,
-      },
-    };
+    return runReportOf(audit, {
+      command: processesOf(options)[0]?.[1].command ?? [],
+      seed,
+      faults: [...new Set(this.#faults.names)],
+      scenarios: this.#faults.results,
+      exitStatus: exit.status,
+      exitCode: exit.code,
+      isInterrupted,
+      failures,
+      notices: this.#notices,
+      replay: directory?.replayCommand,
+    });
   }
 
   #newApplication(): Application {

@@ -54,21 +54,25 @@ export function findDoubts(
           ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
           ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
         ]
-      : doubtArrivals(options, arrivals, observed.length > 0)),
+      : doubtArrivals(options, arrivals, observed)),
     ...doubtCommits(options, results.uncheckedGroups),
     ...(results.processed?.doubts() ?? []),
   ];
 }
 
-/** `isExplained` tells whether the run has given its own reasons, which are more specific. */
-function doubtArrivals(options: AuditOptions, arrivals: Arrivals, isExplained: boolean): Doubt[] {
+/** `observed` has the run's own doubts, which are more specific than these. */
+function doubtArrivals(
+  options: AuditOptions,
+  arrivals: Arrivals,
+  observed: readonly Doubt[],
+): Doubt[] {
   const { delivery, absent, isFinal, sinks } = arrivals;
-  const unreadable = delivery.sinks.flatMap(({ name, error }) =>
-    error === null
+  const unreadable = delivery.sinks.flatMap(({ error }) =>
+    error === null || observed.some(({ reason }) => reason === error)
       ? []
-      : { reason: error, remedy: `Check that --expect ${name} can be read, and run again.` },
+      : { reason: error, remedy: "Check that this --expect can be read, and run again." },
   );
-  if (unreadable.length > 0 || isExplained) return unreadable;
+  if (unreadable.length > 0 || observed.length > 0) return unreadable;
   if (delivery.ids.length === 0) {
     const remedy = "Check that --feed or --accepted describes the application's input.";
     return [{ reason: `No id was accepted from ${delivery.source}.`, remedy }];

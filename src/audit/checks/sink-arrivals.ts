@@ -1,10 +1,10 @@
 import { FEED_CLIENT_ID, type SinkContents } from "../api/observations.ts";
 import type { Advice } from "../api/types.ts";
-import type { Send } from "../evidence/sends.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
+import type { Send } from "../evidence/sends.ts";
 import type { RunEvidence } from "./check.ts";
 import { advise } from "./advice.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
@@ -149,7 +149,18 @@ function explain(
   }
   const guess = kind === "duplicated" ? "read its source again" : "process records concurrently";
   const cause = `No request with these records failed, so the cause is not known. The application may ${guess}.`;
-  return { fault: faultNear(evidence, timeMs), cause, fix };
+  return { fault: faultBeforeLastSend(evidence, timeMs, sends), cause, fix };
+}
+
+/** A fault that began after a record's last request has not moved or repeated it. */
+function faultBeforeLastSend(
+  evidence: Evidence,
+  timeMs: number,
+  sends: readonly Send[],
+): Explanation["fault"] {
+  const fault = faultNear(evidence, timeMs);
+  const lastMs = sends.at(-1)?.arrivalMs ?? Infinity;
+  return fault !== null && fault.startMs <= lastMs ? fault : null;
 }
 
 function adviseOnRedelivery(evidence: Evidence, sink: SinkContents, send?: Send): Advice {

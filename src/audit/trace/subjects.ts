@@ -9,6 +9,7 @@ import {
   type IdentifiedAttempt,
   type Journey,
 } from "../evidence/journeys.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
 import { readSends, type Send } from "../evidence/sends.ts";
 
 /** The record whose trace stands for a finding. */
@@ -44,9 +45,10 @@ export function findSubjects(
   if (unidentified.length > 0) {
     readSends(evidence.source, (send, records) => {
       const log = evidence.logs.of(send);
+      if (log === undefined) return;
       for (const subject of unidentified) {
         const index =
-          subject.tally.incident.log === log ? indexIn(evidence, subject, send, records) : -1;
+          subject.tally.incident.log === log ? indexIn(evidence, subject, log, send, records) : -1;
         const identity = records.identities[index];
         if (identity === undefined) continue;
         subject.attempt = {
@@ -78,12 +80,13 @@ export function findSubjects(
 function indexIn(
   evidence: Evidence,
   { tally, offset, attempt }: Subject,
+  log: LogIndex,
   send: Send,
   records: IdentifiedBatch,
 ): number {
   if (offset === undefined)
     return attempt === undefined ? indexOfUnstored(tally, send, records) : -1;
-  const storedIdentity = tally.incident.log?.identityAt(offset) ?? 0;
+  const storedIdentity = log.identityAt(offset);
   if (send.baseOffset < 0) {
     return tally.isStored && attempt === undefined
       ? records.identities.indexOf(storedIdentity)

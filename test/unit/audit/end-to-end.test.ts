@@ -183,6 +183,12 @@ describe("missing", () => {
     expect(report.doubts[0]!.reason).toContain(reason);
   });
 
+  test("lists an unreadable sink once if the run has reported it too", async () => {
+    const doubts = [{ reason: "The query failed.", remedy: "Check --expect." }];
+    const changes = { doubts, sink: { error: "The query failed." } };
+    expect((await pipeline().audit(observed([], changes))).doubts).toEqual(doubts);
+  });
+
   test("an abandoned write is a doubt without a sink, and harmless if it was not accepted", async () => {
     const script = new Script();
     script.send(["100"], { result: "MESSAGE_TOO_LARGE" });
