@@ -35,7 +35,8 @@ const FRAMEWORK_IDS: Patterns = [
 const DEFAULT_IDS: Patterns = [
   [/^rdkafka$/, "librdkafka"],
   [/^kafkajs$/, "kafkajs"],
-  [/^sarama$/, "sarama"],
+  // Watermill configures sarama for Kafka 1.0, to which it sends no ApiVersions.
+  [/^(sarama|watermill)$/, "sarama"],
   [/^kgo$/, "franz-go"],
   [/\(github\.com\/segmentio\/kafka-go\)$/, "kafka-go"],
   [/^kafka-python-(producer-)?\d/, "kafka-python"],

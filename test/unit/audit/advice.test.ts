@@ -54,10 +54,11 @@ describe("the client library", () => {
 
   test("divides a risk", async () => {
     const script = new Script();
-    for (const clientId of ["sarama", "kafkajs"]) script.send([clientId], { clientId, acks: 0 });
+    for (const clientId of ["sarama", "watermill", "kafkajs"])
+      script.send([clientId], { clientId, acks: 0 });
     const { risks } = await script.audit();
     expect(risks.map(({ clientIds, fix }) => [...clientIds, ...configsOf(fix)])).toEqual([
-      ["sarama", "Producer.RequiredAcks=sarama.WaitForAll"],
+      ["sarama", "watermill", "Producer.RequiredAcks=sarama.WaitForAll"],
       ["kafkajs", "acks=-1"],
     ]);
   });
