@@ -30,7 +30,7 @@ describe.skipIf(!hasBrowser)("in Chromium", () => {
     const xml = JSON.stringify(await readFile(junit, "utf8"));
     const parsed = await page.evaluate(`{
       const xml = new DOMParser().parseFromString(${xml}, "text/xml");
-      [xml.querySelector("parsererror")?.textContent, xml.querySelector("failure").textContent];
+      [xml.querySelector("parsererror")?.textContent, xml.querySelector("error").textContent];
     }`);
     expect(parsed).toEqual([undefined, HOSTILE_SHOWN]);
   });
