@@ -10,6 +10,7 @@ import { changeCode, type ConfigChange, setConfigs } from "./text.ts";
 const MIN_AUTO_COMMIT_MS = 900;
 
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
+const CONNECT_OVERRIDES = "Put the overrides in the connector's config, not in the worker's.";
 const NO_COMMIT_PAST_FAILURE = "Do not commit past a record whose result is not in the sink.";
 const UNKNOWN_CAUSE = "The cause is not known: the requests show no config that prevents this.";
 
@@ -34,6 +35,7 @@ export function advise(
   );
   const text = [
     library === "unknown" && own.length > 0 ? UNKNOWN_LIBRARY : "",
+    library === "connect" && own.length > 0 ? CONNECT_OVERRIDES : "",
     ...recipes.map((recipe) => recipe.text ?? ""),
     remark,
   ]

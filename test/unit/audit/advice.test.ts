@@ -45,6 +45,13 @@ describe("the client library", () => {
     expect(advice.text).not.toContain("not recognized");
   });
 
+  test("of Kafka Connect gets the place of its overrides", async () => {
+    const script = new Script();
+    script.connect("connector-producer-a-0", "apache-kafka-java", 4);
+    duplicate(script, "connector-producer-a-0");
+    expect((await adviceOf(script)).text).toContain("in the connector's config");
+  });
+
   test("is not guessed if two libraries share a client id", async () => {
     const script = new Script();
     for (const name of ["sarama", "kgo"]) script.connect("app", name);
