@@ -47,6 +47,8 @@ export type RunPhase =
 /** How far a run has come. A count is null if the run cannot know it. */
 export interface RunProgress {
   readonly phase: RunPhase;
+  /** What the baseline waits for, such as "the application to fetch from orders". Null in the other phases. */
+  readonly waitingFor: string | null;
   /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
   readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;
   /** The number of ids that the application has accepted. */

@@ -88,9 +88,10 @@ export function terminalReporter(
 }
 
 /** For example "faults, scenario 2 of 7 (lost-ack), 120 accepted, 118 arrived, lag 2". */
-function formatProgress({ phase, step, accepted, arrived, lag }: RunProgress): string {
+function formatProgress({ phase, waitingFor, step, accepted, arrived, lag }: RunProgress): string {
   return [
     phase,
+    ...(waitingFor === null ? [] : [`waiting for ${waitingFor}`]),
     ...(step === null ? [] : [`scenario ${step.index} of ${step.count} (${step.name})`]),
     ...(accepted === null ? [] : [`${formatCount(accepted)} accepted`]),
     ...(arrived === null ? [] : [`${formatCount(arrived)} arrived`]),

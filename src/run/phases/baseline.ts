@@ -22,11 +22,13 @@ export interface BaselineDependencies {
   /** When the application must be working, in ms since the epoch. */
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
+  /** Called when a wait begins, with the words that complete "waiting for". */
+  readonly onWait: (subject: string) => void;
 }
 
 /** Starts the feed of a service that has started. Resolves with null if it works, or if `signal` aborts. */
 export async function waitForBaseline(dependencies: BaselineDependencies): Promise<Doubt | null> {
-  const { state, tracker, config, deadlineMs, signal } = dependencies;
+  const { state, tracker, config, deadlineMs, signal, onWait } = dependencies;
   const { feed, expect = [] } = config.options;
   const within = async (condition: (nowMs: number) => boolean): Promise<boolean> => {
     await state.until((nowMs) => condition(nowMs) || nowMs > deadlineMs, signal);
@@ -35,6 +37,7 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   const inputTopic = /^topic:(.*)$/s.exec(feed ?? "")?.[1];
   // With auto.offset.reset=latest, a new group rightly ignores what was written before it started.
   if (inputTopic !== undefined) {
+    onWait(`the application to fetch from ${inputTopic}`);
     const fetchedMs = (): number => state.traffic.firstFetchesMs.get(inputTopic) ?? Infinity;
     if (!(await within((nowMs) => nowMs > fetchedMs() + POSITION_MS)))
       return neverRead(inputTopic, state);
@@ -42,10 +45,13 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   if (signal.aborted) return null;
   tracker.startFeed();
   if (expect.length > 0) {
+    onWait(`the first inputs to reach ${expect.join(" or ")}`);
     const doubt = await waitForArrivals(dependencies);
     if (doubt !== null) return doubt;
   }
+  onWait("the application to produce or fetch");
   if (!(await within(() => state.traffic.isActive))) return null;
+  onWait("a sample of the application's requests");
   let observedMs: number | undefined;
   await state.until((nowMs) => nowMs >= (observedMs ??= nowMs + OBSERVATION_MS), signal);
   return null;

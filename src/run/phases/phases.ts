@@ -37,6 +37,8 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
   hasRecoveryEnded = false;
   /** Whether the faults ran their course, so that one that has not hit was not merely left out. */
   hasTriedAllFaults = false;
+  /** What the baseline is waiting for, or last waited for. */
+  baselineWait = "the application to start";
   readonly #dependencies: PhaseDependencies;
   readonly #config: RunConfig;
 
@@ -76,7 +78,8 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     const deadlineMs = clock.wallMs() + config.startTimeoutMs;
     const problem = await application.start(config.startTimeoutMs, signal);
     if (problem !== null) return void this.failures.push(problem);
-    const doubt = await waitForBaseline({ state, tracker, config, deadlineMs, signal });
+    const onWait = (subject: string): void => void (this.baselineWait = subject);
+    const doubt = await waitForBaseline({ state, tracker, config, deadlineMs, signal, onWait });
     if (doubt !== null) return void this.doubts.push(doubt);
     if (!state.traffic.isActive) return;
     let setback = await this.#injectFaults(signal);
@@ -95,6 +98,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     const { startTimeoutMs } = this.#config;
     await faults.arm();
     await application.start(startTimeoutMs, signal);
+    this.baselineWait = "the command to produce or fetch";
     await faults.waitForFirstRequest(clock.wallMs() + startTimeoutMs, signal);
     this.hasTriedAllFaults = true;
     do await this.#injectFaults(signal);

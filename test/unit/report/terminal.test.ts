@@ -4,6 +4,7 @@ import { terminalReporter } from "../../../src/report/terminal.ts";
 
 const PROGRESS: RunProgress = {
   phase: "faults",
+  waitingFor: null,
   step: { name: "lost-ack", index: 2, count: 7 },
   accepted: 1200,
   arrived: 1198,
@@ -39,4 +40,11 @@ test("without a status line, progress is printed every ten seconds", () => {
   const { screen, reporter } = setUp(false);
   for (; screen.nowMs < 25_000; screen.nowMs += 500) reporter.onProgress!(PROGRESS);
   expect(screen.lines).toEqual([`holdfast: [10.0 s] ${TEXT}`, `holdfast: [20.0 s] ${TEXT}`]);
+});
+
+test("the baseline's progress names what it waits for", () => {
+  const { screen, reporter } = setUp(true);
+  const waitingFor = "the application to start";
+  reporter.onProgress!({ ...PROGRESS, phase: "baseline", step: null, waitingFor });
+  expect(screen.status).toContain("baseline, waiting for the application to start, ");
 });

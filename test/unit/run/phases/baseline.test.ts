@@ -6,6 +6,7 @@ function setUp() {
   const state = new ScriptedState();
   const startMs = state.nowMs;
   const feed = { startMs: null as number | null };
+  const waits: [subject: string, afterMs: number][] = [];
   const baseline = () =>
     waitForBaseline({
       state,
@@ -13,18 +14,23 @@ function setUp() {
       config: { options: { feed: "topic:orders", expect: ["topic:invoices"] } },
       deadlineMs: startMs + 60_000,
       signal: new AbortController().signal,
+      onWait: (subject) => waits.push([subject, state.nowMs - startMs]),
     });
-  return { state, startMs, feed, baseline };
+  return { state, startMs, feed, waits, baseline };
 }
 
-test("feeds a topic only once the application fetches from it", async () => {
-  const { state, startMs, feed, baseline } = setUp();
+test("feeds a topic only once the application fetches from it, and names each wait", async () => {
+  const { state, startMs, feed, waits, baseline } = setUp();
   state.onTick = () => {
     if (state.nowMs === startMs + 20_000) state.send("Fetch");
     if (feed.startMs !== null) state.deliver(5, 5);
   };
   expect(await baseline()).toBeNull();
   expect(feed.startMs).toBe(startMs + 21_000);
+  expect(waits.slice(0, 2)).toEqual([
+    ["the application to fetch from orders", 0],
+    ["the first inputs to reach topic:invoices", 21_000],
+  ]);
 });
 
 test("names the topic that the application reads instead of the fed one", async () => {
