@@ -1,19 +1,19 @@
 // The tests that every application gets. README.md describes them.
 import {
+  appendFileSync,
   cpSync,
   existsSync,
   mkdtempSync,
   readFileSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { extname, join, resolve } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { AuditReport } from "../../../src/audit/api/types.ts";
 import { startCluster } from "../../../src/index.ts";
-import { holdfast } from "../../support/cli.ts";
+import { CliProcess } from "../../support/cli.ts";
 import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { outputOf } from "../../support/programs.ts";
 import { PEERS_FOLDER } from "../../support/python.ts";
@@ -116,13 +116,19 @@ async function runWith(application: FieldApplication, config: string): Promise<O
     " ",
   );
   const env = { PWD: folder, ...observer.env };
-  const { code, stdout, stderr } = await holdfast(line, { folder, env });
-  writeFileSync(join(folder, "run.log"), `${stderr}\n${stdout}\n`);
+  const startMs = performance.now();
+  const { child, exited } = new CliProcess(line, { folder, env });
+  for (const stream of [child.stdout, child.stderr])
+    stream.on("data", (text: string) => appendFileSync(join(folder, "run.log"), text));
+  const { code, stderr } = await exited;
+  const seconds = Math.round((performance.now() - startMs) / 1000);
   const reportFile = join(folder, "holdfast-report/report.json");
   expect(existsSync(reportFile), `the run exited with ${code}:\n${stderr.slice(-4000)}`).toBe(true);
   const report = JSON.parse(readFileSync(reportFile, "utf8")) as AuditReport;
   const truth = await truthOf(observer, join(folder, "cluster"));
-  console.info(`${folder}: ${report.verdict}; the truth is ${JSON.stringify(truth)}`);
+  console.info(
+    `${folder}: ${report.verdict} in ${seconds} s; the truth is ${JSON.stringify(truth)}`,
+  );
   return { code, report, truth, configFile };
 }
 
