@@ -51,9 +51,9 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
     to: "history.copies.length > 0",
   },
   {
-    name: "miss: a retry is not compared with the batch that followed the first attempt",
+    name: "miss: a retry is not compared with the batches that succeeded at once",
     file: "audit/evidence/histories.ts",
-    from: "if (!hasAttempt && previous === null) this.#neighbors.push(send);",
+    from: "if (hasAttempt || !hasSuspect) this.#findNeighbors(send, hasAttempt);",
     to: "",
   },
   {
