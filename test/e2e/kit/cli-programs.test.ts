@@ -31,7 +31,7 @@ test("holdfast sim rejects an unknown workload", async () => {
     code: 2,
     stdout: "",
     stderr:
-      'error: Unknown workload "x". Valid workloads: data, groups, load, node, quorum, transactions',
+      'error: Unknown workload "x". Valid workloads: audit, data, groups, load, node, quorum, transactions',
   });
 });
 
