@@ -79,6 +79,7 @@ export class DeliveryTracker {
   /** The reads of the accepted file, one after the other. */
   #acceptedRead = Promise.resolve();
   #acceptedError: string | null = null;
+  #isPrepared = false;
   #finished: Promise<Delivery | null> | null = null;
 
   /** Throws ClusterError INVALID_ARGUMENT if the options are invalid. */
@@ -118,6 +119,7 @@ export class DeliveryTracker {
       if (feed === null || sink.oldLines === undefined)
         await preparing(spec.name, sink.prepare?.());
     }
+    this.#isPrepared = true;
   }
 
   /** Takes every line of the application's output. */
@@ -144,10 +146,13 @@ export class DeliveryTracker {
   /** Reads what is new in the accepted file and the sinks. The feed adapts to the result. Never rejects. */
   async poll(): Promise<DeliveryProgress> {
     const watchers = this.#sinks.map(({ watcher }) => watcher);
-    const reading = this.#readAcceptedFile().then(() =>
-      Promise.all(watchers.map((each) => each.poll())),
-    );
-    await within(POLL_TIMEOUT_MS, reading, this.#clock);
+    // Before `prepare`, the accepted file and the sinks may hold the ids of an earlier run.
+    if (this.#isPrepared) {
+      const reading = this.#readAcceptedFile().then(() =>
+        Promise.all(watchers.map((each) => each.poll())),
+      );
+      await within(POLL_TIMEOUT_MS, reading, this.#clock);
+    }
     const { count: arrived, lastIndex: lastArrivedIndex } = this.#arrivals;
     if (watchers.length > 0) this.#feeder?.onProgress(arrived, lastArrivedIndex);
     return {

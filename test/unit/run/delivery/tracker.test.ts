@@ -86,6 +86,18 @@ describe("accepted ids", () => {
     });
   });
 
+  test("a poll before the preparation does not accept the ids of an earlier run", async () => {
+    writeFileSync(path, "old\n");
+    const tracker = new DeliveryTracker({
+      options: { accepted: `file:${path}`, expect: ["stdout:(.*)"] },
+      writeStdin: () => expect.unreachable(),
+      connect: () => expect.unreachable(),
+    });
+    await tracker.poll();
+    await tracker.prepare();
+    expect((await tracker.finish())?.ids).toEqual([]);
+  });
+
   test("the accepted file is emptied, and its incomplete last line never counts", async () => {
     writeFileSync(path, "old\n");
     const { tracker } = await prepare({ accepted: `file:${path}`, expect: ["stdout:(.*)"] });
