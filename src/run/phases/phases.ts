@@ -87,10 +87,10 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     if (signal.aborted) return;
     enter("recovery");
     await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
-    setback ??= await recovery.waitUntilDrained(signal);
+    setback = await recovery.waitUntilDrained(signal, setback);
     this.stalls.push(...(setback?.stalls ?? []));
     this.doubts.push(...(setback?.doubts ?? []));
-    this.hasRecoveryEnded = !signal.aborted;
+    this.hasRecoveryEnded = setback?.isSinkUnreadable !== true && !signal.aborted;
   }
 
   async #runCommand(signal: AbortSignal): Promise<void> {

@@ -17,13 +17,16 @@ const SILENT_CONSUMER_MS = 20_000;
 export interface Setback {
   readonly stalls: readonly Stall[];
   readonly doubts: readonly Doubt[];
+  /** Whether a sink could not be read. The wait has then not shown that the pending ids will never arrive. */
+  readonly isSinkUnreadable?: boolean;
 }
 
 /** The state of the application when the cluster had become healthy again. */
 interface Mark {
   readonly timeMs: number;
   readonly delivery: LiveState["delivery"];
-  readonly lags: ReadonlyMap<string, GroupLag>;
+  /** The first measurement of each group that began after the mark. */
+  readonly lags: Map<string, GroupLag>;
 }
 
 interface PendingWork extends Pick<Stall, "pending" | "count" | "topic" | "group"> {
@@ -60,34 +63,46 @@ export class Recovery {
     const mark = await this.#mark(signal);
     this.#healed = mark;
     const lastProgressMs = await this.#wait(
+      mark,
       () => this.#hasResumed(mark),
-      () => "",
+      // A gateway may reject input for as long as it works off its backlog.
+      () => (this.#isFed ? String(this.#usefulArrivals) : ""),
       signal,
       timeoutMs,
     );
     return lastProgressMs === null ? null : this.#setbackOf(mark, lastProgressMs, false);
   }
 
-  /** With the input stopped, waits until the sink is complete and the groups have caught up. Resolves like `waitForProgress`. */
-  async waitUntilDrained(signal: AbortSignal): Promise<Setback | null> {
+  /**
+   * With the input stopped, waits until the sink is complete and the groups have caught up. Resolves like
+   * `waitForProgress`. `earlier` is the setback that has ended the faults, if any.
+   */
+  async waitUntilDrained(
+    signal: AbortSignal,
+    earlier: Setback | null = null,
+  ): Promise<Setback | null> {
+    // Without a feed, a doubt about one process says nothing about the ids that the others still deliver.
+    if (earlier !== null && (this.#isFed || !this.#hasSink || earlier.stalls.length > 0))
+      return earlier;
     const mark = await this.#mark(signal);
     const isDrained = (): boolean =>
       this.#isComplete(mark) && this.#laggingGroups(mark).length === 0;
-    const lastProgressMs = await this.#wait(isDrained, () => this.#progressOf(mark), signal);
-    return lastProgressMs === null
-      ? null
-      : this.#setbackOf(mark, lastProgressMs, true);
+    const lastProgressMs = await this.#wait(mark, isDrained, () => this.#progressOf(mark), signal);
+    if (lastProgressMs === null) return earlier;
+    const setback = this.#setbackOf(mark, lastProgressMs, true);
+    return { ...setback, doubts: earlier?.doubts ?? setback.doubts };
   }
 
   /** Takes the state from polls that began after this call. */
   async #mark(signal: AbortSignal): Promise<Mark> {
     const [state, timeMs] = [this.#state, this.#state.nowMs];
     await state.until(() => state.delivery.timeMs >= timeMs, signal);
-    return { timeMs, delivery: state.delivery, lags: new Map(state.lags) };
+    return { timeMs, delivery: state.delivery, lags: new Map() };
   }
 
   /** Resolves with null once `isDone`, or with the time of the last change of `progress` if that is too long ago. */
   async #wait(
+    mark: Mark,
     isDone: () => boolean,
     progress: () => string,
     signal: AbortSignal,
@@ -95,6 +110,8 @@ export class Recovery {
   ): Promise<number | null> {
     let [last, lastMs] = [progress(), this.#state.nowMs];
     await this.#state.until((nowMs) => {
+      for (const [name, lag] of this.#state.lags)
+        if (lag.timeMs >= mark.timeMs && !mark.lags.has(name)) mark.lags.set(name, lag);
       if (progress() !== last) [last, lastMs] = [progress(), nowMs];
       return isDone() || nowMs - lastMs > (timeoutMs ?? this.timeoutMs);
     }, signal);
@@ -110,24 +127,35 @@ export class Recovery {
     return this.#hasSink && this.#options.feed !== undefined;
   }
 
+  get #usefulArrivals(): number {
+    const { accepted, arrivals } = this.#state.delivery;
+    return Math.min(arrivals, MAX_ARRIVALS_PER_ID * accepted);
+  }
+
   #hasResumed(mark: Mark): boolean {
-    const { delivery, traffic } = this.#state;
-    if (
-      this.#hasSink &&
-      delivery.arrivals <= mark.delivery.arrivals &&
-      (this.#isFed || delivery.arrived < delivery.accepted)
-    )
-      return false;
-    const processes = [...traffic.processes.values()];
-    // What arrives from a consumer's buffer does not show that it has found the brokers again.
-    const consumers = processes.filter(({ fetches }) => fetches.isSteady);
-    if (
-      consumers.length > 0 &&
-      consumers.every(({ fetches }) => fetches.lastMs < mark.timeMs) &&
-      !this.#isFed
-    )
-      return false;
-    return this.#isFed || this.#silentWriters(mark).length === 0;
+    const { accepted, arrived, arrivals } = this.#state.delivery;
+    const hasNewArrival = arrivals > mark.delivery.arrivals;
+    if (this.#isFed) {
+      // A gateway that rejects all input leaves nothing pending, so a late arrival would let it pass.
+      const isGateway = /^https?:/.test(this.#options.feed ?? "");
+      return hasNewArrival && (!isGateway || accepted > mark.delivery.accepted);
+    }
+    if (this.#hasSink && !hasNewArrival && arrived < accepted) return false;
+    return this.#haveConsumersResumed(mark) && this.#silentWriters(mark).length === 0;
+  }
+
+  /**
+   * What arrives from a consumer's buffer does not show that it has found the brokers again. A Fetch does, and
+   * so does a commit: a slow consumer may not fetch for a long time.
+   */
+  #haveConsumersResumed(mark: Mark): boolean {
+    const { traffic, lags } = this.#state;
+    const consumers = [...traffic.processes.values()].filter(({ fetches }) => fetches.isSteady);
+    return (
+      consumers.length === 0 ||
+      consumers.some(({ fetches }) => fetches.lastMs >= mark.timeMs) ||
+      [...mark.lags].some(([name, { committed }]) => (lags.get(name)?.committed ?? 0) > committed)
+    );
   }
 
   /** The processes that wrote steadily or whose last write failed, and that have not written since. */
@@ -145,26 +173,31 @@ export class Recovery {
     return !this.#hasSink || this.#state.delivery.firstPendingIndex >= accepted;
   }
 
-  /** The groups that have not committed everything that there was at the mark. */
-  #laggingGroups({ timeMs, lags }: Mark): [name: string, lag: GroupLag][] {
-    return [...this.#state.lags].filter(([name, lag]) => {
-      if (lag.timeMs < timeMs) return true;
-      // An application that supplies its own input is always a little behind.
-      const before = this.#options.feed === undefined ? lags.get(name) : undefined;
-      return (
-        lag.pending > 0 &&
-        (before === undefined || lag.committed < before.committed + before.pending)
-      );
+  /**
+   * The groups that have not committed everything that there was at the mark. Later records do not count,
+   * because a group that also reads the application's own traffic is always a little behind.
+   */
+  #laggingGroups({ lags }: Mark): [name: string, lag: GroupLag][] {
+    return [...this.#state.lags].filter(([name, { pending, committed }]) => {
+      const before = lags.get(name);
+      return before === undefined || (pending > 0 && committed < before.committed + before.pending);
     });
+  }
+
+  /** The groups with records that the application should have read by now. With a feed, these are all records. */
+  #groupsWithBacklog(mark: Mark): [name: string, lag: GroupLag][] {
+    const groups =
+      this.#options.feed === undefined ? this.#laggingGroups(mark) : [...this.#state.lags];
+    return groups.filter(([, { pending }]) => pending > 0);
   }
 
   /** Returns a text that changes whenever the application gets closer to being drained. */
   #progressOf(mark: Mark): string {
-    const { accepted, arrivals, firstPendingIndex, lastArrivedIndex } = this.#state.delivery;
+    const { firstPendingIndex, lastArrivedIndex } = this.#state.delivery;
     const commits = this.#laggingGroups(mark).map(([, { committed }]) => committed);
     // Ids that the application has accepted after the mark say nothing about the older ones.
     const ids = this.#isFed
-      ? [Math.min(arrivals, MAX_ARRIVALS_PER_ID * accepted)]
+      ? [this.#usefulArrivals]
       : [firstPendingIndex, lastArrivedIndex].map((index) =>
           Math.min(index, mark.delivery.accepted),
         );
@@ -176,7 +209,11 @@ export class Recovery {
     const healed = this.#healed ?? mark;
     const { sinkError } = this.#state.delivery;
     if (sinkError !== null)
-      return { stalls: [], doubts: [{ reason: sinkError, remedy: "Check --expect." }] };
+      return {
+        stalls: [],
+        doubts: [{ reason: sinkError, remedy: "Check --expect." }],
+        isSinkUnreadable: true,
+      };
     const pendingInputs = this.#pendingInputs(mark, healed);
     const work =
       pendingInputs.length > 0
@@ -221,8 +258,7 @@ export class Recovery {
 
   #pendingInputs(mark: Mark, healed: Mark): PendingWork[] {
     const { accepted, arrived } = this.#state.delivery;
-    const [group = null, lag] =
-      this.#laggingGroups(mark).find(([, { pending }]) => pending > 0) ?? [];
+    const [group = null, lag] = this.#groupsWithBacklog(mark)[0] ?? [];
     if (!this.#hasSink || arrived === accepted || !this.#isBehind(healed, lag)) return [];
     const topic = /^topic:(.*)$/s.exec(this.#options.feed ?? "")?.[1] ?? null;
     return [
@@ -254,12 +290,12 @@ export class Recovery {
   /** The groups with records to read, of which no member fetches any more. With a sink, the ids show that. */
   #pendingRecords(mark: Mark): PendingWork[] {
     const silentSinceMs = this.#state.nowMs - Math.min(SILENT_CONSUMER_MS, this.timeoutMs);
-    return (this.#hasSink ? [] : this.#laggingGroups(mark)).flatMap(
+    return (this.#hasSink ? [] : this.#groupsWithBacklog(mark)).flatMap(
       ([group, { pending: count }]) => {
         const { processes = [], topics = [] } = this.#state.traffic.groups.get(group) ?? {};
         const [[process], [topic = null]] = [processes, topics];
         const hasStopped = [...processes].every(({ fetches }) => fetches.lastMs < silentSinceMs);
-        return count > 0 && hasStopped ? { process, pending: "records", count, topic, group } : [];
+        return hasStopped ? { process, pending: "records", count, topic, group } : [];
       },
     );
   }

@@ -86,8 +86,25 @@ describe("draining a pipeline", () => {
     expect(await recovery.waitUntilDrained(NEVER)).toMatchObject({
       stalls: [],
       doubts: [{ reason: "The query failed." }],
+      isSinkUnreadable: true,
     });
   });
+
+  test.for([20, 15])(
+    "ends with %i of 20 ids although a group follows endless traffic of its own",
+    async (arrived) => {
+      const { state, recovery } = withBacklog(20, 20);
+      state.deliver(20, arrived);
+      let committed = 0;
+      state.onTick = () => {
+        committed += 10;
+        if (committed > 10_000) throw new Error("The wait does not end.");
+        state.lags.set("heartbeats", { pending: 30, committed, timeMs: state.nowMs });
+      };
+      state.tick();
+      expect((await recovery.waitUntilDrained(NEVER)) === null).toBe(arrived === 20);
+    },
+  );
 });
 
 test("a consumer without a sink has stalled if it has a lag and no longer fetches", async () => {
@@ -97,4 +114,52 @@ test("a consumer without a sink has stalled if it has a lag and no longer fetche
   state.lags.set("billing", { pending: 7, committed: 3, timeMs: state.nowMs });
   const setback = await new Recovery(state, { feed: "topic:orders" }).waitForProgress(NEVER);
   expect(setback?.stalls).toMatchObject([{ pending: "records", count: 7, group: "billing" }]);
+});
+
+test("a slow consumer without a sink has recovered if it commits, even without a Fetch", async () => {
+  const state = new ScriptedState();
+  state.sendSteadily("Fetch");
+  state.send("OffsetCommit", { group: "billing" });
+  let committed = 0;
+  state.onTick = () => {
+    committed += 1;
+    state.lags.set("billing", { pending: 500, committed, timeMs: state.nowMs });
+  };
+  state.tick();
+  expect(await new Recovery(state, { feed: "topic:orders" }).waitForProgress(NEVER)).toBeNull();
+});
+
+describe("a gateway that rejects input after a fault", () => {
+  const GATEWAY = { feed: "http://localhost:8080/", expect: ["topic:orders"] };
+
+  test("has not recovered because an older id arrives", async () => {
+    const state = new ScriptedState();
+    state.deliver(20, 19);
+    state.tick();
+    state.onTick = () => state.deliver(20, 20);
+    const setback = await new Recovery(state, GATEWAY).waitForProgress(NEVER);
+    expect(setback?.doubts[0]?.reason).toContain("accepted no input");
+  });
+
+  test("gets the time to work off its backlog", async () => {
+    const state = new ScriptedState();
+    state.deliver(100, 0);
+    state.tick();
+    state.onTick = () => {
+      const arrived = state.delivery.arrived + 1;
+      state.deliver(arrived < 100 ? 100 : 101, arrived);
+    };
+    expect(await new Recovery(state, GATEWAY).waitForProgress(NEVER)).toBeNull();
+  });
+});
+
+test("the ids of other instances get the time to arrive after one has fallen silent", async () => {
+  const state = new ScriptedState();
+  state.deliver(20, 15);
+  state.tick();
+  state.onTick = () => state.deliver(20, Math.min(20, state.delivery.arrived + 1));
+  const earlier = { stalls: [], doubts: [{ reason: "One is silent.", remedy: "" }] };
+  const recovery = new Recovery(state, { expect: ["topic:orders"] });
+  expect(await recovery.waitUntilDrained(NEVER, earlier)).toEqual(earlier);
+  expect(state.delivery.arrived).toBe(20);
 });
