@@ -31,6 +31,7 @@ import { Application, type ApplicationExit } from "./processes/application.ts";
 import { processesOf } from "./processes/spec.ts";
 import { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
+import { redactObservations, redactorOf } from "./secrets.ts";
 
 const START_TIMEOUT_MS = 120_000;
 /** The time limit for each request of the feed and of the readers. */
@@ -146,7 +147,7 @@ class Run {
 
   async execute(): Promise<RunReport> {
     const { schedule, options, durationMs } = this.#config;
-    const { owned, directory } = this.#dependencies;
+    const { owned, directory, clientEnvironment } = this.#dependencies;
     const seed = schedule.kind === "plan" ? null : schedule.seed;
     const exit = await this.#exercise(seed);
     // Without a time limit, a signal is the regular way to end a run.
@@ -155,7 +156,8 @@ class Run {
     await directory?.save({ version: PLAN_VERSION, steps: this.#faults.played });
     this.#enter("auditing");
     const processed = await this.#readProcessed(failures);
-    const observations = await this.#observe(failures);
+    const redact = redactorOf(options, { ...process.env, ...clientEnvironment });
+    const observations = redactObservations(await this.#observe(failures), redact);
     const { failOn, guarantee } = options;
     const audit = await owned.auditAndSave(
       { failOn, guarantee, processed },
@@ -163,14 +165,14 @@ class Run {
       observations,
     );
     return runReportOf(audit, {
-      command: processesOf(options)[0]?.[1].command ?? [],
+      command: processesOf(options)[0]?.[1].command.map(redact) ?? [],
       seed,
       faults: [...new Set(this.#faults.names)],
-      scenarios: this.#faults.results,
+      scenarios: this.#faults.results.map((each) => ({ ...each, steps: each.steps.map(redact) })),
       exitStatus: exit.status,
       exitCode: exit.code,
       isInterrupted,
-      failures,
+      failures: failures.map(redact),
       notices: this.#notices,
       replay: directory?.replayCommand,
     });
