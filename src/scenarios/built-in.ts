@@ -1,5 +1,6 @@
 import { ClusterError } from "../client/errors.ts";
 import {
+  alignFlushTimers,
   allowWrites,
   COMMITS,
   describeCommit,
@@ -103,6 +104,7 @@ export const SCENARIOS = defineScenarios({
     // Without fsync, no application can prevent this loss.
     isDefault: ({ profile }) => profile !== "kafka",
     async play(run, write) {
+      await alignFlushTimers();
       await allowWrites(run, write);
       await run.inject({ kind: "power-off", nodes: ["all"] });
       run.log(`All nodes lost power after writes to ${partitionOf(write)}.`);
@@ -123,6 +125,8 @@ export const SCENARIOS = defineScenarios({
   "isr-shrink-power-loss": {
     apis: WRITES,
     needs: ["processes", "power"],
+    isDefaultForTopic: ({ replicationFactor, minInsyncReplicas, flushMessages }) =>
+      replicationFactor > 1 && minInsyncReplicas === 1 && flushMessages !== 1,
     async play(run, write) {
       await stopFollowers(run, write);
       await allowWrites(run, write);
@@ -134,6 +138,8 @@ export const SCENARIOS = defineScenarios({
   "unclean-election": {
     apis: WRITES,
     needs: ["processes"],
+    isDefaultForTopic: ({ replicationFactor, isUncleanElectionEnabled }) =>
+      replicationFactor > 1 && isUncleanElectionEnabled,
     async play(run, write) {
       const followers = await stopFollowers(run, write);
       await allowWrites(run, write);

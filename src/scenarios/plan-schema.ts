@@ -168,10 +168,9 @@ function keepProblemOf({ keep, pauseMs }: FaultStep, next: PlanStep | undefined)
     : 'a kept fault is in force during the pause. Use "until" instead of "pauseMs".';
 }
 
-const predicate = z.custom<Scenario["appliesTo"]>(
-  (value) => typeof value === "function",
-  "must be a function",
-);
+const functionOf = <T>() =>
+  z.custom<T>((value) => typeof value === "function", "must be a function");
+const predicate = functionOf<Scenario["appliesTo"]>();
 
 const scenarios = z.record(
   name,
@@ -180,8 +179,9 @@ const scenarios = z.record(
     needs: z.array(oneOf("capability", CAPABILITIES)),
     isBrief: z.boolean().optional(),
     isDefault: z.union([z.boolean(), predicate], "must be a boolean or a function").optional(),
+    isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
     appliesTo: predicate.optional(),
-    play: z.custom<Scenario["play"]>((value) => typeof value === "function", "must be a function"),
+    play: functionOf<Scenario["play"]>(),
   }),
   "must be an object with a scenario for each name",
 );

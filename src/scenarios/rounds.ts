@@ -2,7 +2,7 @@ import { must } from "../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../base/random.ts";
 import { ClusterError } from "../client/errors.ts";
 import type { ScenarioStep } from "./plan.ts";
-import type { Scenario, ScenarioResult, Situation } from "./types.ts";
+import type { Scenario, ScenarioResult, Situation, TopicFilter } from "./types.ts";
 
 /** The names of sets of scenarios, which `--faults` accepts besides those of the scenarios. */
 export const SCENARIO_SETS: ReadonlyMap<
@@ -31,8 +31,8 @@ export type Scenarios = ReadonlyMap<string, Scenario>;
 export interface TrafficView {
   /** Returns null if the application has sent no request of these APIs. */
   intervalOf(apis: readonly string[]): Interval | null;
-  /** The application's writers with acks=all and those without, if it has such. */
-  writers(): readonly Writer[];
+  /** The application's writers with acks=all and those without, if it has such. A filter limits their topics. */
+  writers(filter?: TopicFilter): readonly Writer[];
 }
 
 /** When and how often the application sends some kind of request. */
@@ -54,6 +54,8 @@ export interface Selected {
   readonly name: string;
   /** Whether the user has named it. One of a set is planned only if the application sends its requests. */
   readonly isNamed: boolean;
+  /** If present, the scenario is planned only for writes to the topics that pass it. */
+  readonly topicFilter?: TopicFilter;
 }
 
 /** Expands the names of sets, and drops repetitions. Throws INVALID_ARGUMENT for an unknown name. */
@@ -76,7 +78,15 @@ export function selectScenarios(
       `Unknown scenario "${name}". The choices are ${choices}.`,
     );
   });
-  return Array.from(new Set(selected), (name) => ({ name, isNamed: names.includes(name) }));
+  const forTopics = [...scenarios].flatMap(([name, { isDefaultForTopic: topicFilter }]) =>
+    topicFilter !== undefined && names.includes("default") && !selected.includes(name)
+      ? { name, isNamed: false, topicFilter }
+      : [],
+  );
+  return [
+    ...Array.from(new Set(selected), (name) => ({ name, isNamed: names.includes(name) })),
+    ...forTopics,
+  ];
 }
 
 /** A scenario with its aim. A scenario for writes has one for each writer, so that a careful one cannot hide a careless one. */
@@ -210,11 +220,12 @@ export class Rounds {
     const scenario = this.#scenarioOf(selected);
     const point = { ...selected, key: selected.name, scenario, topic: undefined };
     if (this.#traffic.intervalOf(scenario.apis) === null) return [];
+    const { topicFilter } = selected;
+    const isForWrites =
+      scenario.apis.join() === "Produce" && !scenario.needs.includes("application");
     const writers =
-      scenario.apis.join() === "Produce" && !scenario.needs.includes("application")
-        ? this.#traffic.writers()
-        : [];
-    if (writers.length === 0) return [point];
+      isForWrites || topicFilter !== undefined ? this.#traffic.writers(topicFilter) : [];
+    if (writers.length === 0 && topicFilter === undefined) return [point];
     return writers.map(({ isAcksAll, topic }) => ({
       ...point,
       key: `${selected.name} ${isAcksAll}`,

@@ -1,4 +1,5 @@
 // Steps that several scenarios share.
+import { sleep } from "../client/wait.ts";
 import type { DiskFailure } from "./disk-faults.ts";
 import type { HeldRequest, TriggerApi } from "./target.ts";
 import type { ScenarioRun } from "./types.ts";
@@ -32,6 +33,14 @@ export function describeCommit({ groups, transactionalIds }: HeldRequest): strin
 export async function spareNextWrite(run: ScenarioRun): Promise<void> {
   const write = await run.next(WRITES, RETRY_WAIT_MS);
   if (write !== null) await run.release(write);
+}
+
+/**
+ * Keeps writes held until every replica of a topic with flush.ms=1000 has fsynced. Their timers then start
+ * together. Otherwise, at any moment, one of them may have just fsynced everything, which hides the loss.
+ */
+export function alignFlushTimers(): Promise<void> {
+  return sleep(1_100, new AbortController().signal);
 }
 
 /** Lets the held write finish, however slow the machine is, and lets more writes follow it. */

@@ -12,6 +12,8 @@ export interface Scenario {
   readonly isBrief?: boolean | undefined;
   /** Whether `--faults default` includes it. */
   readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
+  /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
+  readonly isDefaultForTopic?: TopicFilter | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
   readonly appliesTo?: ((situation: Situation) => boolean) | undefined;
   /**
@@ -20,6 +22,15 @@ export interface Scenario {
    */
   play(run: ScenarioRun, request: HeldRequest): Promise<void>;
 }
+
+/** A test of the configs that decide which faults a topic's records survive. */
+export type TopicFilter = (topic: {
+  readonly replicationFactor: number;
+  readonly minInsyncReplicas: number;
+  /** The config `flush.messages`, or null for no limit. */
+  readonly flushMessages: number | null;
+  readonly isUncleanElectionEnabled: boolean;
+}) => boolean;
 
 /** The description of a run, which decides the scenarios that apply to it. */
 export interface Situation {

@@ -3,6 +3,7 @@ import { SystemClock } from "../../base/clock.ts";
 import type { ClusterClient } from "../../client/cluster-client.ts";
 import { groupLag } from "../../client/group-lag.ts";
 import { sleep } from "../../client/wait.ts";
+import { describeTopic } from "../../cluster/live-topic.ts";
 import { RequestLogTail } from "../../server/process/request-log.ts";
 import type { DeliveryProgress, DeliveryTracker } from "../delivery/tracker.ts";
 import type { Application } from "../processes/application.ts";
@@ -11,6 +12,7 @@ import { Traffic, UNKNOWN_PROCESS } from "./traffic.ts";
 const TRAFFIC_POLL_MS = 50;
 const DELIVERY_POLL_MS = 200;
 const LAG_POLL_MS = 500;
+const TOPIC_POLL_MS = 250;
 
 const clock = new SystemClock();
 
@@ -74,6 +76,7 @@ export class Monitor implements LiveState {
       this.#every(TRAFFIC_POLL_MS, () => this.#readTraffic()),
       this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),
       this.#every(LAG_POLL_MS, () => this.#readLags()),
+      this.#every(TOPIC_POLL_MS, () => this.#readTopicConfigs()),
     ]);
   }
 
@@ -130,6 +133,18 @@ export class Monitor implements LiveState {
   async #readDelivery(): Promise<void> {
     const timeMs = clock.wallMs();
     this.delivery = { ...(await this.#dependencies.tracker.poll()), timeMs };
+  }
+
+  async #readTopicConfigs(): Promise<void> {
+    const { writtenTopics, topicConfigs } = this.traffic;
+    for (const topic of writtenTopics) {
+      if (topicConfigs.has(topic)) continue;
+      // During a fault no broker may respond. The next poll tries again.
+      const described = await this.#dependencies.client
+        .withAnyBroker((send) => describeTopic(send, topic, null))
+        .catch(() => null);
+      if (described !== null) topicConfigs.set(topic, described.config);
+    }
   }
 
   async #readLags(): Promise<void> {

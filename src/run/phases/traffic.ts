@@ -1,4 +1,5 @@
 import type { Interval, TrafficView, Writer } from "../../scenarios/rounds.ts";
+import type { TopicFilter } from "../../scenarios/types.ts";
 import type { RequestLogEntry } from "../../server/process/request-log.ts";
 
 /** Stands for the instances whose connection had closed before its owner was found. */
@@ -60,6 +61,8 @@ export class Traffic implements TrafficView {
   readonly groups = new Map<string, GroupTraffic>();
   /** The first Fetch request for each topic. */
   readonly firstFetchesMs = new Map<string, number>();
+  /** The configs of the written topics, as far as they have been read. */
+  readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
   /** The longest timeout that a client has announced. */
   maxTimeoutMs = 0;
   readonly #apis = new Map<string, Occurrences>();
@@ -71,6 +74,10 @@ export class Traffic implements TrafficView {
     return [...this.processes.values()].some(
       ({ writes, fetches }) => writes.count + fetches.count > 0,
     );
+  }
+
+  get writtenTopics(): Set<string> {
+    return new Set([...this.#writtenTopics.values()].flatMap((counts) => [...counts.keys()]));
   }
 
   /** The groups that have members, and could still commit for the first time. */
@@ -127,10 +134,14 @@ export class Traffic implements TrafficView {
     };
   }
 
-  writers(): Writer[] {
-    return Array.from(this.#writtenTopics, ([isAcksAll, counts]) => {
-      const [[topic] = [""]] = [...counts].sort(([, a], [, b]) => b - a);
-      return { isAcksAll, topic };
+  writers(filter?: TopicFilter): Writer[] {
+    const isWanted = ([topic]: readonly [string, number]): boolean => {
+      const config = this.topicConfigs.get(topic);
+      return filter === undefined || (config !== undefined && filter(config));
+    };
+    return [...this.#writtenTopics].flatMap(([isAcksAll, counts]) => {
+      const [busiest] = [...counts].filter(isWanted).sort(([, a], [, b]) => b - a);
+      return busiest === undefined ? [] : { isAcksAll, topic: busiest[0] };
     });
   }
 

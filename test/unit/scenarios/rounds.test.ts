@@ -53,6 +53,27 @@ describe("a round", () => {
     expect(finishRound()).toEqual(["unreplicated-tail in", "unreplicated-tail out"]);
   });
 
+  test.for([
+    [{}, []],
+    [{ minInsyncReplicas: 1 }, []],
+    [{ minInsyncReplicas: 1, flushMessages: null }, ["isr-shrink-power-loss rare"]],
+    [{ isUncleanElectionEnabled: true }, ["unclean-election rare"]],
+    [{ isUncleanElectionEnabled: true, replicationFactor: 1 }, []],
+  ] as const)("for a written topic with %j adds %j", ([config, expected]) => {
+    const { state, rounds, finishRound } = setUp("default");
+    const safe = {
+      replicationFactor: 3,
+      minInsyncReplicas: 2,
+      flushMessages: 1,
+      isUncleanElectionEnabled: false,
+    };
+    state.sendSteadily("Produce", { topic: "busy" });
+    state.send("Produce", { topic: "rare" });
+    finishRound();
+    state.traffic.topicConfigs.set("busy", safe).set("rare", { ...safe, ...config });
+    expect([finishRound(), rounds.missed()]).toEqual([expected, []]);
+  });
+
   test("begins without a gap up to the first long scenario for a short command", () => {
     const { state, rounds } = setUp("default");
     state.send("Produce");
