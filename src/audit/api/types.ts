@@ -27,8 +27,8 @@ export type FindingKind = keyof typeof FINDING_TITLES;
 export const FINDING_KINDS = Object.keys(FINDING_TITLES) as readonly FindingKind[];
 
 /**
- * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates fail
- * the audit, and `ordered` makes reordering within a partition fail it.
+ * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates and
+ * reads of aborted records fail the audit, and `ordered` makes reordering within a partition fail it.
  */
 export type Guarantee = (typeof GUARANTEES)[number];
 export const GUARANTEES = ["at-least-once", "exactly-once", "ordered"] as const;

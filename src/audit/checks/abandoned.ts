@@ -28,7 +28,7 @@ export function findAbandoned(
 ): void {
   // The missing events may include the retry.
   if (evidence.source.hasMissingEvents) return;
-  const maxAttempts = maxAttemptsOf(histories.single);
+  const maxAttempts = maxAttemptsOf(evidence, histories.single);
   for (const { attempts, copies, key } of histories.single) {
     const sends = attempts.map(({ send }) => send);
     const last = sends.at(-1);
@@ -64,11 +64,19 @@ function isGivenUp({ producers, source }: Evidence, send: Send): boolean {
 }
 
 /** Returns, for each client id, the max number of attempts that it made for one record. */
-function maxAttemptsOf(histories: readonly RecordHistory[]): Map<string, number> {
+function maxAttemptsOf(
+  { clients }: Evidence,
+  histories: readonly RecordHistory[],
+): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { attempts } of histories) {
     const clientId = attempts[0]?.send.clientId ?? "";
-    counts.set(clientId, Math.max(counts.get(clientId) ?? 0, attempts.length));
+    // librdkafka repeats a write that reached the wrong leader even with retries=0.
+    const freeRetries =
+      clients.libraryOf(clientId) === "librdkafka"
+        ? attempts.slice(0, -1).filter(({ send }) => send.error === "NOT_LEADER_OR_FOLLOWER")
+        : [];
+    counts.set(clientId, Math.max(counts.get(clientId) ?? 0, attempts.length - freeRetries.length));
   }
   return counts;
 }

@@ -24,7 +24,7 @@ export interface CheckResults {
 /** Returns the kinds of finding that the options turn into errors. */
 export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): FindingKind[] {
   const kinds = new Set(failOn);
-  if (guarantee.includes("exactly-once")) kinds.add("duplicated");
+  if (guarantee.includes("exactly-once")) kinds.add("duplicated").add("aborted-read");
   if (guarantee.includes("ordered")) kinds.add("reordered");
   return [...kinds];
 }

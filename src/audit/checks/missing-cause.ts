@@ -20,11 +20,17 @@ const READ_TRACE = changeCode(
     "supply input that it keeps (--value), or name the place where they go (--expect).",
 );
 
-/** `areIdsVisible` tells whether the ledger would show an id if it had been sent. */
+/**
+ * `areIdsVisible` tells whether the ledger would show an id if it had been sent, and `isAmongLast` that no
+ * later id has arrived.
+ */
 export function explainUnsent(
   evidence: Evidence,
   acceptedMs: number,
-  areIdsVisible: boolean,
+  {
+    areIdsVisible,
+    isAmongLast,
+  }: { readonly areIdsVisible: boolean; readonly isAmongLast: boolean },
 ): Explanation {
   const fault = faultNear(evidence, acceptedMs);
   if (!areIdsVisible) {
@@ -32,14 +38,16 @@ export function explainUnsent(
       "The cause is not known: the ledger is incomplete, or the records do not contain the ids as text.";
     return { fault, cause, fix: READ_TRACE };
   }
-  if (fault === null) {
+  if (fault === null && !isAmongLast) {
     const cause =
       "The application accepted these records and never sent them. No fault was near, so the cause is not known.";
     return { fault, cause, fix: READ_TRACE };
   }
-  if (isInterruption(fault)) {
+  if (fault === null || isInterruption(fault)) {
     const cause =
-      "The application accepted these records, and was interrupted before it had sent them.";
+      fault === null
+        ? "These were the last records that the application accepted, and it exited without sending them."
+        : "The application accepted these records, and was interrupted before it had sent them.";
     return {
       fault,
       cause,

@@ -118,7 +118,11 @@ class MissingRecords {
     const evidence = this.#evidence;
     const timeMs = this.#arrivals.delivery.acceptedMs[index] ?? 0;
     if (sighting.lastSeen === "never-sent") {
-      const explain = () => explainUnsent(evidence, timeMs, this.areIdsVisible);
+      const explain = () =>
+        explainUnsent(evidence, timeMs, {
+          areIdsVisible: this.areIdsVisible,
+          isAmongLast: index > this.#arrivals.newestArrived,
+        });
       return {
         log: null,
         clientId: null,

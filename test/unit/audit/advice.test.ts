@@ -101,17 +101,23 @@ describe("what the requests show", () => {
     expect(configsOf(await adviceOf(script))).toEqual(configs);
   });
 
+  const MORE_RETRIES = ["message.send.max.retries=2147483647", "message.timeout.ms=300000"];
+
   test.each([
-    [0, ["message.send.max.retries=2147483647", "message.timeout.ms=300000"]],
-    [3, ["message.timeout.ms=300000"]],
-  ])("a producer that retried another record %d times needs %j", async (retries, configs) => {
-    const script = new Script();
-    script.connect("app", "librdkafka");
-    script.send(["a"], REJECTED);
-    for (let count = 0; count < retries; count += 1) script.send(["b"], REJECTED);
-    script.send(["b"]);
-    expect(configsOf(await adviceOf(script))).toEqual(configs);
-  });
+    [0, "NOT_ENOUGH_REPLICAS", MORE_RETRIES],
+    [3, "NOT_ENOUGH_REPLICAS", ["message.timeout.ms=300000"]],
+    [3, "NOT_LEADER_OR_FOLLOWER", MORE_RETRIES],
+  ] as const)(
+    "librdkafka, having retried another record %d times after %s, needs %j",
+    async (retries, result, configs) => {
+      const script = new Script();
+      script.connect("app", "librdkafka");
+      script.send(["a"], REJECTED);
+      for (let count = 0; count < retries; count += 1) script.send(["b"], { result });
+      script.send(["b"]);
+      expect(configsOf(await adviceOf(script))).toEqual(configs);
+    },
+  );
 
   test("a producer that was killed before its retry needs no more retries", async () => {
     const script = new Script();

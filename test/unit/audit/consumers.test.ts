@@ -304,6 +304,7 @@ describe("aborted-read", () => {
     script.endTransaction("aborted");
     script.fetch(0, 4, { isReadCommitted });
     expect(await script.findings()).toEqual(expected);
+    expect((await script.audit({ guarantee: ["exactly-once"] })).ok).toBe(isReadCommitted);
   });
 });
 

@@ -120,6 +120,15 @@ describe("missing", () => {
     },
   );
 
+  test.each([
+    [[0, 1, 2], "exited without sending them"],
+    [[0, 1, 3], "the cause is not known"],
+  ])("blames the exit only for the last unsent ids: %j have arrived", async (arrived, cause) => {
+    const script = new Script();
+    script.send(arrived.map((index) => String(101 + index)));
+    expect((await script.audit(observed(arrived))).findings[0]!.cause).toContain(cause);
+  });
+
   test("tells unsent, rejected and acknowledged records apart, and counts each once in the headline", async () => {
     const script = new Script();
     script.send(["101"]);
