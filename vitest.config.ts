@@ -52,8 +52,9 @@ export default defineConfig({
       project("e2e/integration", { name: "smoke", include: [SMOKE], globalSetup: [BUILD] }),
       project("e2e/integration", { globalSetup: [BUILD] }),
       project("e2e/kit", { globalSetup: [BUILD] }),
-      project("e2e/run", { globalSetup: [BUILD] }),
-      project("e2e/package", { maxConcurrency: CONCURRENT_CLUSTERS, globalSetup: [BUILD] }),
+      project("e2e/run", { maxConcurrency: CONCURRENT_CLUSTERS, globalSetup: [BUILD] }),
+      // The pitfalls spend most of their time waiting for failovers.
+      project("e2e/package", { maxConcurrency: CONCURRENT_CLUSTERS + 1, globalSetup: [BUILD] }),
       project("e2e/monitoring", {
         ...SERIAL,
         globalSetup: [BUILD, "test/e2e/monitoring/install.ts"],

@@ -1,15 +1,14 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
-import { PRODUCER, reportIn, temporaryFolder } from "./support.ts";
+import { PRODUCER, reportIn, test } from "./support.ts";
 
 // `exited` waits until stdout is closed. A test in which the producer has `--child` therefore
 // finishes only if that child process, which shares stdout, has been ended too.
 
-function start(line: string) {
-  const folder = temporaryFolder();
+function start(folder: string, line: string) {
   const cli = new CliProcess(`run ${line}`, { folder });
   const directory = join(folder, "holdfast-report");
   const finished = async () => {
@@ -22,33 +21,31 @@ function start(line: string) {
       "report.json",
       "run.json",
     ]);
-    const report = reportIn(directory);
-    return { ...result, report, kinds: [...new Set(report.findings.map(({ kind }) => kind))] };
+    return { ...result, report: reportIn(directory) };
   };
-  const waitForProgress = (pattern: RegExp) =>
-    until(() => pattern.test(cli.stderr), `the progress matches ${pattern}`);
-  return { cli, finished, waitForProgress };
+  return { cli, finished };
 }
 
-describe("holdfast run", () => {
-  test("shows loss and duplicates of a short-lived command without any option", async () => {
-    const { code, stdout, report } = await start(
-      `-- ${PRODUCER} --count 10 --acks 1 --child`,
-    ).finished();
-    expect([code, report.run.failures]).toEqual([3, []]);
+describe.concurrent("holdfast run", () => {
+  test("shows loss and duplicates of a short-lived command without any option", async ({
+    folder,
+  }) => {
+    const line = `-- ${PRODUCER} --count 10 --acks 1 --child`;
+    const { code, stdout, report } = await start(folder, line).finished();
+    expect([code, report.verdict, report.run.failures]).toEqual([3, "failed", []]);
     expect(report.findings.map(({ kind, fault }) => `${kind} by ${fault?.scenario}`)).toEqual(
       expect.arrayContaining(["lost by unreplicated-tail", "duplicated by lost-ack"]),
     );
-    expect(report.caveats).toContainEqual(textWith(/not injected: .*coordinator-failover/));
     expect(stdout).toMatch(/^connected\nfinished after the last record\n\nFAILED: /);
     expect(stdout).toContain("Replay: holdfast replay holdfast-report");
   });
 
-  test("fails on a warning that --fail-on names, and keeps stdout for --json", async () => {
+  test("fails on a warning that --fail-on names, and keeps stdout for --json", async ({
+    folder,
+  }) => {
     const options = "--faults retriable-errors --fail-on abandoned --topic orders --seed 7 --json";
-    const { code, stdout, stderr, report } = await start(
-      `${options} -- ${PRODUCER} --count 10 --retries 0`,
-    ).finished();
+    const line = `${options} -- ${PRODUCER} --count 10 --retries 0`;
+    const { code, stdout, stderr, report } = await start(folder, line).finished();
     expect(code).toBe(3);
     expect(JSON.parse(stdout)).toEqual(report);
     expect(report).toMatchObject({ ok: false, run: { seed: 7 } });
@@ -56,28 +53,53 @@ describe("holdfast run", () => {
     expect(stderr).toContain("finished after the last record");
   });
 
-  test("stops a service and its children after the duration", async () => {
-    const { finished } = start(`--faults none --duration 100ms -- ${PRODUCER} --child`);
-    const { code, stdout, report } = await finished();
-    expect([code, report.ok, report.run.exitStatus]).toEqual([0, true, "was stopped with SIGTERM"]);
+  test("stops a service and its children, and passes at the brokers only", async ({ folder }) => {
+    const line = `--service --faults lost-ack --topic orders -- ${PRODUCER} --child`;
+    const { code, stdout, report } = await start(folder, line).finished();
+    expect([code, report.run.exitStatus], stdout).toEqual([0, "was stopped with SIGTERM"]);
     expect(stdout).toContain("finished after SIGTERM");
+    expect(stdout).toMatch(/^PASSED: .*at the brokers only/m);
   });
 
-  test("passes Ctrl-C on, and still restores the cluster, audits and reports", async () => {
-    const { cli, finished, waitForProgress } = start(
-      `--faults lost-ack,leader-crash --duration 1h -- ${PRODUCER}`,
-    );
-    await waitForProgress(/lost-ack: Node/);
+  test("is inconclusive if it cuts off a command that is not described as a service", async ({
+    folder,
+  }) => {
+    const line = `--faults lost-ack --timeout 100ms --topic orders -- ${PRODUCER} --child`;
+    const { code, stdout, report } = await start(folder, line).finished();
+    expect([code, report.doubts], stdout).toEqual([
+      4,
+      [{ reason: textWith("was cut off"), remedy: textWith("--service") }],
+    ]);
+    expect(stdout).toMatch(/^INCONCLUSIVE: /m);
+  });
+
+  test("passes Ctrl-C on, and still restores the cluster, audits and reports", async ({
+    folder,
+  }) => {
+    const line = `--faults lost-ack,leader-crash --duration 1h -- ${PRODUCER} --child`;
+    const { cli, finished } = start(folder, line);
+    await until(() => cli.stderr.includes("lost-ack: Node"), "a fault has hit");
     cli.child.kill("SIGINT");
-    const { code, stdout, report, kinds } = await finished();
-    expect([code, report.incomplete]).toEqual([130, []]);
-    expect(kinds).toContain("duplicated");
+    const { code, stdout, report } = await finished();
+    expect([code, report.verdict, report.doubts.length]).toEqual([130, "inconclusive", 1]);
     expect(report.run.failures).toEqual(["The run was interrupted by SIGINT."]);
     expect(stdout).toContain("finished after SIGINT");
   });
 
-  test("application-crash restarts the command, and a killed holdfast leaves no process", async () => {
-    const { cli } = start(`--faults application-crash --duration unlimited -- ${PRODUCER} --child`);
+  test("reports after Ctrl-C during --reset, without starting the command", async ({ folder }) => {
+    writeFileSync(join(folder, "reset"), "touch resetting; exec sleep 3600", { mode: 0o755 });
+    const { cli, finished } = start(folder, `--reset ./reset -- ${PRODUCER}`);
+    await until(() => existsSync(join(folder, "resetting")), "the reset has begun");
+    cli.child.kill("SIGINT");
+    const { code, report } = await finished();
+    expect([code, report.run.exitStatus]).toEqual([130, "was not started"]);
+  });
+
+  test("application-crash restarts a service, and a killed holdfast leaves no process", async ({
+    folder,
+  }) => {
+    const line = `--service --faults application-crash --duration unlimited -- ${PRODUCER} --child`;
+    const { cli } = start(folder, line);
     await cli.waitFor(/connected\nconnected/);
     cli.child.kill("SIGKILL");
     expect(await cli.exited).toMatchObject({ code: "SIGKILL", stdout: "connected\nconnected" });
@@ -85,14 +107,14 @@ describe("holdfast run", () => {
 
   test.for<[string, string, number, string]>([
     ["cannot start", "-- ./missing", 1, "could not start: no such program"],
-    ["never connects", "-- true", 1, "never connected"],
-    ["sends nothing", `-- ${PRODUCER} --count 0`, 1, "neither produced nor consumed"],
+    ["never connects", "-- true", 0, "never connected"],
+    ["sends nothing", `-- ${PRODUCER} --count 0`, 0, "neither produced nor consumed"],
     ["fails", `--faults none -- ${PRODUCER} --count 1 --exit-code 42`, 42, "exited with code 42"],
-  ])("is not a pass if the command %s", async ([, line, exitCode, reason]) => {
-    const { code, stdout, stderr, report } = await start(line).finished();
-    // The scenarios were cancelled, and did not run out of time.
+  ])("exits with 1 if the command %s", async ([, line, exitCode, reason], { folder }) => {
+    const { code, stdout, stderr, report } = await start(folder, line).finished();
     expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("No request")]);
-    expect([code, report.ok, report.run.failures]).toEqual([exitCode, false, [textWith(reason)]]);
-    expect(stdout).toMatch(new RegExp(`^FAILED: .*${reason}`, "m"));
+    expect([code, report.verdict]).toEqual([1, "inconclusive"]);
+    expect(report.run).toMatchObject({ exitCode, failures: [textWith(reason)] });
+    expect(stdout).toMatch(new RegExp(`^INCONCLUSIVE: .*${reason}`, "m"));
   });
 });

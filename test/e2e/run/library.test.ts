@@ -1,16 +1,17 @@
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { describe, expect, test } from "vitest";
-import { type Reporter, run, type RunOptions } from "../../../src/index.ts";
+import { describe, expect } from "vitest";
+import { type Reporter, run, type RunOptions, type Scenario } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
-import { PRODUCER_WORDS, temporaryFolder } from "./support.ts";
+import { PRODUCER_WORDS, test } from "./support.ts";
 
 const ONE_NODE = { nodes: 1, topics: { orders: {} } } satisfies Partial<RunOptions>;
 const WRITER = [...PRODUCER_WORDS, "--count", "3"];
 
-describe("run()", () => {
-  test("prints nothing, writes nothing, handles no signal and lets the process exit", async () => {
-    const folder = temporaryFolder();
+describe.concurrent("run()", () => {
+  test("prints nothing, writes nothing, handles no signal and lets the process exit", async ({
+    folder,
+  }) => {
     const program = resolve("test/e2e/run/silent-caller.cjs");
     const result = await new CliProcess(WRITER.join(" "), { folder, program }).exited;
     expect(result).toEqual({ code: 0, stdout: "duplicated; 0 signal handlers", stderr: "" });
@@ -27,7 +28,7 @@ describe("run()", () => {
       onStepEnd: ({ name }) => void events.push(`end ${name}`),
       onOutput: (text) => void (output += text),
       onExit: ({ exitCode }) => void events.push(`exit ${exitCode}`),
-      onEnd: ({ ok }) => void events.push(`ok ${ok}`),
+      onEnd: ({ verdict }) => void events.push(verdict),
     };
     const broken = { onBegin: () => JSON.parse("broken") as undefined };
     // The command ends while the second step waits, which therefore has no event.
@@ -42,14 +43,14 @@ describe("run()", () => {
     expect(events.filter((event) => event !== "end lost-ack")).toEqual([
       "starting",
       "begin null",
-      "running",
+      "baseline",
       "next lost-ack,rebalance-storm",
-      "restoring",
+      "faults",
       "stopping",
       "exit 0",
       "auditing",
       "finished",
-      "ok true",
+      "inconclusive",
     ]);
     expect(events).toContain("end lost-ack");
     expect(output).toBe("connected\nfinished after the last record\n");
@@ -60,35 +61,42 @@ describe("run()", () => {
     ["connects and never writes", [...PRODUCER_WORDS, "--idle"], "neither produced nor consumed"],
   ])("ends a plan whose command %s", async ([, command, failure]) => {
     const plan = { version: 1, steps: [{ scenario: "lost-ack" }] } as const;
-    const report = await run({ ...ONE_NODE, command, plan, firstWriteTimeoutMs: 500 });
+    const report = await run({
+      ...ONE_NODE,
+      command,
+      plan,
+      startTimeoutMs: 500,
+      commandTimeoutMs: 0,
+    });
     // On a busy machine, even the producer may not have connected in time.
     expect(report.run.failures).toEqual([textWith(new RegExp(`${failure}|never connected`))]);
-    expect(report.caveats).toContainEqual(textWith("not completed: lost-ack"));
+    expect(report.verdict).toBe("inconclusive");
   });
 
-  test("stops the command and still reports when the signal aborts", async () => {
-    const controller = new AbortController();
-    const reporters = [{ onStepEnd: () => controller.abort() }];
-    const { signal } = controller;
-    const options = {
-      ...ONE_NODE,
-      command: PRODUCER_WORDS,
-      faults: ["lost-ack"],
-      durationMs: 3_600_000,
-    };
-    const report = await run({ ...options, reporters, signal });
-    expect(report).toMatchObject({
-      ok: false,
-      run: {
-        isInterrupted: true,
-        exitStatus: "was stopped with SIGTERM",
-        failures: ["The run was interrupted."],
+  test("is inconclusive if a command ends before a fault, and passes with repeat", async () => {
+    const command = [...PRODUCER_WORDS, "--count", "1"];
+    // The first scenario uses up the command's only write.
+    const write: Scenario = {
+      apis: ["Produce"],
+      needs: [],
+      async play(scenario, request) {
+        await scenario.allowTrafficUntilServed(request);
+        scenario.log("Served.");
       },
-    });
+    };
+    const options = { ...ONE_NODE, command, scenarios: { first: write, second: write } };
+    const [once, repeated] = await Promise.all([run(options), run({ ...options, repeat: true })]);
+    expect([once.verdict, once.doubts]).toEqual([
+      "inconclusive",
+      [{ reason: textWith("never hit the application: second."), remedy: textWith("--repeat") }],
+    ]);
+    expect([repeated.verdict, repeated.doubts]).toEqual(["passed", []]);
+    expect(repeated.run.scenarios.map(({ steps }) => steps)).toEqual([["Served."], ["Served."]]);
   });
 
-  test("rejects a plan that the cluster cannot play before it starts the command", async () => {
-    const folder = temporaryFolder();
+  test("rejects a plan that the cluster cannot play before it starts the command", async ({
+    folder,
+  }) => {
     const running = run({
       ...ONE_NODE,
       config: { "holdfast.disk.page.cache": "os" },

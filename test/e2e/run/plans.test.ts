@@ -1,13 +1,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect } from "vitest";
 import type { Plan } from "../../../src/index.ts";
 import { holdfast, textWith } from "../../support/cli.ts";
-import { PRODUCER, reportIn, temporaryFolder } from "./support.ts";
+import { PRODUCER, reportIn, test } from "./support.ts";
 
 /** Runs the command line in a folder with these files. */
-async function runWith(files: Readonly<Record<string, string>>, line: string) {
-  const folder = temporaryFolder();
+async function runWith(folder: string, files: Readonly<Record<string, string>>, line: string) {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const result = await holdfast(`run --topic orders --report out ${line}`, { folder });
   expect(result.stdout, result.stderr).toContain("Report: ");
@@ -19,8 +18,10 @@ function moduleWith(play: string): Record<string, string> {
   return { "mine.mjs": `export default { mine: ${scenario} };` };
 }
 
-describe("holdfast run --plan", () => {
-  test("aims fault steps at their requests, and runs a service until the plan is complete", async () => {
+describe.concurrent("holdfast run --plan", () => {
+  test("aims fault steps at their requests, and runs the command until the plan is complete", async ({
+    folder,
+  }) => {
     const plan: Plan = {
       version: 1,
       steps: [
@@ -44,8 +45,9 @@ describe("holdfast run --plan", () => {
     };
     const files = { "plan.json": JSON.stringify(plan) };
     const { code, stderr, report, directory } = await runWith(
+      folder,
       files,
-      `--plan plan.json --duration 1ms -- ${PRODUCER} --acks 1`,
+      `--plan plan.json --timeout 1ms -- ${PRODUCER} --acks 1`,
     );
     expect([code, report.run.failures, report.run.seed]).toEqual([3, [], null]);
     expect(report.run.scenarios).toMatchObject([
@@ -65,18 +67,24 @@ describe("holdfast run --plan", () => {
       report.findings.find((each) => each.kind === kind)?.offsets[0]?.first;
     // The third record is stored at offsets 2 and 3. The write after its retry meets the isolated leader.
     expect([firstOffsetOf("duplicated"), firstOffsetOf("lost")]).toEqual([3, 4]);
-    expect(report.caveats).toContainEqual(textWith("not completed: drop-request."));
+    expect(report.doubts.map(({ reason }) => reason)).toContainEqual(
+      textWith("never hit the application: drop-request."),
+    );
     expect(stderr).toContain("drop-request: No request to aim at arrived.");
     expect(JSON.parse(readFileSync(join(directory, "plan.json"), "utf8"))).toEqual(plan);
   });
 });
 
-describe("holdfast run --scenario", () => {
-  test("plays only the user's scenario", async () => {
+describe.concurrent("holdfast run --scenario", () => {
+  test("plays only the user's scenario", async ({ folder }) => {
     const files = moduleWith(
       'await run.failRequest(write, { action: "drop-response" }); run.log("Dropped.");',
     );
-    const { code, report } = await runWith(files, `--scenario mine.mjs -- ${PRODUCER} --count 3`);
+    const { code, report } = await runWith(
+      folder,
+      files,
+      `--scenario mine.mjs -- ${PRODUCER} --count 3`,
+    );
     expect([code, report.run.faults]).toEqual([0, ["mine"]]);
     expect(report.run.scenarios[0]).toEqual({
       name: "mine",
@@ -101,15 +109,13 @@ describe("holdfast run --scenario", () => {
     ],
   ])(
     "fails, restores the cluster and exits if the scenario %s",
-    async ([, options, play, failure]) => {
-      const line = `--scenario mine.mjs ${options}--duration 1h -- ${PRODUCER}`;
-      const { code, stdout, report } = await runWith(moduleWith(play!), line);
-      expect([code, report.incomplete, report.run.failures[0]]).toEqual([
-        1,
-        [],
-        textWith(failure!),
-      ]);
-      expect(stdout).toContain(`FAILED: The faults could not be completed. ${failure}`);
+    async ([, options, play, failure], { folder }) => {
+      const line = `--scenario mine.mjs ${options}--service -- ${PRODUCER}`;
+      const { code, stdout, report } = await runWith(folder, moduleWith(play!), line);
+      expect([code, report.run.failures]).toEqual([1, [textWith(failure!)]]);
+      // A node that is still down would leave the evidence incomplete, which is a further doubt.
+      expect(report.doubts).toHaveLength(1);
+      expect(stdout).toContain(`INCONCLUSIVE: The faults could not be completed. ${failure}`);
     },
   );
 });

@@ -1,15 +1,13 @@
 import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
-import type { AuditReport } from "../../../src/index.ts";
+import { describe, expect } from "vitest";
 import { holdfast, textWith } from "../../support/cli.ts";
-import { contentsOf, PRODUCER, reportIn, temporaryFolder } from "./support.ts";
+import { contentsOf, kindsOf, PRODUCER, reportIn, test } from "./support.ts";
 
-const kindsOf = ({ findings }: AuditReport) => [...new Set(findings.map(({ kind }) => kind))];
-
-describe("a saved run", () => {
-  test("gives the same audit without a cluster, and the same kind of finding in a replay", async () => {
-    const folder = temporaryFolder();
+describe.concurrent("a saved run", () => {
+  test("gives the same audit without a cluster, and the same kind of finding in a replay", async ({
+    folder,
+  }) => {
     const command = `${PRODUCER} --count 10 --acks 1`;
     const first = await holdfast(
       `run --faults lost-ack,unreplicated-tail --topic orders --fail-on duplicated -- ${command}`,
@@ -41,8 +39,9 @@ describe("a saved run", () => {
     expect(contentsOf(directory)).toEqual(files);
   });
 
-  test("holds no secret, keeps record values in a private directory, and is replaced whole by the next run", async () => {
-    const folder = temporaryFolder();
+  test("holds no secret, keeps record values in a private directory, and is replaced whole by the next run", async ({
+    folder,
+  }) => {
     const directory = join(folder, "out");
     writeFileSync(
       join(folder, "security.json"),

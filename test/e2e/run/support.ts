@@ -1,8 +1,8 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
-import { onTestFinished } from "vitest";
-import type { RunReport } from "../../../src/index.ts";
+import { onTestFinished, test as plainTest } from "vitest";
+import type { AuditReport, FindingKind, RunReport } from "../../../src/index.ts";
 import { killProcessesIn } from "../../support/child-processes.ts";
 
 /** The command of the sample producer, as words and as a line. */
@@ -10,13 +10,25 @@ export const PRODUCER_WORDS = [process.execPath, resolve("test/e2e/run/sample-pr
 export const PRODUCER = PRODUCER_WORDS.join(" ");
 
 /** Creates a folder that is removed, with the commands that were started in it, when the test ends. */
-export function temporaryFolder(): string {
+export function temporaryFolder(onFinished = onTestFinished): string {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-run-"));
-  onTestFinished(async () => {
+  onFinished(async () => {
     await killProcessesIn(folder);
     rmSync(folder, { recursive: true });
   });
   return folder;
+}
+
+/** A test with a temporary folder. Unlike the global `onTestFinished`, it works for concurrent tests. */
+export const test = plainTest.extend<{ folder: string }>({
+  folder: ({ onTestFinished: onFinished }, use) => use(temporaryFolder(onFinished)),
+});
+
+/** The command of the sample pipeline, which copies the topic `orders` to `invoices`. */
+export const PIPELINE_WORDS = [process.execPath, resolve("test/e2e/run/sample-pipeline.mjs")];
+
+export function kindsOf({ findings }: AuditReport): FindingKind[] {
+  return [...new Set(findings.map(({ kind }) => kind))];
 }
 
 export function reportIn(directory: string): RunReport {
