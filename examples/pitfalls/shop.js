@@ -21,10 +21,14 @@ export async function createOrdersTopic(configs) {
   await admin.disconnect();
 }
 
-/** Yields 100 orders, about 20 per second. */
-export async function* orders() {
-  for (let id = 1; id <= 100; id++) {
-    yield { key: `order-${id}`, value: JSON.stringify({ id }) };
+let isStopping = false;
+process.on("SIGTERM", () => (isStopping = true));
+
+/** Yields about 20 orders per second, unless SIGTERM has arrived. The time tells them from those of an earlier run. */
+export async function* orders(count = 100) {
+  for (let id = 1; id <= count; id++) {
+    if (isStopping) return;
+    yield { key: `order-${id}`, value: JSON.stringify({ id, time: Date.now() }) };
     await setTimeout(50);
   }
 }

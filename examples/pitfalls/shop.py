@@ -1,32 +1,48 @@
 """What the Python applications have in common. The mistakes are not in this file."""
 
-import json
 import os
 import signal
 import threading
 import time
-import uuid
 
-from confluent_kafka import Producer
+from confluent_kafka import KafkaException
 
-CLUSTER = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], "log_level": 0}
+CLUSTER = {
+    "bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"],
+    "log_level": 0,
+    "reconnect.backoff.max.ms": 500,
+}
 
 # Set by SIGTERM, so that an application can finish its current work.
 stopping = threading.Event()
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 
 
-def place_orders(count):
-    """Writes orders for a consumer to ship."""
-    producer = Producer({**CLUSTER, "client.id": "checkout", "enable.idempotence": True})
-    for number in range(1, count + 1):
-        producer.produce("orders", key=f"order-{number}", value=str(uuid.uuid4()))
-    producer.flush()
+def orders():
+    """Yields the ids of new orders until SIGTERM, about 20 per second."""
+    while not stopping.is_set():
+        time.sleep(0.05)
+        yield str(time.time_ns() // 1000)
 
 
-def ship(order):
-    """Processes an order, and then records that for `holdfast run --processed`."""
-    time.sleep(0.1)
-    position = {"topic": order.topic(), "partition": order.partition(), "offset": order.offset()}
-    with open(os.environ["HOLDFAST_PROCESSED_FILE"], "a") as processed:
-        processed.write(json.dumps(position) + "\n")
+def confirm(order):
+    """Tells the customer that the order has been accepted."""
+    with open("accepted.log", "a") as log:
+        log.write(order + "\n")
+
+
+def ship(message):
+    """Processes the order in a consumed message."""
+    if message.error():
+        return
+    time.sleep(0.01)
+    with open("shipped.log", "ab") as log:
+        log.write(message.value() + b"\n")
+
+
+def commit(consumer):
+    """Commits the consumer's position. After a failure, the next commit covers these records too."""
+    try:
+        consumer.commit(asynchronous=False)
+    except KafkaException as error:
+        print(f"Failed to commit: {error}")

@@ -1,17 +1,15 @@
 from confluent_kafka import Consumer
 
-from shop import CLUSTER, place_orders, ship, stopping
-
-place_orders(200)
+from shop import CLUSTER, commit, ship, stopping
 
 consumer = Consumer({
     **CLUSTER,
     "client.id": "shipping",
     "group.id": "shipping",
-    # A static member gets its partitions back at once after a restart.
-    "group.instance.id": "shipping-1",
     "auto.offset.reset": "earliest",
     "enable.auto.commit": False,
+    "session.timeout.ms": 10000,
+    "heartbeat.interval.ms": 1000,
 })
 consumer.subscribe(["orders"])
 
@@ -19,7 +17,7 @@ while not stopping.is_set():
     orders = consumer.consume(10, timeout=0.5)
     if not orders:
         continue
-    consumer.commit(asynchronous=False)
+    commit(consumer)
     for order in orders:
         ship(order)
 consumer.close()

@@ -1,12 +1,12 @@
 from confluent_kafka import Producer
 
-from shop import CLUSTER
+from shop import CLUSTER, confirm, orders
 
-producer = Producer({**CLUSTER, "client.id": "import", "linger.ms": 1000})
+producer = Producer({**CLUSTER, "client.id": "checkout", "linger.ms": 250})
 
-for number in range(1, 101):
-    producer.produce("orders", key=f"order-{number}", value=str(number))
-    if number % 30 == 0:
-        producer.flush()
+for order in orders():
+    producer.produce("orders", value=order)
+    producer.poll(0)
+    confirm(order)
 producer.flush()
-print("Imported 100 orders")
+print("Stopped")

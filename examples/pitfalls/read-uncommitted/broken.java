@@ -1,6 +1,7 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Semaphore;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -8,8 +9,23 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 class Shop {
+  static volatile boolean isStopping;
+
   public static void main(String[] args) throws Exception {
-    String brokers = System.getenv("KAFKA_BOOTSTRAP_SERVERS");
+    // SIGTERM lets the service finish its current work.
+    var stopped = new Semaphore(0);
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> {
+      isStopping = true;
+      stopped.acquireUninterruptibly();
+    }));
+    try {
+      serve(System.getenv("KAFKA_BOOTSTRAP_SERVERS"));
+    } finally {
+      stopped.release();
+    }
+  }
+
+  static void serve(String brokers) throws Exception {
     Map<String, Object> checkout = Map.of(
         "bootstrap.servers", brokers,
         "client.id", "checkout",
@@ -18,26 +34,25 @@ class Shop {
         "bootstrap.servers", brokers,
         "client.id", "shipping",
         "group.id", "shipping",
+        "heartbeat.interval.ms", 1000,
         "isolation.level", "read_uncommitted",
         "auto.offset.reset", "earliest");
 
     try (var producer = new KafkaProducer<>(checkout, new StringSerializer(), new StringSerializer());
         var consumer = new KafkaConsumer<>(shipping, new StringDeserializer(), new StringDeserializer())) {
       producer.initTransactions();
-      for (int id = 1; id <= 5; id++) {
+      consumer.subscribe(List.of("orders"));
+      for (long id = System.currentTimeMillis(); !isStopping; id++) {
+        boolean isCardDeclined = id % 10 == 0;
         producer.beginTransaction();
-        producer.send(new ProducerRecord<>("orders", "order-" + id, "paid")).get();
-        boolean isCardDeclined = id == 3;
+        producer.send(new ProducerRecord<>("orders", "order-" + id, isCardDeclined ? "declined" : "paid")).get();
         if (isCardDeclined) producer.abortTransaction();
         else producer.commitTransaction();
-      }
 
-      consumer.subscribe(List.of("orders"));
-      while (true) {
-        for (var order : consumer.poll(Duration.ofSeconds(1))) {
-          System.out.println("Shipped " + order.key());
-          if (order.key().equals("order-5")) return;
+        for (var order : consumer.poll(Duration.ofMillis(100))) {
+          if (order.value().equals("declined")) System.out.println("Shipped the unpaid " + order.key());
         }
+        Thread.sleep(100);
       }
     }
   }

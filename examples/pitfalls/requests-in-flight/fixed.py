@@ -1,8 +1,6 @@
-import time
-
 from confluent_kafka import Producer
 
-from shop import CLUSTER
+from shop import CLUSTER, orders
 
 producer = Producer({
     **CLUSTER,
@@ -13,8 +11,7 @@ producer = Producer({
     "batch.num.messages": 1,
 })
 
-for parcel in range(1, 6):
-    for position in range(20):
-        producer.produce("tracking", key=f"parcel-{parcel}", value=f"position {position}")
+for order in orders():
+    for status in ["placed", "paid", "packed", "shipped"]:
+        producer.produce("tracking", key=order, value=status)
     producer.flush()
-    time.sleep(0.5)

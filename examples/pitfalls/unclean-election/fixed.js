@@ -1,6 +1,6 @@
 import { createOrdersTopic, kafka, orders, send } from "../shop.js";
 
-await createOrdersTopic({ "unclean.leader.election.enable": "false" });
+await createOrdersTopic({ "min.insync.replicas": "1", "unclean.leader.election.enable": "false" });
 
 const producer = kafka.producer();
 await producer.connect();

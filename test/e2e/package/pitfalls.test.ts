@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { cp, mkdtemp, readFile } from "node:fs/promises";
 import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { AuditReport, FindingKind } from "../../../src/audit/api/types.ts";
+import type { FindingKind, RunReport } from "../../../src/index.ts";
 import { PackedProject } from "../../support/packed-package.ts";
 import { runProgram } from "../../support/programs.ts";
 
@@ -10,27 +10,29 @@ import { runProgram } from "../../support/programs.ts";
 // HOLDFAST_SEED selects the fault plans, and HOLDFAST_PITFALL_SEEDS=N repeats each case with N seeds.
 
 interface Expectation {
-  readonly kind: FindingKind;
-  /** The advice: a config as `name=value`, or a pattern for its text if the code must change. */
+  /** The kinds of all errors. The first one has the advice. */
+  readonly kinds: readonly [FindingKind, ...FindingKind[]];
+  /** The advice: a config as `name=value` in the client's terms, or a pattern for its text if the code must change. */
   readonly fix: string | RegExp;
 }
 
-/** The pitfalls that an audit can see. `exit-without-flush` is the one that it cannot. */
-const AUDITED: Readonly<Record<string, Expectation>> = {
-  "acks-0": { kind: "lost", fix: "acks=-1" },
-  "acks-1": { kind: "lost", fix: "acks=-1" },
-  "retries-off": { kind: "abandoned", fix: /retr/i },
-  "no-idempotence": { kind: "duplicated", fix: "idempotent=true" },
-  "requests-in-flight": { kind: "reordered", fix: "enable.idempotence=true" },
-  "min-isr-1": { kind: "lost", fix: "min.insync.replicas=2" },
-  "unclean-election": { kind: "lost", fix: "unclean.leader.election.enable=false" },
-  "no-fsync": { kind: "lost", fix: "flush.messages=1" },
-  "flush-ms": { kind: "lost", fix: "flush.messages=1" },
-  "offset-reset-latest": { kind: "skipped", fix: "auto.offset.reset=earliest" },
-  "commit-before-processing": { kind: "unprocessed", fix: /commit.* after/i },
-  "read-uncommitted": { kind: "aborted-read", fix: "isolation.level=read_committed" },
+/** The slowest come first, so that the concurrent runs end at about the same time. */
+const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
+  "offset-reset-latest": { kinds: ["missing"], fix: "auto.offset.reset=earliest" },
+  "commit-before-processing": { kinds: ["missing"], fix: /commit.* after/i },
+  "read-uncommitted": { kinds: ["aborted-read"], fix: "isolation.level=read_committed" },
+  "retries-off": { kinds: ["abandoned", "missing"], fix: "message.send.max.retries=2147483647" },
+  "exit-without-flush": { kinds: ["missing"], fix: /flush/i },
+  "requests-in-flight": { kinds: ["reordered"], fix: "enable.idempotence=true" },
+  "min-isr-1": { kinds: ["lost"], fix: "min.insync.replicas=2" },
+  "unclean-election": { kinds: ["lost"], fix: "unclean.leader.election.enable=false" },
+  "no-idempotence": { kinds: ["duplicated"], fix: "idempotent=true" },
+  "no-fsync": { kinds: ["lost"], fix: "flush.messages=1" },
+  "flush-ms": { kinds: ["lost"], fix: "flush.messages=1" },
+  "acks-0": { kinds: ["lost"], fix: "acks=-1" },
+  "acks-1": { kinds: ["lost"], fix: "acks=-1" },
 };
-const PITFALLS = [...Object.keys(AUDITED), "exit-without-flush"];
+const PITFALLS = Object.keys(EXPECTATIONS);
 
 const FIRST_SEED = Number(process.env["HOLDFAST_SEED"] ?? 1);
 const SEED_COUNT = Number(process.env["HOLDFAST_PITFALL_SEEDS"] ?? 1);
@@ -49,7 +51,8 @@ describe("the sources", () => {
     );
   });
 
-  test.each(PITFALLS)("%s and its twin run under the same faults", (name) => {
+  test.each(PITFALLS)("%s and its twin have the same description, and no hint", (name) => {
+    expect(scripts[name]).not.toMatch(/--(faults|fail-on|plan|scenario)/);
     expect(scripts[`${name}:fixed`]).toBe(scripts[name]!.replace("broken", "fixed"));
   });
 
@@ -95,62 +98,32 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
       ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}`)],
       { folder, env: { PATH: [...programs, process.env["PATH"]].join(delimiter) } },
     );
-    const output = stderr + stdout;
-    expect(exitCode, output).toBe(expectedExitCode);
-    return { output, report: JSON.parse(await readFile(reportFile, "utf8")) as AuditReport };
+    expect(exitCode, stderr + stdout).toBe(expectedExitCode);
+    return JSON.parse(await readFile(reportFile, "utf8")) as RunReport;
   }
 
-  function expectFinding({ findings }: AuditReport, { kind, fix }: Expectation): void {
-    const fixes = findings.filter((finding) => finding.kind === kind).map((found) => found.fix);
-    expect(fixes, `findings of kind ${kind}`).not.toEqual([]);
+  async function expectFailure(line: string, seed: number, { kinds, fix }: Expectation) {
+    const { findings } = await run(line, seed, AUDIT_FAILED);
+    const errors = findings.filter(({ severity }) => severity === "error");
+    expect(new Set(errors.map(({ kind }) => kind))).toEqual(new Set(kinds));
+    const fixes = errors.filter(({ kind }) => kind === kinds[0]).map((error) => error.fix);
     for (const { text, configs } of fixes) {
       if (fix instanceof RegExp) expect(text).toMatch(fix);
       else expect(configs.map(({ name, value }) => `${name}=${value}`)).toContain(fix);
     }
   }
 
-  async function catchesPitfall(name: string, seed: number): Promise<void> {
-    const expected = AUDITED[name]!;
-    const broken = await run(scripts[name]!, seed, AUDIT_FAILED);
-    expectFinding(broken.report, expected);
-    const errors = broken.report.findings.filter(({ severity }) => severity === "error");
-    expect(new Set(errors.map(({ kind }) => kind))).toEqual(new Set([expected.kind]));
-
-    const fixed = await run(scripts[`${name}:fixed`]!, seed, 0);
-    // A twin that met no fault would pass without showing anything.
-    if (!scripts[name]!.includes("--faults none")) {
-      expect(fixed.report.timeline.faults).not.toEqual([]);
-      expect(fixed.report.caveats).toEqual([]);
-    }
-  }
-
-  async function countsUnflushedRecords(seed: number): Promise<void> {
-    const broken = await run(scripts["exit-without-flush"]!, seed, 1);
-    expect(broken.report).toMatchObject({ ok: true, findings: [] });
-    expect(broken.output).toContain("Stored 90 of 100 records");
-    await run(scripts["exit-without-flush:fixed"]!, seed, 0);
-  }
-
-  async function findsWithoutOptions(name: string, seed: number): Promise<void> {
-    const expected = AUDITED[name]!;
-    const exitCode = expected.kind === "lost" ? AUDIT_FAILED : 0;
-    const { report } = await run(`holdfast run -- node ${name}/broken.js`, seed, exitCode);
-    expectFinding(report, expected);
-  }
-
-  const cases = [
-    ...Object.keys(AUDITED).map((name) => ({
-      title: `catches ${name}, and passes its twin`,
-      check: (seed: number) => catchesPitfall(name, seed),
-    })),
-    { title: "misses exit-without-flush, which a count catches", check: countsUnflushedRecords },
-    ...["acks-1", "no-idempotence", "retries-off"].map((name) => ({
-      title: `finds ${name} with the default faults`,
-      check: (seed: number) => findsWithoutOptions(name, seed),
-    })),
-  ];
-
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEED_COUNT; seed++) {
-    for (const { title, check } of cases) test(`${title} (seed ${seed})`, () => check(seed));
+    for (const [name, expected] of Object.entries(EXPECTATIONS)) {
+      test(`${name} fails (seed ${seed})`, () => expectFailure(scripts[name]!, seed, expected));
+
+      test(`the twin of ${name} passes (seed ${seed})`, async () => {
+        const report = await run(scripts[`${name}:fixed`]!, seed, 0);
+        expect(report.timeline.faults).not.toEqual([]);
+      });
+    }
+
+    test(`the README's first command fails (seed ${seed})`, () =>
+      expectFailure("holdfast run -- node acks-1/broken.js", seed, EXPECTATIONS["acks-1"]!));
   }
 });
