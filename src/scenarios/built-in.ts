@@ -24,6 +24,8 @@ const COMMIT_WAIT_MS = 6_000;
 /** Well beyond the 3 seconds after which a leader with a stalled disk resigns. */
 const DISK_STALL_MS = 6_000;
 const WRITE_WAIT_MS = 1_000;
+/** About the time in which a follower restarts, and beyond the deadline of a typical synchronous call. */
+const BELOW_MIN_ISR_MS = 4_000;
 const FULL_DISK_MS = 2_000;
 const FAILED_WRITE_COUNT = 2;
 const REBALANCE_COUNT = 2;
@@ -119,6 +121,39 @@ export const SCENARIOS = defineScenarios({
       await run.allowTraffic(run.choose(20));
       await killLeader(run, request);
       await run.waitForFailover(request);
+    },
+  },
+
+  // Kafka fails the writes that wait for replication when the ISR falls below its minimum, although it has
+  // appended them (DelayedProduce), and rejects later ones until a follower is back (Partition.appendRecordsToLeader).
+  "below-min-isr": {
+    apis: WRITES,
+    needs: ["requests"],
+    isDefault: true,
+    async play(run, first) {
+      if (!first.isAcksAll) {
+        run.log(
+          `The writes to ${partitionOf(first)} do not wait for the ISR, so its size cannot fail them.`,
+        );
+        return;
+      }
+      await run.failRequest(first, {
+        action: "error-after-effect",
+        error: "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
+      });
+      const endMs = run.elapsedMs() + BELOW_MIN_ISR_MS;
+      for (
+        let write;
+        run.elapsedMs() < endMs &&
+        (write = await run.next(WRITES, Math.ceil(endMs - run.elapsedMs()))) !== null;
+      ) {
+        await (write.isAcksAll
+          ? run.failRequest(write, { action: "error", error: "NOT_ENOUGH_REPLICAS" })
+          : run.release(write));
+      }
+      run.log(
+        `Node ${first.leader} appended a write to ${partitionOf(first)} but failed it, and writes then lacked replicas for ${BELOW_MIN_ISR_MS} ms.`,
+      );
     },
   },
 

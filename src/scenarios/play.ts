@@ -35,9 +35,11 @@ export async function playScenario(
 export function scenarioRunOf(stage: Stage, { topic, group, seed = 1 }: ScenarioAim): ScenarioRun {
   const { session, log } = stage;
   const random = new SeededRandom(seed);
+  const startMs = clock.nowMs();
   return {
     log,
     choose: (bound) => randomBelow(random, bound),
+    elapsedMs: () => clock.nowMs() - startMs,
     isCancelled: () => session.isCancelled(),
     nodeIds: () => session.nodeIds(),
     next: (apis, timeoutMs) => session.next({ apis, topic, group, timeoutMs }),

@@ -52,6 +52,8 @@ export interface ScenarioRun {
   log(sentence: string): void;
   /** Returns an integer in [0, bound) that the seed determines. */
   choose(bound: number): number;
+  /** Returns the time since the scenario began to wait for its first request, in milliseconds. */
+  elapsedMs(): number;
   /** Whether the run is ending, so that a long scenario should stop. */
   isCancelled(): Promise<boolean>;
   nodeIds(): Promise<readonly number[]>;
