@@ -1,6 +1,7 @@
 import type { Advice } from "../api/types.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
+import type { LedgerFault } from "../source/source.ts";
 import { advise, adviseGroup, typicalProducer } from "./advice.ts";
 import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
 import type { Explanation } from "./findings.ts";
@@ -26,13 +27,12 @@ const READ_TRACE = changeCode(
  */
 export function explainUnsent(
   evidence: Evidence,
-  acceptedMs: number,
+  fault: LedgerFault | null,
   {
     areIdsVisible,
     isAmongLast,
   }: { readonly areIdsVisible: boolean; readonly isAmongLast: boolean },
 ): Explanation {
-  const fault = faultNear(evidence, acceptedMs);
   if (!areIdsVisible) {
     const cause =
       "The cause is not known: the ledger is incomplete, or the records do not contain the ids as text.";

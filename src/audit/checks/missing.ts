@@ -4,6 +4,7 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type IdentifiedAttempt, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import type { LedgerFault } from "../source/source.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
 import { type Sighting, Sightings } from "./last-seen.ts";
@@ -14,6 +15,7 @@ import {
   explainUnreadable,
   explainUnsent,
 } from "./missing-cause.ts";
+import { faultNear, isInterruption } from "./nearby-fault.ts";
 import { tallyOfStall } from "./stalled.ts";
 import { agree, list, records } from "./text.ts";
 
@@ -86,6 +88,8 @@ class MissingRecords {
   readonly #evidence: Evidence;
   readonly #arrivals: Arrivals;
   readonly #findings: Findings;
+  /** The last id so far that was never sent. Ids are added in the order of their acceptance. */
+  #lastUnsent: { readonly index: number; readonly fault: LedgerFault | null } | undefined;
 
   constructor(evidence: Evidence, arrivals: Arrivals, findings: Findings) {
     this.#evidence = evidence;
@@ -118,8 +122,9 @@ class MissingRecords {
     const evidence = this.#evidence;
     const timeMs = this.#arrivals.delivery.acceptedMs[index] ?? 0;
     if (sighting.lastSeen === "never-sent") {
+      const fault = this.#faultBehindUnsent(index, timeMs);
       const explain = () =>
-        explainUnsent(evidence, timeMs, {
+        explainUnsent(evidence, fault, {
           areIdsVisible: this.areIdsVisible,
           isAmongLast: index > this.#arrivals.newestArrived,
         });
@@ -164,6 +169,15 @@ class MissingRecords {
     this.#findings
       .tally({ ...known.incident, severity: "error", isEndToEnd: true })
       .addId(ids[index], null, timeMs);
+  }
+
+  /** An application may discard its input long after a fault, so an unbroken series keeps the fault at its start. */
+  #faultBehindUnsent(index: number, acceptedMs: number): LedgerFault | null {
+    const near = faultNear(this.#evidence, acceptedMs);
+    const earlier = this.#lastUnsent?.index === index - 1 ? this.#lastUnsent.fault : null;
+    const fault = near !== null && isInterruption(near) ? near : (earlier ?? near);
+    this.#lastUnsent = { index, fault };
+    return fault;
   }
 
   #placeOfAttempt({ send, index, isMissing }: IdentifiedAttempt): Place {

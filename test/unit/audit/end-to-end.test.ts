@@ -129,6 +129,24 @@ describe("missing", () => {
     expect((await script.audit(observed(arrived))).findings[0]!.cause).toContain(cause);
   });
 
+  test.each([
+    ["pause", ["3 kill"]],
+    ["application-crash", ["1 application-crash", "2 kill"]],
+  ] as const)(
+    "blames an unbroken series of unsent records on the fault at its start, with a later %s",
+    async (kind, expected) => {
+      const script = new Script();
+      script.send(["101"]);
+      script.fault("kill", [1]);
+      const acceptedMs = [1002, script.nowMs, script.wait(15_000), script.wait(15_000)];
+      script.fault(kind);
+      const { findings } = await script.audit(observed([0], { input: { acceptedMs } }));
+      expect(findings.map(({ count, fault }) => `${count} ${fault?.kind}`).sort()).toEqual(
+        expected,
+      );
+    },
+  );
+
   test("tells unsent, rejected and acknowledged records apart, and counts each once in the headline", async () => {
     const script = new Script();
     script.send(["101"]);
