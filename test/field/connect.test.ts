@@ -2,7 +2,7 @@ import { idsInFile, observeLogShipper, setProperty } from "./support/application
 import { describeApplication } from "./support/suite.ts";
 
 describeApplication({
-  name: "connect-source",
+  folder: "test/field/connect-source",
   configFile: "connector.properties",
   observe: observeLogShipper,
   lossy: {
@@ -13,7 +13,7 @@ describeApplication({
 });
 
 describeApplication({
-  name: "connect-sink",
+  folder: "test/field/connect-sink",
   configFile: "connector.properties",
   observe: (folder) => ({
     read: async (idsIn) => ({

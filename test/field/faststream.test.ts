@@ -3,7 +3,7 @@ import { startPostgres } from "./support/postgres.ts";
 import { describeApplication } from "./support/suite.ts";
 
 describeApplication({
-  name: "faststream",
+  folder: "examples/faststream",
   configFile: "subscriber.json",
   async observe() {
     const { env, query } = await startPostgres();

@@ -3,7 +3,7 @@ import { observeLogShipper } from "./support/application.ts";
 import { describeApplication } from "./support/suite.ts";
 
 describeApplication({
-  name: "rsyslog",
+  folder: "examples/rsyslog",
   configFile: "rsyslog.conf",
   observe: observeLogShipper,
   lossy: {

@@ -17,7 +17,7 @@ const lossy: NonNullable<FieldApplication["lossy"]> = {
 };
 
 describeApplication({
-  name: "spring-gateway",
+  folder: "examples/spring-gateway",
   configFile: "application.properties",
   lossy,
   async observe() {
@@ -35,7 +35,7 @@ describeApplication({
 });
 
 describeApplication({
-  name: "spring-listener",
+  folder: "test/field/spring-listener",
   configFile: "application.properties",
   lossy,
   observe: observePipeline,

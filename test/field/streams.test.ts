@@ -2,7 +2,7 @@ import { observePipeline, setProperty } from "./support/application.ts";
 import { describeApplication } from "./support/suite.ts";
 
 describeApplication({
-  name: "streams",
+  folder: "test/field/streams",
   configFile: "streams.properties",
   observe: observePipeline,
   lossy: {

@@ -8,7 +8,7 @@ const CONSTANTS: Readonly<Record<string, number>> = {
 };
 
 describeApplication({
-  name: "watermill",
+  folder: "test/field/watermill",
   configFile: "sarama.json",
   observe: observePipeline,
   lossy: {

@@ -22,7 +22,7 @@ function filesIn(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
     if (!entry.isDirectory()) return [path];
-    return entry.name === "node_modules" ? [] : filesIn(path);
+    return ["node_modules", "software"].includes(entry.name) ? [] : filesIn(path);
   });
 }
 

@@ -6,8 +6,8 @@ export type AdvisedConfig = Advice["configs"][number];
 
 /** An application under test. Its folder has `holdfast.yaml`, its sources, and a config file for each variant. */
 export interface FieldApplication {
-  /** The name of its folder in test/field. */
-  readonly name: string;
+  /** Its folder, relative to the repository. */
+  readonly folder: string;
   /** The file that it reads its config from. The test copies `safe.*` or `lossy.*` there. */
   readonly configFile: string;
   /** Absent if no config makes the application lose or duplicate records. */

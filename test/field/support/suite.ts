@@ -9,7 +9,7 @@ import {
   symlinkSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { extname, join, resolve } from "node:path";
+import { basename, extname, join, resolve } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { AuditReport } from "../../../src/audit/api/types.ts";
 import { startCluster } from "../../../src/index.ts";
@@ -40,12 +40,12 @@ interface Outcome {
 
 /** Declares the tests of an application. */
 export function describeApplication(application: FieldApplication): void {
-  const { name, lossy } = application;
-  const variant = (base: string) => `test/field/${name}/${base}${extname(application.configFile)}`;
+  const { folder, lossy } = application;
+  const variant = (base: string) => `${folder}/${base}${extname(application.configFile)}`;
 
-  describe(name, () => {
+  describe(basename(folder), () => {
     beforeAll(async () => {
-      await outputOf("bash", ["test/field/install.sh", name]);
+      await outputOf("bash", ["test/field/install.sh", folder]);
     });
 
     test("safe config: the run passes, and no record is harmed", async () => {
@@ -101,15 +101,18 @@ function advisedConfigs({ report }: Outcome) {
 
 /** Runs `holdfast run` in a copy of the application's folder, with a copy of `config` as its config file. */
 async function runWith(application: FieldApplication, config: string): Promise<Outcome> {
-  const folder = mkdtempSync(join(tmpdir(), `holdfast-${application.name}-`));
+  const name = basename(application.folder);
+  const folder = mkdtempSync(join(tmpdir(), `holdfast-${name}-`));
   onTestFinished(({ task }) => {
     const isKept = task.result?.state === "fail" || process.env["HOLDFAST_FIELD_KEEP"] === "1";
     if (!isKept) rmSync(folder, { recursive: true });
   });
   const configFile = join(folder, application.configFile);
-  cpSync(join("test/field", application.name), folder, { recursive: true });
+  // A user may have run an example in place.
+  const filter = (path: string) => basename(path) !== "software";
+  cpSync(application.folder, folder, { recursive: true, filter });
   cpSync(config, configFile);
-  symlinkSync(resolve(PEERS_FOLDER, "field", application.name), join(folder, "software"));
+  symlinkSync(resolve(PEERS_FOLDER, "field", name), join(folder, "software"));
 
   const observer = await application.observe(folder);
   const line = ["run", "--seed", SEED, "--data-dir", "cluster", ...(observer.flags ?? [])].join(
