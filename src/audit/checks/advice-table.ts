@@ -191,7 +191,11 @@ export const CHANGES = {
       text: `${COMMIT_LATER} With kgo.AutoCommitMarks, call MarkCommitRecords when the work is done.`,
     },
     "kafka-python": set("enable_auto_commit", "False", COMMIT_LATER),
-    aiokafka: set("enable_auto_commit", "False", COMMIT_LATER),
+    aiokafka: set(
+      "enable_auto_commit",
+      "False",
+      `${COMMIT_LATER} In FastStream, ack_policy=AckPolicy.NACK_ON_ERROR does both.`,
+    ),
   } satisfies ConfigRow,
 } satisfies Record<string, Row>;
 

@@ -8,6 +8,8 @@ import { changeCode, type ConfigChange, setConfigs } from "./text.ts";
 
 /** No common auto-commit interval is shorter: sarama's default is one second. */
 const MIN_AUTO_COMMIT_MS = 900;
+/** The share of a timer's intervals that are nearly equal. Rebalances, restarts and failovers disturb the others. */
+const STEADY = { minShare: 0.25, maxRatio: 1.05 };
 
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
 const CONNECT_OVERRIDES = "Put the overrides in the connector's config, not in the worker's.";
@@ -97,10 +99,13 @@ function commitsOnTimer({ commits }: GroupProgress): boolean {
     if (previous === undefined) return [];
     return { intervalMs: timeMs - previous.repeatedMs, count: offset - previous.offset };
   });
-  const intervalsMs = steps.map(({ intervalMs }) => intervalMs).sort((a, b) => a - b);
-  const medianMs = intervalsMs[(steps.length - 1) >> 1] ?? 0;
-  const steady = steps.filter(
-    ({ intervalMs, count }) => count > 1 && Math.abs(intervalMs - medianMs) <= medianMs / 10,
+  const intervalsMs = steps
+    .filter(({ intervalMs, count }) => count > 1 && intervalMs >= MIN_AUTO_COMMIT_MS)
+    .map(({ intervalMs }) => intervalMs)
+    .sort((a, b) => a - b);
+  const needed = Math.max(2, Math.ceil(steps.length * STEADY.minShare));
+  return intervalsMs.some(
+    (shortestMs, index) =>
+      (intervalsMs[index + needed - 1] ?? Infinity) <= shortestMs * STEADY.maxRatio,
   );
-  return medianMs >= MIN_AUTO_COMMIT_MS && steady.length >= Math.max(2, steps.length / 2);
 }

@@ -41,6 +41,8 @@ const DEFAULT_IDS: Patterns = [
   [/\(github\.com\/segmentio\/kafka-go\)$/, "kafka-go"],
   [/^kafka-python-(producer-)?\d/, "kafka-python"],
   [/^aiokafka-(producer-)?\d/, "aiokafka"],
+  // FastStream's other client, confluent-kafka, sends its software name.
+  [/^faststream-\d/, "aiokafka"],
 ];
 
 /** Tells which library is behind a client id. */

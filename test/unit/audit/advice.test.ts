@@ -34,6 +34,8 @@ describe("the client library", () => {
     ["app", "sarama", 3, ["Producer.Idempotent=true", "Net.MaxOpenRequests=1"]],
     ["app", "kafka-python", 4, ["enable_idempotence=True"]],
     ["aiokafka-producer-1", "", 0, ["enable_idempotence=True"]],
+    ["faststream-0.7.8", "", 0, ["enable_idempotence=True"]],
+    ["faststream-0.7.8", "confluent-kafka-python", 3, ["enable.idempotence=true"]],
     ["app", "kgo", 4, []],
     ["", "", 0, []],
   ])("of %j with software %j in version %d gets %j", async (clientId, name, version, configs) => {
@@ -129,15 +131,21 @@ describe("what the requests show", () => {
 
   test.each([
     ["every five seconds", [5000, 5000, 5000], 3, ["enable.auto.commit=false"]],
+    [
+      "on a timer that faults disturb",
+      [5000, 490, 5002, 500, 3100, 1400, 7000],
+      3,
+      ["enable.auto.commit=false"],
+    ],
     ["after each record", [5000, 5000, 5000], 1, []],
     ["after each poll", [20, 20, 20], 3, []],
     ["irregularly", [1000, 2500, 7000], 3, []],
   ])("a consumer that commits %s", async (_name, intervalsMs, step, configs) => {
     const script = new Script();
     script.connect("reader", "librdkafka");
-    script.sendUnique(12);
+    script.sendUnique(24);
     script.join();
-    script.fetch(0, 11);
+    script.fetch(0, 23);
     for (const [index, intervalMs] of [0, ...intervalsMs].entries()) {
       script.wait(intervalMs);
       script.commit((index + 1) * step);
