@@ -14,6 +14,7 @@ import { SUPERVISOR_CLIENT_ID } from "../intercept/call.ts";
 import { createDirectories, fileReporters } from "../report/files.ts";
 import type { RunPhase, RunReport } from "../report/reporter.ts";
 import { runReportOf } from "../report/verdict.ts";
+import type { ApplicationControl, InstanceControl } from "../scenarios/application.ts";
 import { PLAN_VERSION } from "../scenarios/plan.ts";
 import { requestLogPathOf } from "../server/process/request-log.ts";
 import { configOf, type RunConfig } from "./config.ts";
@@ -119,7 +120,7 @@ class Run {
         state,
         recovery,
         target: aimedAt(application, owned.target),
-        application: application.control,
+        application: withDraining(application.control, tracker),
         onNext: (names) => reporters.emit((each) => each.onNextSteps?.(names)),
         onResult: (result) => reporters.emit((each) => each.onStepEnd?.(result)),
       },
@@ -132,6 +133,7 @@ class Run {
         state,
         faults,
         recovery,
+        clusterProblems: async () => (await owned.cluster.status()).problems,
         enter: (phase) => this.#enter(phase),
         notify: (sentence) => this.#notify(sentence),
       },
@@ -319,6 +321,21 @@ class Run {
     this.#phase = phase;
     this.#reporters.emit((each) => each.onPhase?.(phase));
   }
+}
+
+/** Lets the feed drain before an instance gets SIGTERM. */
+function withDraining(control: ApplicationControl, tracker: DeliveryTracker): ApplicationControl {
+  return {
+    async instanceAt(clientPort) {
+      const instance = await control.instanceAt(clientPort);
+      if (instance === null) return null;
+      const interrupt: InstanceControl["interrupt"] = (signal) =>
+        signal === "SIGTERM"
+          ? tracker.duringShutdown(() => instance.interrupt(signal))
+          : instance.interrupt(signal);
+      return { ...instance, interrupt };
+    },
+  };
 }
 
 /** Returns a client with the supervisor's rights, which bypasses any proxy in front of the brokers. */

@@ -5,7 +5,7 @@ import {
   type OutputLine,
   type SinkContents,
 } from "../../audit/api/observations.ts";
-import { type Clock, SystemClock } from "../../base/clock.ts";
+import { type Clock, delay, SystemClock } from "../../base/clock.ts";
 import type { ClusterClient } from "../../client/cluster-client.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { within } from "../../client/wait.ts";
@@ -60,6 +60,8 @@ export interface DeliveryProgress {
 
 /** How long `poll` waits for the sinks. A slower read goes on, and a later poll has its result. */
 const POLL_TIMEOUT_MS = 1_000;
+/** How long the application gets to read the rest of a TCP feed before a restart. */
+const SOCKET_DRAIN_MS = 1_000;
 
 /** Supplies a run's input, and tracks which ids the application has accepted and which have reached a sink. */
 export class DeliveryTracker {
@@ -136,6 +138,21 @@ export class DeliveryTracker {
   startFeed(): void {
     if (this.#sinks.length > 0) this.#feeder?.onProgress(0, -1);
     this.#feeder?.start();
+  }
+
+  /**
+   * Runs a graceful shutdown of the application. A TCP feed pauses before and during it, as behind a load
+   * balancer: a line counts as accepted once it is written, but is lost with a socket that nobody reads.
+   */
+  async duringShutdown(shutdown: () => Promise<void>): Promise<void> {
+    if (this.#feeder === null || this.#spec.feed?.kind !== "tcp") return shutdown();
+    this.#feeder.isPaused = true;
+    try {
+      await delay(this.#clock, SOCKET_DRAIN_MS);
+      await shutdown();
+    } finally {
+      this.#feeder.isPaused = false;
+    }
   }
 
   /** Stops the feed for good. Resolves when no input is in flight, and abandons those that take too long. */

@@ -24,6 +24,8 @@ export interface PhaseDependencies {
   readonly state: LiveState;
   readonly faults: FaultPhase;
   readonly recovery: Recovery;
+  /** Resolves with the reasons why the cluster is not healthy. */
+  readonly clusterProblems: () => Promise<readonly string[]>;
   readonly enter: (phase: RunPhase) => void;
   readonly notify: (sentence: string) => void;
 }
@@ -88,9 +90,21 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     enter("recovery");
     await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
     setback = await recovery.waitUntilDrained(signal, setback);
+    if (setback !== null && !(await this.#isClusterHealthy())) return;
     this.stalls.push(...(setback?.stalls ?? []));
     this.doubts.push(...(setback?.doubts ?? []));
     this.hasRecoveryEnded = setback?.isSinkUnreadable !== true && !signal.aborted;
+  }
+
+  /** The application is not to blame for a lack of progress if a node has failed by itself. */
+  async #isClusterHealthy(): Promise<boolean> {
+    const problems = await this.#dependencies.clusterProblems();
+    if (problems.length === 0) return true;
+    this.doubts.push({
+      reason: `The application did not recover, but the cluster was not healthy either. ${problems.join(" ")}`,
+      remedy: "Run it again. If that recurs, keep the nodes' logs with --data-dir.",
+    });
+    return false;
   }
 
   async #runCommand(signal: AbortSignal): Promise<void> {

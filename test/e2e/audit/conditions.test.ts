@@ -101,7 +101,9 @@ test.concurrent("a truncated, corrupt or missing ledger makes the audit inconclu
 });
 
 function expectIncomplete(report: AuditReport, reason: string): void {
-  expect(report.doubts.map((doubt) => doubt.reason)).toContainEqual(expect.stringContaining(reason));
+  expect(report.doubts.map((doubt) => doubt.reason)).toContainEqual(
+    expect.stringContaining(reason),
+  );
   expect(report).toMatchObject({ ok: false, findings: [] });
 }
 

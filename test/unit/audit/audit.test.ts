@@ -50,7 +50,11 @@ describe("the report", () => {
   test("is inconclusive if the source is incomplete", async () => {
     const script = new Script();
     script.incomplete.push("The ledger of node 2 is unreadable.");
-    expect(await script.audit()).toMatchObject({ verdict: "inconclusive", ok: false, doubts: [{ reason: script.incomplete[0] }] });
+    expect(await script.audit()).toMatchObject({
+      verdict: "inconclusive",
+      ok: false,
+      doubts: [{ reason: script.incomplete[0] }],
+    });
   });
 
   test("says when it proves little", async () => {

@@ -18,7 +18,9 @@ import {
 
 const FAILING = auditReport({ findings: [LOST, DUPLICATED] });
 const FAILED_RUN = { ...RUN, failures: ["The command never connected."] };
-const INCONCLUSIVE = auditReport({ doubts: [{ reason: "The ledger of node 2 is unreadable.", remedy: "Audit again." }] });
+const INCONCLUSIVE = auditReport({
+  doubts: [{ reason: "The ledger of node 2 is unreadable.", remedy: "Audit again." }],
+});
 const IDLE = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 };
 
 describe("the summary", () => {
@@ -53,9 +55,17 @@ describe("the summary", () => {
   });
 
   test.each([
-    ["PASSED: Every accepted record arrived (end to end)", auditReport({ scope: "end-to-end" }), RUN],
+    [
+      "PASSED: Every accepted record arrived (end to end)",
+      auditReport({ scope: "end-to-end" }),
+      RUN,
+    ],
     ["PASSED: No acknowledged record lost (at the brokers only)", auditReport(), RUN],
-    ["PASSED: No record was produced or consumed (at the brokers only)", auditReport({ totals: IDLE }), undefined],
+    [
+      "PASSED: No record was produced or consumed (at the brokers only)",
+      auditReport({ totals: IDLE }),
+      undefined,
+    ],
     [
       "PASSED: No acknowledged record lost (at the brokers only), but 1 record duplicated",
       auditReport({ findings: [DUPLICATED] }),

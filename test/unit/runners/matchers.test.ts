@@ -20,7 +20,9 @@ test("fails at once for a report with an error, with the summary as its message"
 });
 
 test("fails for an inconclusive audit, also when negated", () => {
-  const report = auditReport({ doubts: [{ reason: "The ledger is unreadable.", remedy: "Audit again." }] });
+  const report = auditReport({
+    doubts: [{ reason: "The ledger is unreadable.", remedy: "Audit again." }],
+  });
   expect(() => expect(report).toHaveNoDataLoss()).toThrow("The ledger is unreadable.");
   expect(() => expect(report).not.toHaveNoDataLoss()).toThrow("The ledger is unreadable.");
 });

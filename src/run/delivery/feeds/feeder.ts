@@ -29,6 +29,8 @@ const STOP_TIMEOUT_MS = 5_000;
 export class Feeder {
   /** Why the last input was not accepted. Null after a success. */
   error: string | null = null;
+  /** While true, no input is sent. */
+  isPaused = false;
   readonly #options: FeederOptions;
   readonly #inFlight = new Set<Promise<void>>();
   #sentCount = 0;
@@ -87,7 +89,8 @@ export class Feeder {
         });
       } else {
         dueMs = Math.max(dueMs, nowMs - MAX_BURST_MS) + 1_000 / (rate ?? DEFAULT_RATE);
-        if (rate === null && this.#isBehind() && nowMs - lastSentMs < TRICKLE_MS) continue;
+        if (this.isPaused || (rate === null && this.#isBehind() && nowMs - lastSentMs < TRICKLE_MS))
+          continue;
         lastSentMs = nowMs;
         this.#send();
         if (this.#sentCount % INPUTS_PER_TICK === 0) await eventLoopTick();

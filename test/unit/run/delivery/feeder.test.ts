@@ -60,3 +60,14 @@ test("stop waits for the inputs in flight, and abandons one that hangs", async (
   await clock.runUntilIdle();
   expect([ids, accepts.length]).toEqual([["1"], 2]);
 });
+
+test("sends nothing while it is paused, and does not make up for that afterwards", async () => {
+  const { clock, feeder, ids } = start(10);
+  await clock.advance(999);
+  feeder.isPaused = true;
+  await clock.advance(5_000);
+  expect(ids).toHaveLength(10);
+  feeder.isPaused = false;
+  await clock.advance(1_000);
+  expect(ids).toHaveLength(20);
+});
