@@ -83,7 +83,8 @@ export const SCENARIOS = defineScenarios({
       run.log(
         `Node ${leader} handed over ${partitionOf(write)} while a write to it was on its way.`,
       );
-      await run.release(write);
+      // The other partitions of the same call succeed at the same time, so that only a part of it fails.
+      await run.release("held");
       await spareNextWrite(run);
     },
   },

@@ -104,8 +104,8 @@ export interface TargetSession {
    * of these APIs stay held. Resolves with null if none arrives in time, or the session is cancelled.
    */
   next(query: RequestQuery): Promise<HeldRequest | null>;
-  /** Lets one request proceed, while later ones stay held. */
-  release(request: HeldRequest): Promise<void>;
+  /** Lets one request proceed or, with "held", all that are held now. Later ones stay held. */
+  release(request: HeldRequest | "held"): Promise<void>;
   /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
   failRequest(request: HeldRequest, action: RequestAction): Promise<void>;
   /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */

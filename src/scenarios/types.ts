@@ -59,8 +59,8 @@ export interface ScenarioRun {
   nodeIds(): Promise<readonly number[]>;
   /** Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time. */
   next(apis: readonly TriggerApi[], timeoutMs: number): Promise<HeldRequest | null>;
-  /** Lets one request proceed, while later ones stay held. */
-  release(request: HeldRequest): Promise<void>;
+  /** Lets one request proceed or, with "held", all that are held now. Later ones stay held. */
+  release(request: HeldRequest | "held"): Promise<void>;
   /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
   failRequest(request: HeldRequest, action: RequestAction): Promise<void>;
   /** Lets all requests proceed, and resolves after `durationMs`. */

@@ -24,6 +24,10 @@ export class RequestGate {
     this.#nodes = nodes;
   }
 
+  get held(): readonly GatedRequest[] {
+    return this.#held;
+  }
+
   /** Holds the requests of these APIs from now on, and releases all others. */
   hold(apis: readonly string[]): void {
     this.#apis = apis;

@@ -103,8 +103,9 @@ export class ClusterSession implements TargetSession {
     }
   }
 
-  release(request: HeldRequest): Promise<void> {
-    this.#dependencies.gate.release(this.#gated(request));
+  release(request: HeldRequest | "held"): Promise<void> {
+    const { gate } = this.#dependencies;
+    for (const each of request === "held" ? gate.held : [this.#gated(request)]) gate.release(each);
     return Promise.resolve();
   }
 

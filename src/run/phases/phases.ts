@@ -75,7 +75,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
   }
 
   async #runService(signal: AbortSignal): Promise<void> {
-    const { application, tracker, state, recovery, enter } = this.#dependencies;
+    const { application, tracker, state } = this.#dependencies;
     const config = this.#config;
     const deadlineMs = clock.wallMs() + config.startTimeoutMs;
     const problem = await application.start(config.startTimeoutMs, signal);
@@ -84,12 +84,17 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     const doubt = await waitForBaseline({ state, tracker, config, deadlineMs, signal, onWait });
     if (doubt !== null) return void this.doubts.push(doubt);
     if (!state.traffic.isActive) return;
-    let setback = await this.#injectFaults(signal);
+    const setback = await this.#injectFaults(signal);
     this.hasTriedAllFaults = setback === null && !signal.aborted;
-    if (signal.aborted) return;
+    if (!signal.aborted) await this.#recover(signal, setback);
+  }
+
+  /** `earlier` is the setback that has ended the faults, if any. */
+  async #recover(signal: AbortSignal, earlier: Setback | null): Promise<void> {
+    const { application, tracker, recovery, enter } = this.#dependencies;
     enter("recovery");
     await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
-    setback = await recovery.waitUntilDrained(signal, setback);
+    const setback = await recovery.waitUntilDrained(signal, earlier);
     if (setback !== null && !(await this.#isClusterHealthy())) return;
     this.stalls.push(...(setback?.stalls ?? []));
     this.doubts.push(...(setback?.doubts ?? []));

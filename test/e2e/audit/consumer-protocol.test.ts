@@ -134,7 +134,7 @@ describe("a group with group.protocol=consumer", () => {
     await java.stop();
 
     const { findings } = await cluster.audit(WAIT);
-    expect(findings.toSorted((a, b) => a.partition - b.partition)).toMatchObject(
+    expect(findings.toSorted((a, b) => a.partition! - b.partition!)).toMatchObject(
       PARTITIONS.map((partition) => ({
         kind: "skipped",
         group,

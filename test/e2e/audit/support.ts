@@ -120,7 +120,7 @@ export function recordsOf(findings: readonly Finding[], kind: FindingKind) {
     .flatMap(({ partition, offsets }) =>
       offsets.flatMap(({ first, last }) =>
         Array.from({ length: last - first + 1 }, (_, index) => ({
-          partition,
+          partition: partition!,
           offset: first + index,
         })),
       ),

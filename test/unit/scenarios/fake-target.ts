@@ -69,7 +69,7 @@ export class FakeTarget implements Target {
           : this.#requests.findIndex(({ api }) => apis.includes(api));
         return Promise.resolve(index === -1 ? null : this.#requests.splice(index, 1)[0]!);
       },
-      release: ({ id }) => log(`release ${id}`),
+      release: (request) => log(`release ${request === "held" ? request : request.id}`),
       failRequest: ({ id }, { action }) => log(`${action} ${id}`),
       releaseAll: () => log("release all"),
       inject: (fault) => log(JSON.stringify(fault)),
