@@ -1,4 +1,5 @@
 import type { Advice } from "../api/types.ts";
+import type { Library } from "../evidence/clients.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
@@ -11,8 +12,13 @@ const MIN_AUTO_COMMIT_MS = 900;
 /** The share of a timer's intervals that are nearly equal. Rebalances, restarts and failovers disturb the others. */
 const STEADY = { minShare: 0.25, maxRatio: 1.05 };
 
+/** Where a framework takes the configs for the clients that it creates. */
+const CONFIG_PLACES: Partial<Record<Library, string>> = {
+  streams: "in the Streams config",
+  connect: "in the connector's config",
+};
+
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
-const CONNECT_OVERRIDES = "Put the overrides in the connector's config, not in the worker's.";
 const NO_COMMIT_PAST_FAILURE = "Do not commit past a record whose result is not in the sink.";
 const UNKNOWN_CAUSE = "The cause is not known: the requests show no config that prevents this.";
 
@@ -37,14 +43,15 @@ export function advise(
   );
   const text = [
     library === "unknown" && own.length > 0 ? UNKNOWN_LIBRARY : "",
-    library === "connect" && own.length > 0 ? CONNECT_OVERRIDES : "",
     ...recipes.map((recipe) => recipe.text ?? ""),
     remark,
   ]
     .filter((sentence) => sentence !== "")
     .join(" ");
   const configs = [...own, ...topicConfigs];
-  return configs.length > 0 ? setConfigs(configs, text) : changeCode(text || UNKNOWN_CAUSE);
+  return configs.length > 0
+    ? setConfigs(configs, text, CONFIG_PLACES[library])
+    : changeCode(text || UNKNOWN_CAUSE);
 }
 
 /** Returns the advice for a group that has committed records before it had processed them. */

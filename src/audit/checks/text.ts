@@ -44,12 +44,20 @@ export const NO_UNCLEAN_ELECTION: ConfigChange = {
   value: "false",
 };
 
-/** Returns advice such as "Set acks=all on the producer and flush.messages=1 on the topic." */
-export function setConfigs(configs: readonly ConfigChange[], remark = ""): Advice {
+/**
+ * Returns advice such as "Set acks=all on the producer, and flush.messages=1 on the topic." `clientPlace`
+ * replaces "on the producer" and "on the consumer".
+ */
+export function setConfigs(
+  configs: readonly ConfigChange[],
+  remark = "",
+  clientPlace?: string,
+): Advice {
   const scopes = [...new Set(configs.map(({ scope }) => scope))];
   const parts = scopes.map((scope) => {
     const changes = configs.filter((config) => config.scope === scope);
-    return `${list(changes.map(({ name, value }) => `${name}=${value}`))} on the ${scope}`;
+    const place = (scope === "topic" ? undefined : clientPlace) ?? `on the ${scope}`;
+    return `${list(changes.map(({ name, value }) => `${name}=${value}`))} ${place}`;
   });
   return { text: `Set ${parts.join(", and ")}. ${remark}`.trimEnd(), configs };
 }

@@ -47,11 +47,15 @@ describe("the client library", () => {
     expect(advice.text).not.toContain("not recognized");
   });
 
-  test("of Kafka Connect gets the place of its overrides", async () => {
+  test.each([
+    ["app", "on the producer"],
+    ["a-StreamThread-1-producer", "in the Streams config"],
+    ["connector-producer-a-0", "in the connector's config"],
+  ])("of %j takes its configs %s", async (clientId, place) => {
     const script = new Script();
-    script.connect("connector-producer-a-0", "apache-kafka-java", 4);
-    duplicate(script, "connector-producer-a-0");
-    expect((await adviceOf(script)).text).toContain("in the connector's config");
+    script.connect(clientId, "apache-kafka-java", 4);
+    duplicate(script, clientId);
+    expect((await adviceOf(script)).text).toContain(`enable.idempotence=true ${place}.`);
   });
 
   test("is not guessed if two libraries share a client id", async () => {
