@@ -62,7 +62,7 @@ export const CHANGES = {
   "acks-all": {
     ...java("producer", { acks: "all" }),
     librdkafka: set("acks", "all"),
-    kafkajs: set("acks", "-1", "It is an option of each send."),
+    kafkajs: set("acks", "-1", "Pass acks to each call of send()."),
     sarama: set("Producer.RequiredAcks", "sarama.WaitForAll"),
     "kafka-go": set("RequiredAcks", "kafka.RequireAll"),
     "franz-go": set("kgo.RequiredAcks", "kgo.AllISRAcks()"),

@@ -134,7 +134,8 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
       !faults.hasMore;
     if (!signal.aborted) enter("recovery");
     application.stopRepeating();
-    if (await isStillRunningAfter(Math.min(NOTICE_DELAY_MS, commandTimeoutMs))) {
+    const isRepeated = this.#config.options.repeat === true;
+    if (!isRepeated && (await isStillRunningAfter(Math.min(NOTICE_DELAY_MS, commandTimeoutMs)))) {
       notify(
         `The faults are over, and the command may run on for ${limit} (--timeout). If it never ends by itself, pass --service.`,
       );
