@@ -1,6 +1,6 @@
 import { type Address, addressText } from "../base/address.ts";
 
-/** What went wrong on a connection, and at which step. */
+/** The kind of a connection's failure, and the step at which it occurred. */
 export interface ConnectionFailure {
   /** The steps of a connection, in order. `versions` is the first ApiVersions request. */
   readonly stage: "resolve" | "connect" | "tls" | "versions" | "sasl" | "request";

@@ -15,7 +15,7 @@ export interface RunDetails {
   readonly seed: number | null;
   /** The names of the faults and scenarios that the run could inject. */
   readonly faults: readonly string[];
-  /** What each step of the plan did, in order. Steps that the end of the run cancelled are left out. */
+  /** The result of each step of the plan, in order. Steps that the end of the run cancelled are left out. */
   readonly scenarios: readonly ScenarioResult[];
   /** How the command ended, such as "exited with code 0" or "was stopped with SIGTERM". */
   readonly exitStatus: string;
@@ -28,7 +28,7 @@ export interface RunDetails {
    * "The command never connected to the cluster."
    */
   readonly failures: readonly string[];
-  /** What the user should know although it does not change the verdict, such as a restart. Each is a sentence. */
+  /** Events that the user should know of although they do not change the verdict, such as a restart. Each is a sentence. */
   readonly notices: readonly string[];
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
@@ -47,7 +47,7 @@ export type RunPhase =
 /** How far a run has come. A count is null if the run cannot know it. */
 export interface RunProgress {
   readonly phase: RunPhase;
-  /** What the baseline waits for, such as "the application to fetch from orders". Null in the other phases. */
+  /** The event for which the baseline waits, such as "the application to fetch from orders". Null in the other phases. */
   readonly waitingFor: string | null;
   /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
   readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;

@@ -3,7 +3,7 @@ import type { Reporter, RunPhase, RunProgress } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
 import { formatCount, formatSeconds, printable } from "./text.ts";
 
-/** Where the terminal reporter prints. */
+/** The output of the terminal reporter. */
 export interface Terminal {
   readonly hasColor: boolean;
   /** Prints the result, as text or as JSON. */

@@ -21,7 +21,7 @@ export interface RunOptions extends ClusterSpec {
   readonly repeat?: boolean | undefined;
   /** A shell command that clears outside state before the run. */
   readonly reset?: string | undefined;
-  /** Where to supply numbered input: `topic:NAME`, an HTTP URL, `file:PATH`, `stdin` or `tcp:PORT`. Implies `service`. */
+  /** The destination of numbered input: `topic:NAME`, an HTTP URL, `file:PATH`, `stdin` or `tcp:PORT`. Implies `service`. */
   readonly feed?: string | undefined;
   /** The template of an input's key, with `{id}`. Default: the id. */
   readonly key?: string | undefined;

@@ -14,7 +14,7 @@ const TAKEOVER_WORK_MS = 1_500;
 
 const clock = new SystemClock();
 
-/** What a scenario acts on and reports to. */
+/** The session and application on which a scenario acts, and its log. */
 export interface Stage {
   readonly session: TargetSession;
   /** Null if the caller crashes the application itself, as soon as the scenario has ended. */

@@ -27,7 +27,7 @@ const MIN_PATIENCE_MS = 12_000;
 /** Scenarios by name. */
 export type Scenarios = ReadonlyMap<string, Scenario>;
 
-/** What a run has learned about the application's requests so far. */
+/** A summary of the application's requests so far. */
 export interface TrafficView {
   /** Returns null if the application has sent no request of these APIs. */
   intervalOf(apis: readonly string[]): Interval | null;

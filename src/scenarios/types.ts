@@ -6,7 +6,7 @@ import type { HeldRequest, TriggerApi } from "./target.ts";
 export interface Scenario {
   /** The APIs whose requests trigger the scenario. */
   readonly apis: readonly TriggerApi[];
-  /** What the scenario does to the target besides holding requests. A target that cannot do it rejects the plan. */
+  /** The capabilities that the scenario uses besides holding requests. A target without them rejects the plan. */
   readonly needs: readonly Capability[];
   /** Whether it takes only a few requests, after which a client needs no time to recover. */
   readonly isBrief?: boolean | undefined;

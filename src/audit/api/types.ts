@@ -136,7 +136,7 @@ export interface Finding {
   /** Why that fault had this effect, in terms of the configuration. */
   readonly cause: string;
   readonly fix: Advice;
-  /** What happened to one of the records. */
+  /** The history of one of the records. */
   readonly trace: Trace;
   /** The first few accepted ids, for a finding that was made end to end. */
   readonly sampleIds?: readonly string[] | undefined;
@@ -163,7 +163,7 @@ export interface Trace {
   readonly record: string;
   /** Oldest first. */
   readonly steps: readonly TraceStep[];
-  /** Where the record is in the end, as sentences. */
+  /** The final state of the record, as sentences. */
   readonly outcome: string;
 }
 
@@ -265,7 +265,7 @@ export interface PartitionChange {
   readonly isUnclean: boolean;
 }
 
-/** Where an audit saves its evidence. */
+/** The directory in which an audit saves its evidence. */
 export interface EvidenceDestination {
   /** An existing directory without other evidence. */
   readonly directory: string;

@@ -12,7 +12,7 @@ const MIN_AUTO_COMMIT_MS = 900;
 /** The share of a timer's intervals that are nearly equal. Rebalances, restarts and failovers disturb the others. */
 const STEADY = { minShare: 0.25, maxRatio: 1.05 };
 
-/** Where a framework takes the configs for the clients that it creates. */
+/** The location from which a framework takes the configs for the clients that it creates. */
 const CONFIG_PLACES: Partial<Record<Library, string>> = {
   streams: "in the Streams config",
   connect: "in the connector's config",

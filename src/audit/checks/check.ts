@@ -25,7 +25,7 @@ export interface Check {
   readonly onRun?: (evidence: Evidence, run: RunEvidence, findings: Findings) => void;
 }
 
-/** What a run has seen of the application from the outside. */
+/** A run's observations of the application from the outside. */
 export interface RunEvidence {
   readonly observations: Observations;
   /** Null if the run had no sink. */
@@ -42,11 +42,11 @@ export interface SuspectPass {
   readonly neighbors: readonly Send[];
 }
 
-/** What a consumer group has done on one partition. */
+/** The activity of a consumer group on one partition. */
 export interface GroupCommits {
   readonly progress: GroupProgress;
   /** The offsets of the final log that the group has certainly committed past. */
   readonly passed: OffsetSet;
-  /** What the application says it has processed, or null if it has not said. */
+  /** The records that the application says it has processed, or null if it has not said. */
   readonly processed: ProcessedOffsets | null;
 }

@@ -11,7 +11,7 @@ const NOTHING_RECEIVED: Doubt = {
   remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
 };
 
-/** What the checks have found, and where they could not look. */
+/** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
   readonly findings: readonly Finding[];
   readonly topicsWithEqualPayloads: ReadonlySet<string>;

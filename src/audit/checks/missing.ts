@@ -32,7 +32,7 @@ const WHEREABOUTS: Readonly<Record<LastSeen, (partition: string) => string>> = {
   committed: (partition) => `fetched from ${partition} and committed`,
 };
 
-/** Where an id was last seen, in the terms of a finding. */
+/** The stage at which an id was last seen, in the terms of a finding. */
 interface Place extends Pick<Incident, "log" | "clientId" | "group"> {
   readonly offset: number | null;
   readonly timeMs: number;

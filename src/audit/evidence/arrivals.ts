@@ -6,7 +6,7 @@ import { IdMatcher } from "./id-matcher.ts";
 const NO_ID = -1;
 const SEVERAL_IDS = -2;
 
-/** What one sink shows. A position is an index into the sink's lists. */
+/** The contents of one sink. A position is an index into the sink's lists. */
 export interface SinkArrivals {
   readonly sink: SinkContents;
   /** The positions of every arrival of an id but the first, by the index of the id. */

@@ -9,13 +9,13 @@ export interface IdentifiedAttempt extends Attempt {
   readonly identity: number;
 }
 
-/** What the brokers saw of one id in all topics, or of one record without an id. */
+/** The brokers' evidence about one id in all topics, or of one record without an id. */
 export interface Journey {
   /** In the order of their responses. The first and the last are always kept. */
   attempts: IdentifiedAttempt[];
   /** The number of attempts beyond `MAX_ATTEMPTS`. */
   omittedCount: number;
-  /** Where the attempts have stored it, even in a transaction that has not committed, or before retention. */
+  /** The positions at which the attempts have stored it, even in a transaction that has not committed, or before retention. */
   copies: Copy[];
 }
 

@@ -22,6 +22,6 @@ export interface AuditJob extends Pick<AuditSource, "startMs" | "profile" | "nod
   readonly timeoutMs: number;
   readonly options: AuditOptions;
   readonly observations?: Observations | undefined;
-  /** Where to save the evidence, if at all. */
+  /** The destination of the evidence, if it is to be saved. */
   readonly evidence?: EvidenceDestination | undefined;
 }

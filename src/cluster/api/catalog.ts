@@ -3,7 +3,7 @@
 import { type Field, fieldsOf } from "./fields.ts";
 import { type Operation, OPERATION_NAMES, type OperationName, OPERATIONS } from "./operations.ts";
 
-/** What the CLI needs to build an operation's command. */
+/** The data from which the CLI builds an operation's command. */
 export interface CommandSpec extends Pick<Operation, "group" | "summary"> {
   readonly name: OperationName;
   readonly arguments: readonly Field[];

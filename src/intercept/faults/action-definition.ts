@@ -31,7 +31,7 @@ export type ParameterDefinition = {
 /** A request action that takes the parameters `Name`. */
 export interface ActionDefinition<Name extends ParameterName = never> {
   readonly parameters: readonly Name[];
-  /** What happens to the request, for the CLI's help and the console. */
+  /** The effect on the request, for the CLI's help and the console. */
   readonly summary: string;
   /** The rest of the sentence "Produce requests …" in a report, such as "were dropped". */
   readonly predicate: string;

@@ -33,7 +33,7 @@ export interface RequestRecord {
   readonly sender: Sender;
 }
 
-/** What a request shows about its sender. */
+/** The properties of its sender that a request shows. */
 export interface Sender {
   /** The client's end of the connection. */
   readonly port: number;

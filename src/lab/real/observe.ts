@@ -26,7 +26,7 @@ export interface WriterAck extends AckedRecord {
   readonly topic: string;
 }
 
-/** What a run has left behind. */
+/** The files that a run has saved. */
 export interface Outcome {
   readonly evidence: Pick<AuditSource, "startMs" | "faults" | "partitionStates" | "finalLogs">;
   readonly acks: readonly WriterAck[];

@@ -142,7 +142,7 @@ export class DeliveryTracker {
 
   /**
    * Runs a graceful shutdown of the application. A TCP feed pauses before and during it, as behind a load
-   * balancer: a line counts as accepted once it is written, but is lost with a socket that nobody reads.
+   * balancer: a line counts as accepted once it is written, but is lost with a socket that the application has not read.
    */
   async duringShutdown(shutdown: () => Promise<void>): Promise<void> {
     if (this.#feeder === null || this.#spec.feed?.kind !== "tcp") return shutdown();

@@ -36,7 +36,7 @@ export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenar
 export class FaultPhase {
   /** The names of the faults and scenarios that the run can inject. */
   readonly names: readonly string[];
-  /** What the steps have done, except those that the end of the run has cancelled. */
+  /** The results of the steps, except those that the end of the run has cancelled. */
   readonly results: ScenarioResult[] = [];
   readonly #dependencies: FaultPhaseDependencies;
   readonly #config: RunConfig;

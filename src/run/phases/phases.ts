@@ -39,7 +39,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
   hasRecoveryEnded = false;
   /** Whether the faults ran their course, so that one that has not hit was not merely left out. */
   hasTriedAllFaults = false;
-  /** What the baseline is waiting for, or last waited for. */
+  /** The event for which the baseline is waiting, or last waited. */
   baselineWait = "the application to start";
   readonly #dependencies: PhaseDependencies;
   readonly #config: RunConfig;

@@ -45,7 +45,7 @@ export interface ProcessTraffic {
   lastRequest: RequestLogEntry;
 }
 
-/** What a consumer group has done. */
+/** The requests of one consumer group. */
 export interface GroupTraffic {
   readonly name: string;
   readonly apis: Set<string>;

@@ -33,7 +33,7 @@ export interface Extent {
   readonly data: Buffer;
 }
 
-/** What the journal has for one segment. `path` includes the log directory. */
+/** The journal's entries for one segment. `path` includes the log directory. */
 export interface JournaledSegment extends SegmentLabel {
   /** In file order. */
   readonly extents: readonly Extent[];

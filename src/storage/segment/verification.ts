@@ -23,7 +23,7 @@ export class SegmentVerification {
   maxTimestampMs = -1;
   /** Size of the invalid bytes, such as zeros, that follow the batch with the last offset. */
   trailingBytes = 0;
-  /** Where the scan continues, or null if no batch is left to read. */
+  /** The position at which the scan continues, or null if no batch is left to read. */
   #next: { readonly startPosition: number; readonly minOffset: number } | null;
 
   /** A segment that starts empty needs no scan, because `add` sees all its batches. */

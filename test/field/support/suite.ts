@@ -23,7 +23,7 @@ const SEED = process.env["HOLDFAST_SEED"] ?? "1";
 /** One run may show only one of an application's mistakes, so the advice may take several runs. */
 const MAX_REPAIRS = 3;
 
-/** What happened to the accepted ids, according to the test's own record. */
+/** The fate of the accepted ids, according to the test's own record. */
 interface Truth {
   readonly accepted: number;
   readonly missing: number;

@@ -1,6 +1,6 @@
 import { IdMatcher } from "../../../audit/evidence/id-matcher.ts";
 
-/** Where an input was accepted. `Delivery` in src/audit/api/observations.ts defines the fields. */
+/** The position at which an input was accepted. `Delivery` in src/audit/api/observations.ts defines the fields. */
 export interface Receipt {
   readonly lane: number;
   readonly offset?: number;

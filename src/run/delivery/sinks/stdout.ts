@@ -2,7 +2,7 @@ import type { OutputLine } from "../../../audit/api/observations.ts";
 import { OutputMatcher } from "../common/output-matcher.ts";
 import type { Caveat, Sink, Visit } from "./sink.ts";
 
-/** What a regular expression captures in the application's stdout. */
+/** The text that a regular expression captures in the application's stdout. */
 export class StdoutSink implements Sink {
   readonly #matcher: OutputMatcher;
   /** The captures of each line that matched, and its lane. */

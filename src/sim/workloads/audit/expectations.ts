@@ -9,7 +9,7 @@ import type { StoredLog } from "./stored-log.ts";
 // final logs. It uses neither the ledger nor any code of the audit. docs/internals/simulator.md gives
 // the reason for each tolerance.
 
-/** What the applications of a run know, and what the cluster holds in the end. */
+/** The applications' own records of a run, and the final contents of the cluster. */
 export interface Truth {
   readonly logs: readonly StoredLog[];
   readonly producers: readonly { readonly name: string; readonly batches: readonly SentBatch[] }[];
