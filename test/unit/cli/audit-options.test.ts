@@ -63,6 +63,6 @@ describe("--fail-on", () => {
   });
 
   test("lists the kinds if one is unknown", () => {
-    expect(() => parse("--fail-on", "duplicates")).toThrow("one or more of lost, read-then-lost");
+    expect(() => parse("--fail-on", "duplicates")).toThrow("one or more of missing, stalled");
   });
 });
