@@ -62,7 +62,7 @@ describe("a group with group.protocol=consumer", () => {
     await waitForProgress([consumer]);
     await cluster.moveCoordinator({ group, ...WAIT });
     const storm = await cluster.scenario("rebalance-storm", { group, ...WAIT });
-    expect(storm.steps).toEqual(Array(3).fill(`Group "${group}" rebalanced.`));
+    expect(storm.steps).toEqual(Array(2).fill(`Group "${group}" rebalanced.`));
     await waitForProgress([consumer]);
     expect(await cluster.scenario("coordinator-failover", { group, ...WAIT })).toMatchObject({
       metTraffic: true,

@@ -144,7 +144,10 @@ describe("a cluster with TLS, SCRAM and ACLs", () => {
     await expect(send({ ...cluster.clientConfig("kafkajs"), sasl })).rejects.toThrow(
       "Authentication failed",
     );
-    expect(await cli(`audit --report ${cluster.dataDir}/report`)).toMatchObject({ code: 0 });
+    // The write that the revoked ACL has rejected was abandoned, which makes the audit inconclusive.
+    const audit = await cli(`audit --report ${cluster.dataDir}/report`);
+    expect(audit.stdout).toContain("nothing tells whether the application reported that");
+    expect(audit.code).toBe(4);
     const api = new ConsoleClient(cluster.controlUrl);
     const files = readdirSync(cluster.dataDir, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && entry.parentPath !== join(cluster.dataDir, "security"))
