@@ -116,7 +116,11 @@ const AUDIT_WORKLOAD: Workload<AuditRunResult> = {
     );
   },
   countsOf: ({ storedCount }) => ({ "stored records": storedCount }),
-  requiredCoverage: { names: FINDING_KINDS, minSeeds: 50 },
+  // Two kinds need the observations of a run, which the simulator does not make.
+  requiredCoverage: {
+    names: FINDING_KINDS.filter((kind) => kind !== "missing" && kind !== "stalled"),
+    minSeeds: 50,
+  },
 };
 
 /** The workloads, by the name that `--workload` takes. */
