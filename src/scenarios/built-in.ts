@@ -107,7 +107,7 @@ export const SCENARIOS = defineScenarios({
     // Without fsync, no application can prevent this loss.
     isDefault: ({ profile }) => profile !== "kafka",
     async play(run, write) {
-      await alignFlushTimers();
+      await alignFlushTimers(run);
       await allowWrites(run, write);
       await run.inject({ kind: "power-off", nodes: ["all"] });
       run.log(`All nodes lost power after writes to ${partitionOf(write)}.`);

@@ -40,6 +40,7 @@ export function scenarioRunOf(stage: Stage, { topic, group, seed = 1 }: Scenario
     log,
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
+    wait: (durationMs) => delay(clock, durationMs),
     isCancelled: () => session.isCancelled(),
     nodeIds: () => session.nodeIds(),
     next: (apis, timeoutMs) => session.next({ apis, topic, group, timeoutMs }),

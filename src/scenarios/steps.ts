@@ -1,5 +1,4 @@
 // Steps that several scenarios share.
-import { sleep } from "../client/wait.ts";
 import type { DiskFailure } from "./disk-faults.ts";
 import type { HeldRequest, TriggerApi } from "./target.ts";
 import type { ScenarioRun } from "./types.ts";
@@ -39,8 +38,8 @@ export async function spareNextWrite(run: ScenarioRun): Promise<void> {
  * Keeps writes held until every replica of a topic with flush.ms=1000 has fsynced. Their timers then start
  * together. Otherwise, at any moment, one of them may have just fsynced everything, which hides the loss.
  */
-export function alignFlushTimers(): Promise<void> {
-  return sleep(1_100, new AbortController().signal);
+export function alignFlushTimers(run: ScenarioRun): Promise<void> {
+  return run.wait(1_100);
 }
 
 /** Lets the held write finish, however slow the machine is, and lets more writes follow it. */

@@ -54,6 +54,8 @@ export interface ScenarioRun {
   choose(bound: number): number;
   /** Returns the time since the scenario began to wait for its first request, in milliseconds. */
   elapsedMs(): number;
+  /** Resolves after `durationMs`. The requests that are held stay so. */
+  wait(durationMs: number): Promise<void>;
   /** Whether the run is ending, so that a long scenario should stop. */
   isCancelled(): Promise<boolean>;
   nodeIds(): Promise<readonly number[]>;

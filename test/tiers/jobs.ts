@@ -43,6 +43,10 @@ export const COMMIT_JOB: Job = {
       pitfalls(1),
       suite("package", { files: testFilesIn("test/e2e/package", [PITFALLS]), needs: ["kafka"] }),
       suite("report", { needs: ["chromium"] }),
+      suite("console-pages", {
+        files: ["test/e2e/console-pages/tour.test.ts"],
+        needs: ["chromium"],
+      }),
       suite("compat", {
         files: [
           "test/compat/franz-go.test.ts",
