@@ -61,6 +61,12 @@ export function deliverySpecOf(options: RunOptions): DeliverySpec {
   return spec;
 }
 
+/** Returns the topic of a valid `feed` option, or null if it names no topic. */
+export function inputTopicOf(feed: string | undefined): string | null {
+  const endpoint = feed === undefined ? null : endpointOf("--feed", feed, FEEDS);
+  return endpoint?.kind === "topic" ? endpoint.topic : null;
+}
+
 function endpointOf<Kinds extends Kind>(
   option: string,
   name: string,

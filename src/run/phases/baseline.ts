@@ -2,6 +2,7 @@
 // does to it would mean anything.
 import type { Doubt } from "../../audit/api/types.ts";
 import type { RunConfig } from "../config.ts";
+import { inputTopicOf } from "../delivery/spec.ts";
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import type { LiveState } from "./monitor.ts";
 
@@ -34,9 +35,9 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
     await state.until((nowMs) => condition(nowMs) || nowMs > deadlineMs, signal);
     return condition(state.nowMs) || signal.aborted;
   };
-  const inputTopic = /^topic:(.*)$/s.exec(feed ?? "")?.[1];
+  const inputTopic = inputTopicOf(feed);
   // With auto.offset.reset=latest, a new group rightly ignores what was written before it started.
-  if (inputTopic !== undefined) {
+  if (inputTopic !== null) {
     onWait(`the application to fetch from ${inputTopic}`);
     const fetchedMs = (): number => state.traffic.firstFetchesMs.get(inputTopic) ?? Infinity;
     if (!(await within((nowMs) => nowMs > fetchedMs() + POSITION_MS)))
@@ -83,7 +84,7 @@ async function waitForArrivals({
     : nothingArrived(state.delivery, options);
 }
 
-/** A file or a pipe accepts input before the application has started, so only its requests show that. */
+/** Whether the application has read input. A file or pipe accepts it before then, so there its Kafka requests decide. */
 function hasTakenInput({ delivery, traffic }: LiveState, feed: string | undefined): boolean {
   return delivery.accepted > 0 && (traffic.isActive || !/^(file:|stdin$)/.test(feed ?? ""));
 }

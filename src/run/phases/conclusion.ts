@@ -1,4 +1,4 @@
-// What the phases and the last look at the sinks mean together.
+// Combines the outcome of the phases with the final contents of the sinks.
 import type { Delivery, Observations } from "../../audit/api/observations.ts";
 import type { Doubt } from "../../audit/api/types.ts";
 import type { RunOptions } from "../options.ts";

@@ -182,7 +182,7 @@ export class FaultPhase {
 
   #missed(): string[] {
     if (this.#rounds !== null) {
-      // With a sink, the ids show that the application's real work was done under the other faults.
+      // A service with a sink need not be hit by scenarios for requests that it sent only at its start.
       const isDescribed = this.#config.isService && (this.#config.options.expect ?? []).length > 0;
       return this.#rounds
         .missed()

@@ -2,6 +2,7 @@
 import type { Stall } from "../../audit/api/observations.ts";
 import type { Doubt } from "../../audit/api/types.ts";
 import { formatSeconds } from "../../report/text.ts";
+import { inputTopicOf } from "../delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import type { GroupLag, LiveState } from "./monitor.ts";
 import { type ProcessTraffic, UNKNOWN_PROCESS } from "./traffic.ts";
@@ -145,7 +146,7 @@ export class Recovery {
   }
 
   /**
-   * What arrives from a consumer's buffer does not show that it has found the brokers again. A Fetch does, and
+   * Output from a consumer's buffer does not show that it has reconnected to the brokers. A Fetch does, and
    * so does a commit: a slow consumer may not fetch for a long time.
    */
   #haveConsumersResumed(mark: Mark): boolean {
@@ -260,7 +261,7 @@ export class Recovery {
     const { accepted, arrived } = this.#state.delivery;
     const [group = null, lag] = this.#groupsWithBacklog(mark)[0] ?? [];
     if (!this.#hasSink || arrived === accepted || !this.#isBehind(healed, lag)) return [];
-    const topic = /^topic:(.*)$/s.exec(this.#options.feed ?? "")?.[1] ?? null;
+    const topic = inputTopicOf(this.#options.feed);
     return [
       { process: this.#mostSilent(), pending: "inputs", count: accepted - arrived, topic, group },
     ];
@@ -281,7 +282,7 @@ export class Recovery {
 
   /** Whether the ids that have not arrived are still waiting for the application, rather than dropped by it. */
   #isBehind(healed: Mark, lag: GroupLag | undefined): boolean {
-    if (this.#options.feed?.startsWith("topic:") === true && this.#state.lags.size > 0)
+    if (inputTopicOf(this.#options.feed) !== null && this.#state.lags.size > 0)
       return lag !== undefined;
     const { accepted, lastArrivedIndex } = this.#state.delivery;
     return accepted > healed.delivery.accepted && lastArrivedIndex < healed.delivery.accepted;
