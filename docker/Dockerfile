@@ -1,5 +1,5 @@
 # Build from the repository root: docker build -f docker/Dockerfile -t holdfast .
-# See docs/guide/docker.md for how to configure the image.
+# See docs/broker/docker.md for how to configure the image.
 
 # Install the runtime dependencies before copying the sources, so that a source change reuses this layer.
 FROM node:20-bookworm-slim AS dependencies

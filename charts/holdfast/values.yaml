@@ -1,4 +1,4 @@
-# See docs/guide/kubernetes.md in Holdfast's repository.
+# See docs/broker/kubernetes.md in Holdfast's repository.
 
 # The number of nodes: 1, 3 or 5. Each is a broker and a controller. It cannot change after the installation.
 replicas: 3

@@ -2,7 +2,7 @@ const INTRODUCTION = `# Metrics
 
 Every node serves its metrics at \`/metrics\` on \`holdfast.admin.address\`. Names that start with \`kafka_\` are those
 that Strimzi's rules for the JMX exporter, or kafka_exporter, give to Kafka's metrics. Names that start with \`holdfast_\`
-have no equivalent in Kafka. The [monitoring guide](../guide/monitoring.md) has alerts, a dashboard and the differences
+have no equivalent in Kafka. The [monitoring guide](../broker/monitoring.md) has alerts, a dashboard and the differences
 from Kafka.
 
 <!-- Generated from the response of a running broker. To update it, run:

@@ -25,7 +25,7 @@ export interface TopicMove {
 
 /**
  * Copies a partition directory into another cluster's topic of the same name, following the steps
- * in docs/guide/moving-topics.md.
+ * in docs/broker/moving-topics.md.
  */
 export async function moveTopic(move: TopicMove): Promise<void> {
   const name = `${move.topic}-${move.partition}`;

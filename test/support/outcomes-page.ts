@@ -5,7 +5,7 @@ const INTRODUCTION = `# Outcomes of a request
 
 <!-- Generated from src/scenarios/outcomes. Run its tests with UPDATE=1 after a change. -->
 
-What Apache Kafka 4, and the network before it, can do to a valid request. [\`holdfast explore\`](../guide/explore.md) tries
+What Apache Kafka 4, and the network before it, can do to a valid request. [\`holdfast explore\`](../testing/explore.md) tries
 each outcome on each kind of request that an application sends.
 
 - **Routine** outcomes happen in any restart or failover, **occasional** ones in an overloaded or degraded cluster, and

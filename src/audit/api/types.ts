@@ -21,7 +21,7 @@ export const FINDING_TITLES = {
   "hanging-transaction": { noun: "record", fate: "in a hanging transaction" },
 };
 
-/** The kind of a finding, such as a lost record. docs/guide/audit.md defines each kind. */
+/** The kind of a finding, such as a lost record. docs/testing/findings.md defines each kind. */
 export type FindingKind = keyof typeof FINDING_TITLES;
 
 // The keys of an object literal are the ones that its type lists.

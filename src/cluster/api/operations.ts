@@ -56,7 +56,7 @@ export interface Operation {
   readonly allowsGet?: boolean;
   /** The max size of the HTTP request's body. Default: 64 KiB. */
   readonly maxBodyBytes?: number;
-  /** A valid input, for docs/guide/control-api.md. Required unless `{}` is valid. */
+  /** A valid input, for docs/testing/control-api.md. Required unless `{}` is valid. */
   readonly example?: object;
 }
 

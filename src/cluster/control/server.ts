@@ -10,7 +10,7 @@ import { type HttpServer, inputOf, MAX_BODY_BYTES, PUBLIC_ROUTE, startHttpServer
 import { openApiDocument } from "./openapi.ts";
 
 /**
- * Serves `operations` over HTTP (docs/guide/control-api.md). Rejects with INVALID_ARGUMENT if the
+ * Serves `operations` over HTTP (docs/testing/control-api.md). Rejects with INVALID_ARGUMENT if the
  * address is not a loopback address and there is no token, and with START_FAILED if it cannot be bound.
  */
 export async function startControlServer(

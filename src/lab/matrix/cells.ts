@@ -1,5 +1,5 @@
 /**
- * The rows (configurations) and faults of the durability matrix; see docs/guide/durability.md. This
+ * The rows (configurations) and faults of the durability matrix; see docs/broker/durability.md. This
  * is plain data that does not depend on the simulator, so `holdfast lab --real` uses it too.
  */
 

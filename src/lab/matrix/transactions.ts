@@ -1,5 +1,5 @@
 // The rows of the durability matrix for transactions, their predictions, and the classification of
-// what a run observed. See docs/guide/durability.md.
+// what a run observed. See docs/broker/durability.md.
 import type { CellFaultKind } from "./cells.ts";
 
 /** A configuration with three replicas in sync, `min.insync.replicas=2` and no unclean election. */

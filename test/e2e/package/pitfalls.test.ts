@@ -43,7 +43,7 @@ const { scripts } = JSON.parse(readFileSync("examples/pitfalls/package.json", "u
 };
 
 describe("the sources", () => {
-  const guide = readFileSync("docs/guide/ways-to-lose-data.md", "utf8");
+  const guide = readFileSync("docs/testing/ways-to-lose-data.md", "utf8");
 
   test("every script belongs to a pitfall that is tested", () => {
     expect(Object.keys(scripts).toSorted()).toEqual(

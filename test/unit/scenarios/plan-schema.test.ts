@@ -4,7 +4,7 @@ import { SCENARIO_NAMES, SCENARIOS } from "../../../src/scenarios/built-in/table
 import { CLUSTER_FAULTS } from "../../../src/scenarios/faults.ts";
 import { parsePlan, parseScenarios } from "../../../src/scenarios/plan-schema.ts";
 
-const guide = readFileSync("docs/guide/plans.md", "utf8");
+const guide = readFileSync("docs/testing/plans.md", "utf8");
 const write = { api: "Produce" };
 const heal = { kind: "heal" };
 const restart = { fault: { kind: "application-restart" } };
@@ -110,5 +110,5 @@ test("the guides list every fault and every scenario", () => {
   const missingIn = (page: string, names: readonly string[]) =>
     names.filter((name) => !page.includes(`\`${name}\``));
   expect(missingIn(guide, Object.keys(CLUSTER_FAULTS))).toEqual([]);
-  expect(missingIn(readFileSync("docs/guide/run.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
+  expect(missingIn(readFileSync("docs/testing/run.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
 });

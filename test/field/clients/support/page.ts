@@ -21,11 +21,11 @@ const HEADINGS = {
 
 const INTRODUCTION = `# Kafka clients under faults
 
-[\`holdfast explore\`](../guide/explore.md) ran a small producer and a small consumer of each client, with the safest settings that
+[\`holdfast explore\`](../testing/explore.md) ran a small producer and a small consumer of each client, with the safest settings that
 the client documents and with its defaults. A producer accepts a record only when the client has confirmed the write. A program that
 exits after an error is started again.
 
-- A failure is listed only if its [plan](../guide/plans.md) failed again in a run of its own, and the *truth* of that run (kcat and the
+- A failure is listed only if its [plan](../testing/plans.md) failed again in a run of its own, and the *truth* of that run (kcat and the
   program's output) showed the harm. The plan was then played on Apache Kafka, with the same check. There, the proxy injects a plan's errors.
 - An exploration that ends at its budget leaves points untried. Settings are known to survive only the points that are counted.
 - A "bug" is any failure with the safest settings. Its cause can also be a limit that the client documents.

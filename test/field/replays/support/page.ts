@@ -12,7 +12,7 @@ export interface Row extends Pick<Subject, "name" | "group" | "link">, Omit<Resu
 
 const INTRODUCTION = `# The same plans on Holdfast and on Apache Kafka
 
-Each [pitfall](../guide/ways-to-lose-data.md) and each [reported bug](reported-bugs.md) has a [plan](../guide/plans.md) that triggers it.
+Each [pitfall](../testing/ways-to-lose-data.md) and each [reported bug](reported-bugs.md) has a [plan](../testing/plans.md) that triggers it.
 That plan was played on Holdfast and with \`--target kafka\`. A plan can depend on timing, so one that showed no harm was played again,
 and the tables have the last run. For a reported bug, the *truth* (kcat and the application's output) must confirm a failure.
 The times include the start of the cluster and, for a missing record or a stall, the recovery timeout. Several runs shared two cores.

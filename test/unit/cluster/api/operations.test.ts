@@ -7,7 +7,7 @@ import type { ClusterFault } from "../../../../src/scenarios/faults.ts";
 import { parsePlan } from "../../../../src/scenarios/plan-schema.ts";
 import { PLAN_VERSION } from "../../../../src/scenarios/plan.ts";
 
-const GUIDE = "docs/guide/control-api.md";
+const GUIDE = "docs/testing/control-api.md";
 const GENERATED_TABLE = /(?<=with UPDATE=1\. -->\n)[^]*(?=<!-- End of the generated table)/;
 
 const nodes = [1, "controller"] as const;

@@ -4,7 +4,7 @@ import { cellText } from "../../../../src/lab/matrix/cell-text.ts";
 import { FAULT_KINDS, ROWS } from "../../../../src/lab/matrix/cells.ts";
 import { selectCells } from "../../../../src/lab/matrix/grid.ts";
 
-const PAGE = readFileSync("docs/guide/durability.md", "utf8");
+const PAGE = readFileSync("docs/broker/durability.md", "utf8");
 
 /** The columns of the page's outcome tables: a row name, and its outcome text by fault. */
 const DOCUMENTED = PAGE.split("\n\n")
@@ -22,7 +22,7 @@ function splitTableLine(line: string): string[] {
   return cells.map((cell) => cell.trim());
 }
 
-describe("docs/guide/durability.md", () => {
+describe("docs/broker/durability.md", () => {
   const ackedRows = ROWS.filter(({ name }) => name !== "acks=0");
 
   test("has exactly one column for each row that acknowledges records", () => {

@@ -8,7 +8,7 @@ import {
   TRANSACTION_ROWS,
 } from "../../../../src/lab/matrix/transactions.ts";
 
-const PAGE = readFileSync("docs/guide/durability.md", "utf8");
+const PAGE = readFileSync("docs/broker/durability.md", "utf8");
 
 test.each([
   ["committed", ["a", "b"], []],

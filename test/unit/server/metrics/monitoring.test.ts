@@ -16,7 +16,7 @@ test.each([
   expect(names.filter((name) => !reference.includes(`| \`${name}\` |`))).toEqual([]);
 });
 
-test.each(["docs/guide/monitoring.md", "test/e2e/monitoring/alerts.test.yml"])(
+test.each(["docs/broker/monitoring.md", "test/e2e/monitoring/alerts.test.yml"])(
   "%s covers every alert",
   (path) => {
     const namesIn = (text: string) => new Set(text.match(/\bHoldfast[A-Z]\w+/g));
