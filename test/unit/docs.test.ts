@@ -118,7 +118,8 @@ describe("documents", () => {
     const own = scriptsOf("package.json");
     const all = [...own, ...examples.flatMap(scriptsOf), "my-service"];
     const unknown = mentions.filter(
-      ({ file, script }) => !(/^(examples|docs\/(broker|testing))\//.test(file) ? all : own).includes(script),
+      ({ file, script }) =>
+        !(/^(examples|docs\/(broker|testing))\//.test(file) ? all : own).includes(script),
     );
     expect(unknown).toEqual([]);
   });

@@ -44,7 +44,9 @@ const FORMATTERS: Formatters = {
   waitForHit: faultText,
   removeFault: ({ id, hits }) => `Removed fault ${id}; hits: ${hits}`,
   requests: ({ requests }) => requestsTable(requests) || "No requests match",
-  scenario: ({ steps }) => steps.join("\n") || "No request to aim at arrived; nothing was injected",
+  scenario: stepsText,
+  startScenario: ({ id }, { name }) => `Scenario ${id} (${name}) waits for a request`,
+  waitForScenario: stepsText,
   cancelScenarios: () => "No scenario is running",
   createTopic: (_output, { topic }) => `Created topic ${topic}`,
   moveLeader: ({ id }, { topic, partition }) => `node ${id}: leader of ${topic}/${partition}`,
@@ -63,6 +65,10 @@ const FORMATTERS: Formatters = {
   grantAcl: (_output, { user }) => `Added the ACL for user ${user}`,
   revokeAcl: (_output, { user }) => `Removed the ACL for user ${user}`,
 };
+
+function stepsText({ steps }: OutputOf<"scenario">): string {
+  return steps.join("\n") || "No request to aim at arrived; nothing was injected";
+}
 
 /** Formats an operation's output. */
 export function textOf<Name extends OperationName>(

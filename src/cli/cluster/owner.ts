@@ -39,12 +39,21 @@ export class ClusterOwner {
     this.#printStarted('Stop the cluster with "holdfast cluster down".');
   }
 
-  /** Starts the cluster, and runs the prompt. Resolves when the cluster has stopped. */
-  async runInForeground(spec: ClusterSpec): Promise<void> {
+  /**
+   * Starts the cluster, and runs the prompt. Resolves when the cluster has stopped.
+   *
+   * With `stopsWithStdin`, the cluster cannot outlive a parent that holds the other end of stdin:
+   * the operating system closes that end even if the parent is killed.
+   */
+  async runInForeground(
+    spec: ClusterSpec,
+    { stopsWithStdin }: { readonly stopsWithStdin: boolean },
+  ): Promise<void> {
     await this.#start(spec);
     this.#printStarted(
       'Type a command such as "status", "kill 2" or "help". Ctrl-C stops the cluster.',
     );
+    if (stopsWithStdin) process.stdin.once("end", () => this.#stop());
     void this.#prompt.run(() => this.#stop());
     await this.#supervisor.waitForExit();
     await this.#prompt.close();

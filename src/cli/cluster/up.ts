@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
 import type { ClusterProfile, ClusterSpec, Config, TopicOptions } from "../../cluster/api/types.ts";
 import { controlToken } from "../../cluster/client/control-token.ts";
@@ -26,6 +26,7 @@ interface UpOptions extends ClusterLocation, SecurityFlags, TargetFlags {
   readonly ledger: boolean;
   readonly timeoutMs: number;
   readonly detach?: boolean;
+  readonly temporary?: boolean;
   readonly json?: boolean;
 }
 
@@ -39,6 +40,14 @@ export function upCommand(): Command {
     )
     .argument("[file]", "A .properties file with broker configs for all nodes")
     .option("-d, --detach", "Exit when the cluster is healthy, and leave it running")
+    .addOption(
+      new Option(
+        "--temporary",
+        "For a test in any language: use a temporary directory and free ports, and stop when stdin ends",
+      )
+        .conflicts("detach")
+        .implies({ basePort: 0 }),
+    )
     .option("--nodes <count>", "Number of nodes (default: 3, or as many as before)", parseInteger)
     .addOption(profileOption())
     .option("--config <key=value>", "Set a broker config; may be repeated", collectPair)
@@ -65,7 +74,8 @@ export function upCommand(): Command {
 }
 
 async function up(file: string | undefined, options: UpOptions): Promise<void> {
-  const { url, dataDir = DEFAULT_DATA_DIR, basePort } = options;
+  const { url, basePort, temporary: isTemporary = false } = options;
+  const dataDir = options.dataDir ?? (isTemporary ? undefined : DEFAULT_DATA_DIR);
   if (url !== undefined) {
     throw new ClusterError(
       "INVALID_ARGUMENT",
@@ -83,7 +93,7 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     config: { ...configIn(file), ...options.config },
     topics: options.topic,
     security: securityOf(options),
-    dataDir: resolve(dataDir),
+    dataDir: dataDir === undefined ? undefined : resolve(dataDir),
     basePort: basePort === 0 ? undefined : basePort,
     host: options.host,
     advertise: options.advertise,
@@ -91,14 +101,16 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     ledger: options.ledger,
     timeoutMs: options.timeoutMs,
   };
-  if ((await clusterIn(dataDir)) !== null) {
+  if (dataDir !== undefined && (await clusterIn(dataDir)) !== null) {
     throw new ClusterError(
       "INVALID_STATE",
       `A cluster is already running in ${dataDir}. Stop it with "holdfast cluster down", or pass another --data-dir.`,
     );
   }
   const owner = new ClusterOwner(options.json === true);
-  await (options.detach === true ? owner.runDetached(spec) : owner.runInForeground(spec));
+  await (options.detach === true
+    ? owner.runDetached(spec)
+    : owner.runInForeground(spec, { stopsWithStdin: isTemporary }));
 }
 
 function configIn(file: string | undefined): Config {

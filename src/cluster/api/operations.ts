@@ -67,6 +67,19 @@ const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
 const successor = selector.optional().describe("The node to move to; default any other");
 const startInput = input({ ...FAULTS.start, config: config.optional(), ...wait });
+const scenarioInput = input({
+  name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
+  topic: name.optional().describe("Aim only at this topic"),
+  group: name.optional().describe("Aim only at this consumer group"),
+  seed: z.int().optional().describe("Chooses the details; default 1"),
+  timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
+  outageMs: count.optional().describe("How long a long outage lasts; default 130000"),
+});
+const scenarioResult = z.object({
+  name: z.string(),
+  metTraffic: z.boolean(),
+  steps: z.array(z.string()),
+});
 
 const TABLE = {
   close: {
@@ -309,17 +322,28 @@ const TABLE = {
     group: "Scenarios",
     kind: "mutation",
     summary: "Aim a named sequence of faults at the clients' traffic, then restore the cluster",
-    input: input({
-      name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
-      topic: name.optional().describe("Aim only at this topic"),
-      group: name.optional().describe("Aim only at this consumer group"),
-      seed: z.int().optional().describe("Chooses the details; default 1"),
-      timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
-      outageMs: count.optional().describe("How long a long outage lasts; default 130000"),
-    }),
-    output: z.object({ name: z.string(), metTraffic: z.boolean(), steps: z.array(z.string()) }),
+    input: scenarioInput,
+    output: scenarioResult,
     arguments: ["name"],
     example: { name: "unreplicated-tail", topic: "orders" },
+  },
+  startScenario: {
+    group: "Scenarios",
+    kind: "mutation",
+    summary: "Start a scenario, and respond as soon as no request of a client can miss it",
+    input: scenarioInput,
+    output: z.object({ id: z.int().describe("The id to pass to wait-for-scenario") }),
+    arguments: ["name"],
+    example: { name: "lost-ack", topic: "orders" },
+  },
+  waitForScenario: {
+    group: "Scenarios",
+    kind: "query",
+    summary: "Wait until a started scenario has ended, and show what it did",
+    input: input({ id: z.int().describe("The id from start-scenario") }),
+    output: scenarioResult,
+    arguments: ["id"],
+    example: { id: 1 },
   },
   cancelScenarios: {
     group: "Scenarios",

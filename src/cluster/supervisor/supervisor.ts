@@ -4,9 +4,7 @@ import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { Observations } from "../../audit/api/observations.ts";
 import type { EvidenceDestination } from "../../audit/api/types.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
-import { isCrashScenario, SCENARIOS } from "../../scenarios/built-in/table.ts";
 import type { ClusterFault, NodeSelector } from "../../scenarios/faults.ts";
-import { playScenario } from "../../scenarios/play.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -44,6 +42,7 @@ import { RequestGate } from "./request-gate.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, invalidState, nodeWithId, Selection, withProcesses } from "./selectors.ts";
 import { nameOf, Snapshot } from "./snapshot.ts";
+import { StartedScenarios } from "./started-scenarios.ts";
 import { Deadline, Pending, within } from "../../client/wait.ts";
 import { ClusterTarget } from "./target.ts";
 import * as topicChanges from "./topic-changes.ts";
@@ -94,6 +93,7 @@ export class Supervisor implements Operations {
   readonly #requestFaults: RequestFaults;
   readonly #securityOperations: SecurityOperations;
   readonly #gate = new RequestGate(this.#nodes);
+  readonly #scenarios = new StartedScenarios();
   readonly #mutations = new KeyedMutex();
 
   constructor(host: SupervisorHost, backend: Backend, spec: ClusterSpec) {
@@ -596,27 +596,16 @@ export class Supervisor implements Operations {
     return this.#mutate([], () => this.#faults.remove(id));
   }
 
-  async scenario({ name, ...aim }: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
-    const scenario = SCENARIOS[name];
-    if (scenario.needs.includes("application") && !isCrashScenario(name)) {
-      throw new ClusterError(
-        "INVALID_ARGUMENT",
-        `scenario: ${name} sends signals to the application's processes. Use it with "holdfast run".`,
-      );
-    }
-    const session = await this.target.open({ scenario: name, apis: scenario.apis });
-    const steps: string[] = [];
-    try {
-      const log = (sentence: string): void => void steps.push(sentence);
-      const metTraffic = await playScenario(scenario, aim, {
-        session,
-        application: null,
-        log,
-      });
-      return { name, metTraffic, steps };
-    } finally {
-      await session.close();
-    }
+  async scenario(input: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
+    return this.waitForScenario(await this.startScenario(input));
+  }
+
+  async startScenario(input: InputOf<"startScenario">): Promise<OutputOf<"startScenario">> {
+    return { id: await this.#scenarios.start(this.target, input) };
+  }
+
+  waitForScenario({ id }: InputOf<"waitForScenario">): Promise<OutputOf<"waitForScenario">> {
+    return this.#scenarios.resultOf(id);
   }
 
   async cancelScenarios(): Promise<OutputOf<"cancelScenarios">> {

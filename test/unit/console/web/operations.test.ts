@@ -20,6 +20,8 @@ test("the pages call every operation of the control API that they have no equiva
     "faults",
     "fault",
     "waitForHit",
+    "startScenario",
+    "waitForScenario",
     "createTopic",
     "addPartitions",
     "configureTopic",
