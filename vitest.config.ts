@@ -55,6 +55,7 @@ export default defineConfig({
       project("e2e/run", { maxConcurrency: CONCURRENT_CLUSTERS, globalSetup: [BUILD] }),
       // The pitfalls spend most of their time waiting for failovers.
       project("e2e/package", { maxConcurrency: CONCURRENT_CLUSTERS + 1, globalSetup: [BUILD] }),
+      project("e2e/artifacts", { ...SERIAL, globalSetup: [BUILD, "test/e2e/artifacts/setup.ts"] }),
       project("e2e/monitoring", {
         ...SERIAL,
         globalSetup: [BUILD, "test/e2e/monitoring/install.ts"],

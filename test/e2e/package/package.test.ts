@@ -52,12 +52,9 @@ describe("the tarball", () => {
     await outputOf("npx", ["attw", project.tarball]);
   });
 
-  test("has only source maps that contain their sources", async () => {
+  test("has no source maps, which are a download of their own", async () => {
     const files = await readdir(join(installed, "dist"), { recursive: true });
-    const maps = files.filter((name) => name.endsWith(".map"));
-    expect(maps).toEqual(["bin/broker.js.map"]);
-    const map = await readJson<Record<string, unknown[]>>(join(installed, "dist", maps[0]!));
-    expect(map["sourcesContent"]?.filter(Boolean)).toHaveLength(map["sources"]!.length);
+    expect(files.filter((name) => name.endsWith(".map"))).toEqual([]);
   });
 
   test("has the licenses of the bundled packages", async () => {

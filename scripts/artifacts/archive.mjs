@@ -1,0 +1,21 @@
+// The self-contained archive: the engine directory as a tarball.
+import { execFile } from "node:child_process";
+import { basename, dirname, join } from "node:path";
+import { promisify } from "node:util";
+
+export async function buildArchive({ engineDirectory, outputDirectory }) {
+  const name = basename(engineDirectory);
+  const path = join(outputDirectory, `${name}.tar.gz`);
+  await writeTarball(path, dirname(engineDirectory), [name]);
+  return [path];
+}
+
+/** Writes the `entries` of `directory` to a tarball, with flags that both GNU tar and macOS's bsdtar accept. */
+async function writeTarball(path, directory, entries) {
+  // When root extracts a tarball, the files get the recorded owner, which must not be the user id of the build.
+  const flags = ["--owner=0", "--group=0", "--numeric-owner", "--no-xattrs"];
+  await promisify(execFile)("tar", ["-czf", path, ...flags, "-C", directory, ...entries], {
+    // Keeps macOS from adding a "._" file for each file with metadata.
+    env: { ...process.env, COPYFILE_DISABLE: "1" },
+  });
+}
