@@ -1,4 +1,4 @@
-// holdfast.yaml: its schema and its reader. docs/testing/holdfast-yaml.md describes it.
+// holdfast.yaml: its schema and its reader. docs/testing/run.md describes it.
 import { existsSync, readFileSync } from "node:fs";
 import { LineCounter, parseDocument } from "yaml";
 import * as z from "zod";

@@ -3,9 +3,8 @@ import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { startHoldfast, startKafka, type ThreeNodes } from "./clusters.ts";
 import { type FaultName, FAULTS, type Observations, observe } from "./faults.ts";
 
-// Compares what librdkafka sees when nodes fail, between the kafka profile and Apache Kafka. The
-// results are in docs/testing/kafka-profile.md. Three JVMs are heavy, so the comparison needs
-// HOLDFAST_COMPARE_FAILOVER=1.
+// Compares what librdkafka sees when nodes fail, between the kafka profile and Apache Kafka.
+// Three JVMs are heavy, so the comparison needs HOLDFAST_COMPARE_FAILOVER=1.
 
 const FAULT_NAMES = Object.keys(FAULTS) as FaultName[];
 

@@ -74,7 +74,7 @@ describe("holdfast.yaml", () => {
   });
 
   test("is valid in the examples of the guide", () => {
-    const guide = readFileSync("docs/testing/holdfast-yaml.md", "utf8");
+    const guide = readFileSync("docs/testing/run.md", "utf8");
     const examples = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text]) => read(text!));
     expect(examples.map((flags) => configOf(optionsOf(flags)).isService)).toEqual([true, true]);
   });

@@ -110,5 +110,5 @@ test("the guides list every fault and every scenario", () => {
   const missingIn = (page: string, names: readonly string[]) =>
     names.filter((name) => !page.includes(`\`${name}\``));
   expect(missingIn(guide, Object.keys(CLUSTER_FAULTS))).toEqual([]);
-  expect(missingIn(readFileSync("docs/testing/run.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
+  expect(missingIn(readFileSync("docs/testing/scenarios.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
 });
