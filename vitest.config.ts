@@ -51,6 +51,7 @@ export default defineConfig({
       project("model/disk-faults", { globalSetup: [BUILD] }),
       project("e2e/integration", { name: "smoke", include: [SMOKE], globalSetup: [BUILD] }),
       project("e2e/integration", { globalSetup: [BUILD] }),
+      project("e2e/platforms", { ...SERIAL, globalSetup: [BUILD] }),
       project("e2e/kit", { globalSetup: [BUILD] }),
       project("e2e/run", { maxConcurrency: CONCURRENT_CLUSTERS, globalSetup: [BUILD] }),
       // The pitfalls spend most of their time waiting for failovers.

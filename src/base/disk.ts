@@ -59,6 +59,8 @@ export interface DiskSpace {
  * killed.
  */
 export interface DiskLock {
+  /** Whether names that differ only in case are the same file in the locked directory. */
+  readonly ignoresCase?: boolean;
   release(): Promise<void>;
 }
 

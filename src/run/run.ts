@@ -8,7 +8,7 @@ import { ClusterClient } from "../client/cluster-client.ts";
 import { ClusterError, errorBodyOf, messageOf } from "../client/errors.ts";
 import { environmentOf, propertiesText } from "../cluster/api/client-config.ts";
 import type { Cluster } from "../cluster/client/cluster.ts";
-import { type OwnedCluster, startTarget } from "../cluster/client/start-cluster.ts";
+import { checkPlatform, type OwnedCluster, startTarget } from "../cluster/client/start-cluster.ts";
 import { isExternal } from "../cluster/external/options.ts";
 import { withFilePaths } from "../cluster/security/files.ts";
 import { SUPERVISOR_CLIENT_ID } from "../intercept/call.ts";
@@ -68,6 +68,7 @@ export async function replayRun(
   options: RunOptions,
   replay: Replay | undefined,
 ): Promise<RunReport> {
+  checkPlatform();
   const whole = configOf(options);
   const { config, doubts } =
     replay?.skipsUnsupported === true

@@ -135,6 +135,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job("kafka-target", INSTALL_KAFKA, suite("kafka-target", { needs: ["kafka"] })),
   only(suite("artifacts", { needs: ["kafka", "go"] })),
   only(suite("audit-memory")),
+  only(suite("platforms", { needs: ["mounts"] })),
   only(
     suite("kit", {
       name: "kit-soak",

@@ -84,7 +84,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/(execute|run-file)\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|lock-files|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|audit\/source\/|sim\/workloads\/audit\/supervisor\.ts|(cli\/)?cluster\/|run\/|cli\/run\/(execute|run-file)\.ts|report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
@@ -98,7 +98,8 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   },
   {
     module: /^(node:)?child_process$/,
-    files: /^src\/(cluster\/|cli\/|run\/)/,
+    files:
+      /^src\/(cluster\/|cli\/|run\/|server\/process\/limits\.ts|storage\/disk\/sync-files\.ts)/,
   },
   {
     module: /^(node:)?http$/,

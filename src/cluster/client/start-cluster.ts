@@ -1,4 +1,5 @@
 import type { BrokerAddress } from "../../audit/source/job.ts";
+import { whyPlatformIsUnsupported } from "../../base/platform.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { Target } from "../../scenarios/target.ts";
 import type { NodeLogEntry } from "../api/messages.ts";
@@ -63,10 +64,20 @@ export interface OwnedCluster {
 }
 
 /**
+ * Throws START_FAILED if no cluster can run on this operating system.
+ * @internal
+ */
+export function checkPlatform(): void {
+  const unsupported = whyPlatformIsUnsupported();
+  if (unsupported !== null) throw new ClusterError("START_FAILED", unsupported);
+}
+
+/**
  * Like `startCluster`, for the owner of the cluster.
  * @internal
  */
 export async function startTarget(options: ClusterOptions): Promise<OwnedCluster> {
+  checkPlatform();
   const { logger, onProgress, signal, ...spec } = checked(options);
   if (logger !== undefined) checkLogger(logger);
   signal?.throwIfAborted();

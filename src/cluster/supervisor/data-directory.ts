@@ -21,7 +21,8 @@ const MANIFEST_FILE = "cluster.json";
 const CLUSTER_ENTRY =
   /^(cluster\.json(\.new)?|audit-ledger|security|node-\d+(\.log|\.jvm|\.requests\.jsonl(\.1)?)?)$/;
 /** Matches the names that a log directory may hold before a broker has formatted it. */
-const UNFORMATTED_ENTRY = /^(\.lock|\.page-cache|\.unlinked|meta\.properties|lost\+found$)/;
+const UNFORMATTED_ENTRY =
+  /^(\.lock|\.page-cache|\.unlinked|\.DS_Store$|meta\.properties|lost\+found$)/;
 
 const manifestSchema = z.object({
   target: z.enum(["holdfast", "kafka"]).default("holdfast"),

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { createServer, type Server } from "node:net";
+import { connect, createServer, type Server } from "node:net";
 import { ClusterError } from "../../client/errors.ts";
 
 export const LOOPBACK = "127.0.0.1";
@@ -76,9 +76,7 @@ export class PortReservations {
 
   async #firstInUse({ client, controller, admin }: NodePorts): Promise<number | null> {
     for (const port of [client, controller, admin]) {
-      const server = await listen(port === controller ? LOOPBACK : this.#host, port);
-      if (server === null) return port;
-      await once(server.close(), "close");
+      if (await isInUse(port === controller ? LOOPBACK : this.#host, port)) return port;
     }
     return null;
   }
@@ -96,14 +94,26 @@ export function reachableHostOf(host: string): string {
 
 /** Rejects with START_FAILED if the port cannot be bound. */
 export async function checkPortIsFree(host: string, port: number): Promise<void> {
-  const server = await listen(host, port);
-  if (server === null) {
+  if (await isInUse(host, port)) {
     throw new ClusterError(
       "START_FAILED",
       `Port ${port} is already in use. Stop the process that uses it, or choose another port.`,
     );
   }
+}
+
+async function isInUse(host: string, port: number): Promise<boolean> {
+  const server = await listen(host, port);
+  if (server === null) return true;
   await once(server.close(), "close");
+  if (process.platform === "linux") return false;
+  // macOS lets a socket bind 127.0.0.1 while another listens on all addresses, as Docker does for a published
+  // port. A client of "localhost" could then reach either.
+  const socket = connect({ host: reachableHostOf(host), port });
+  return once(socket, "connect")
+    .then(() => true)
+    .catch(() => false)
+    .finally(() => socket.destroy());
 }
 
 function portsFrom(port: number): NodePorts {

@@ -1,5 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
+import { checkPlatform } from "../../cluster/client/start-cluster.ts";
 import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
 import { countOf } from "../../report/text.ts";
 import { Reporters } from "../reporters.ts";
@@ -19,6 +20,7 @@ const clock = new SystemClock();
 
 /** Tries the fault points of an application, and resolves with the report. src/index.ts documents it. */
 export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
+  checkPlatform();
   const config = exploreConfigOf(options);
   config.signal.throwIfAborted();
   const directory = new ExplorationDirectory(options.report);

@@ -1,13 +1,15 @@
 // What the operating system knows about a process group: from /proc on Linux, and from lsof elsewhere.
 import { execFile } from "node:child_process";
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 
-const HAS_PROC = process.platform === "linux";
+const HAS_PROC = existsSync("/proc/self/stat");
+/** macOS always has lsof, but a short PATH lacks its directory. */
+const LSOF = process.platform === "darwin" ? "/usr/sbin/lsof" : "lsof";
 const LSOF_TIMEOUT_MS = 5_000;
 
 /**
  * Whether all processes of a group that still exists have exited. Without an init process, as in many
- * containers, orphans stay zombies forever.
+ * containers, orphans stay zombies forever. On macOS, launchd reaps them, and until then kill() fails with EPERM.
  */
 export function hasOnlyZombies(groupId: number): boolean {
   return HAS_PROC && pidsOf(groupId).length === 0;
@@ -19,7 +21,7 @@ export function localPortsOf(groupId: number): Promise<number[]> {
   const args = ["-nP", "-a", "-g", String(groupId), "-iTCP", "-Fn"];
   return new Promise((resolve) => {
     // lsof also fails if it finds nothing.
-    execFile("lsof", args, { timeout: LSOF_TIMEOUT_MS }, (_error, stdout) =>
+    execFile(LSOF, args, { timeout: LSOF_TIMEOUT_MS }, (_error, stdout) =>
       resolve(parseLsof(stdout)),
     );
   });

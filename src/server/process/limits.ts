@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
 /**
@@ -8,10 +9,10 @@ const RECOMMENDED_OPEN_FILES = 4096;
 
 /**
  * Returns the process's open-file limit, or null if it is unknown or unlimited. Node has already
- * raised the soft limit to the hard limit.
+ * raised the soft limit to the hard limit. `limits` is /proc/self/limits, or `ulimit -a` of bash or dash.
  */
 export function openFilesLimit(limits: string | null = readLimits()): number | null {
-  const text = /^Max open files\s+(\d+)/m.exec(limits ?? "")?.[1];
+  const text = /^(?:Max open files|open files\s+\(-n\)|nofiles)\s+(\d+)/m.exec(limits ?? "")?.[1];
   return text === undefined ? null : Number(text);
 }
 
@@ -28,7 +29,8 @@ function readLimits(): string | null {
   try {
     return readFileSync("/proc/self/limits", "utf8");
   } catch {
-    // Not Linux, so the limit is unknown.
-    return null;
+    // Without /proc, as on macOS, a shell reports the limits that it has inherited.
+    const { status, stdout } = spawnSync("/bin/sh", ["-c", "ulimit -a"], { env: {} });
+    return status === 0 ? stdout.toString() : null;
   }
 }

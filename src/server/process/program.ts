@@ -1,3 +1,4 @@
+import { whyPlatformIsUnsupported } from "../../base/platform.ts";
 import { allDirectoriesOf } from "../config/directories.ts";
 import { readCommandLine } from "./command-line.ts";
 import { main } from "./main.ts";
@@ -7,7 +8,11 @@ import { main } from "./main.ts";
  * libuv's thread pool, whose size is fixed on first use and must be set from the configuration first.
  */
 export async function run(commandLine: readonly string[]): Promise<void> {
-  const command = readCommandLine(commandLine);
+  const unsupported = whyPlatformIsUnsupported();
+  const command =
+    unsupported === null
+      ? readCommandLine(commandLine)
+      : ({ kind: "exit", code: 1, text: unsupported } as const);
   if (command.kind === "exit") {
     (command.code === 0 ? process.stdout : process.stderr).write(`${command.text}\n`);
     process.exitCode = command.code;

@@ -10,8 +10,11 @@ const LOCK_NAME = ".lock";
 const CONTENDER = /^\.lock-[0-9a-f]{16}$/;
 /** Matches the temporary name of a contender's socket, used until it is listening. */
 const TEMPORARY_SOCKET = /^\.lock-[0-9a-f]{16}\.new$/;
-/** Size of `sun_path` without the terminating NUL. libuv silently truncates longer paths. */
-const MAX_SOCKET_PATH_BYTES = 107;
+/**
+ * Size of `sun_path` without the terminating NUL on macOS; Linux has 4 bytes more. libuv silently
+ * truncates longer paths.
+ */
+const MAX_SOCKET_PATH_BYTES = 103;
 /**
  * How long to wait for another contender that neither wins, yields nor exits, for example because
  * it is suspended.
@@ -24,8 +27,13 @@ export interface LockFiles {
   rename(from: string, to: string): void;
   /** Removes the file, and succeeds if it is already missing. */
   unlink(path: string): void;
-  openDirectory(directory: string): number;
-  closeDirectory(descriptor: number): void;
+  /** Creates a short path that leads to the directory, and that no other user can redirect. */
+  alias(directory: string): DirectoryAlias;
+}
+
+export interface DirectoryAlias {
+  readonly path: string;
+  close(): void;
 }
 
 /**
@@ -48,10 +56,10 @@ export interface LockFiles {
  */
 export async function takeDirectoryLock(
   dependencies: { readonly files: LockFiles; readonly random: Random },
-  options: { readonly directory: string; readonly procDirectory: string | null },
+  directory: string,
 ): Promise<DiskLock> {
   const { files, random } = dependencies;
-  const sockets = openSocketDirectory(files, options);
+  const sockets = openSocketDirectory(files, directory);
   const ownName = `${LOCK_NAME}-${random.bytes(8).toString("hex")}`;
   try {
     const own = await ContenderSocket.open(sockets, files, ownName);
@@ -59,6 +67,8 @@ export async function takeDirectoryLock(
       await waitForContenders(sockets, files, ownName);
       const owner = await probe(sockets, LOCK_NAME);
       if (owner === "alive") throw busy(sockets.directory);
+      // If the alias has been removed meanwhile, the probes have taken live sockets for absent.
+      if ((await probe(sockets, ownName)) !== "alive") throw busy(sockets.directory);
       own.becomeOwner();
       removeDead(files, sockets.directory, ownName);
       return own;
@@ -78,27 +88,14 @@ interface SocketDirectory {
   close(): void;
 }
 
-function openSocketDirectory(
-  files: LockFiles,
-  options: { readonly directory: string; readonly procDirectory: string | null },
-): SocketDirectory {
-  const { directory, procDirectory } = options;
+function openSocketDirectory(files: LockFiles, directory: string): SocketDirectory {
   const longestName = `${LOCK_NAME}-0123456789abcdef.new`;
-  if (Buffer.byteLength(`${directory}/${longestName}`) <= MAX_SOCKET_PATH_BYTES) {
-    return {
-      directory,
-      socketPath: (name) => `${directory}/${name}`,
-      close: () => undefined,
-    };
-  }
-  if (procDirectory === null) {
-    throw new DiskError("ENAMETOOLONG", directory, "lock (path is too long for a Unix socket)");
-  }
-  const descriptor = files.openDirectory(directory);
+  const isShort = Buffer.byteLength(`${directory}/${longestName}`) <= MAX_SOCKET_PATH_BYTES;
+  const alias = isShort ? null : files.alias(directory);
   return {
     directory,
-    socketPath: (name) => `${procDirectory}/${descriptor}/${name}`,
-    close: () => files.closeDirectory(descriptor),
+    socketPath: (name) => `${alias?.path ?? directory}/${name}`,
+    close: () => alias?.close(),
   };
 }
 
@@ -266,6 +263,7 @@ function removeDead(files: LockFiles, directory: string, ownName: string): void 
   }
 }
 
-function busy(directory: string): DiskError {
+/** Returns the error for a directory that another process has locked. */
+export function busy(directory: string): DiskError {
   return new DiskError("EBUSY", directory, "lock (directory is in use by another process)");
 }

@@ -13,8 +13,9 @@ import {
 } from "../../base/disk.ts";
 import { type Random, SystemRandom } from "../../base/random.ts";
 import { skipBytes } from "../../base/vectors.ts";
-import { type LockFiles, takeDirectoryLock } from "./directory-lock.ts";
+import { takeDirectoryLock } from "./directory-lock.ts";
 import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./io-queues.ts";
+import { LOCK_FILES, maybeFlock } from "./lock-files.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 import { attemptSync } from "./sync-files.ts";
 
@@ -138,17 +139,23 @@ export class NodeDisk implements Disk {
   async lock(directory: string): Promise<DiskLock> {
     const realPath = attemptSync("lock", directory, () => fs.realpathSync(directory));
     if (this.#locked.has(realPath)) throw new DiskError("EDEADLK", directory, "lock");
-    const lock = await takeDirectoryLock(
-      { files: LOCK_FILES, random: this.#random },
-      { directory, procDirectory: fs.existsSync("/proc/self/fd") ? "/proc/self/fd" : null },
-    );
+    let releaseFlock = maybeFlock(directory);
+    const dependencies = { files: LOCK_FILES, random: this.#random };
+    const lock = await takeDirectoryLock(dependencies, directory).catch((error: unknown) => {
+      releaseFlock?.();
+      throw error;
+    });
     const root = resolve(directory);
     this.#queues.set(root, new DirectoryQueues());
     this.#locked.add(realPath);
     return {
+      // The lock's socket is named `.lock`.
+      ignoresCase: fs.existsSync(`${directory}/.LOCK`),
       release: async () => {
         this.#queues.delete(root);
         this.#locked.delete(realPath);
+        releaseFlock?.();
+        releaseFlock = null;
         await lock.release();
       },
     };
@@ -369,18 +376,3 @@ function prefixWithin(buffers: readonly Uint8Array[], maxBytes: number): readonl
   });
   return count === -1 ? buffers : buffers.slice(0, count);
 }
-
-/** The real file system calls for the directory lock protocol. Each one is atomic. */
-export const LOCK_FILES: LockFiles = {
-  list: (directory) => attemptSync("lock", directory, () => fs.readdirSync(directory)),
-  rename: (from, to) => attemptSync("lock", from, () => fs.renameSync(from, to)),
-  unlink: (path) =>
-    attemptSync("lock", path, () => {
-      fs.rmSync(path, { force: true });
-    }),
-  openDirectory: (directory) =>
-    attemptSync("lock", directory, () =>
-      fs.openSync(directory, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY),
-    ),
-  closeDirectory: (descriptor) => fs.closeSync(descriptor),
-};

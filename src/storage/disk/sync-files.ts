@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
 import { skipBytes } from "../../base/vectors.ts";
@@ -40,9 +41,11 @@ export interface SyncFile {
   close(): void;
 }
 
+let cachedBootId: string | null = null;
+
 /** The production SyncFiles, backed by `node:fs`. */
 export const NODE_SYNC_FILES: SyncFiles = {
-  bootId: () => (fs.existsSync(BOOT_ID_PATH) ? fs.readFileSync(BOOT_ID_PATH, "utf8").trim() : null),
+  bootId: () => (cachedBootId ??= readBootId()),
   list: (directory) => attemptSync("list", directory, () => fs.readdirSync(directory)),
   read: (path) => attemptSync("read", path, () => fs.readFileSync(path)),
   identify,
@@ -67,6 +70,13 @@ export function attemptSync<T>(operation: string, path: string, call: () => T): 
   } catch (error) {
     throw toDiskError(error, operation, path);
   }
+}
+
+function readBootId(): string | null {
+  if (fs.existsSync(BOOT_ID_PATH)) return fs.readFileSync(BOOT_ID_PATH, "utf8").trim();
+  if (process.platform !== "darwin") return null;
+  const { status, stdout } = spawnSync("/usr/sbin/sysctl", ["-n", "kern.bootsessionuuid"]);
+  return status === 0 ? stdout.toString().trim() : null;
 }
 
 function identify(path: string): FileIdentity | null {

@@ -177,6 +177,7 @@ export class VolatileDisk implements Disk {
     if (held.isLent) throw new DiskError("EDEADLK", root.path, "lock");
     held.isLent = true;
     return {
+      ignoresCase: held.lock.ignoresCase === true,
       release: () => {
         held.isLent = false;
         return Promise.resolve();

@@ -103,6 +103,8 @@ export class LogDirectory {
   onJournalFailure: ((error: DiskError) => void) | null = null;
 
   readonly #dependencies: LogDirectoryDependencies;
+  /** Whether names that differ only in case are the same file here. */
+  readonly ignoresCase: boolean;
   readonly #lock: DiskLock;
   #meta: MetaProperties | null;
   #cleanShutdown: CleanShutdown | null = null;
@@ -120,6 +122,7 @@ export class LogDirectory {
     this.path = path;
     this.sync = new DirectorySync(dependencies.disk, path);
     this.#lock = lock;
+    this.ignoresCase = lock.ignoresCase === true;
     this.reserve = reserve;
     this.#meta = meta;
     this.#wasEmpty = meta === null;

@@ -481,6 +481,7 @@ export class LogManager {
     if (open !== undefined) return open;
     const isNew = this.#placement.find(key) === undefined;
     await this.#removal.clearConflicts(this.#directories, directory, key, id);
+    if (directory === undefined) this.#placement.claimName(key);
     const chosen = directory ?? this.#placement.place(id);
     // Register the partition before awaiting, so that partitions created together are spread across
     // directories.

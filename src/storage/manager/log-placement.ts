@@ -23,6 +23,8 @@ export class LogPlacement {
   readonly #possiblyOffline = new Set<string>();
   /** The log directory requested by AlterReplicaLogDirs for each partition that has no log yet. */
   readonly #preferredPaths = new Map<string, string>();
+  /** The latest spelling of each partition directory name, keyed by that name in lower case. */
+  readonly #spellings = new Map<string, string>();
   #isStartupComplete: boolean;
 
   /**
@@ -33,6 +35,7 @@ export class LogPlacement {
     this.#directories = directories;
     this.#unusablePaths = unusablePaths;
     this.#isStartupComplete = unusablePaths().length === 0;
+    for (const directory of directories) this.#addSpellings(directory);
   }
 
   /**
@@ -53,6 +56,25 @@ export class LogPlacement {
 
   addLate(directory: LogDirectory): void {
     this.#late.add(directory);
+    this.#addSpellings(directory);
+  }
+
+  /**
+   * Reserves a partition directory name. Where the file system ignores case, as macOS does by
+   * default, the logs of `Orders` and `orders` would overwrite each other. Throws KafkaError
+   * KAFKA_STORAGE_ERROR for the second of them.
+   */
+  claimName(key: string): void {
+    if (!this.#ignoresCase()) return;
+    const other = this.#spellings.get(key.toLowerCase()) ?? key;
+    if (other !== key && this.find(other) !== undefined) {
+      throw new KafkaError(
+        "KAFKA_STORAGE_ERROR",
+        `the file system ignores case, so ${key} would share its directory with ${other}; use ` +
+          "another topic name, or put log.dirs on a case-sensitive volume",
+      );
+    }
+    this.#spellings.set(key.toLowerCase(), key);
   }
 
   /**
@@ -105,6 +127,8 @@ export class LogPlacement {
    */
   placeWithoutIo(key: string, { directoryId }: PartitionId): LogDirectory | undefined {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
+    // A log that is created later would not be seen by `claimName`.
+    if (this.#ignoresCase()) return undefined;
     const isReady = assigned?.failure === null && !assigned.checkpoints.isStale(key);
     return isReady && this.find(key) === undefined ? assigned : undefined;
   }
@@ -132,6 +156,15 @@ export class LogPlacement {
       "KAFKA_STORAGE_ERROR",
       "the log was not found while a log directory was offline; restart the broker to create it",
     );
+  }
+
+  #ignoresCase(): boolean {
+    return this.#directories.some(({ ignoresCase }) => ignoresCase);
+  }
+
+  #addSpellings({ partitions, ignoresCase }: LogDirectory): void {
+    if (!ignoresCase) return;
+    for (const key of partitions.keys()) this.#spellings.set(key.toLowerCase(), key);
   }
 }
 

@@ -3,8 +3,12 @@ import { parseArgs } from "node:util";
 import kafkajs from "kafkajs";
 
 const { values } = parseArgs({
-  // After a failed write, it waits forever instead of trying again.
-  options: { deadlock: { type: "boolean", default: false } },
+  options: {
+    // After a failed write, it waits forever instead of trying again.
+    deadlock: { type: "boolean", default: false },
+    // It holds each batch back until the next one arrives, when the first has been committed.
+    "write-behind": { type: "boolean", default: false },
+  },
 });
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = "1";
@@ -25,11 +29,14 @@ process.on("SIGTERM", () => {
   void consumer.disconnect().then(() => process.exit());
 });
 
+let heldBack = [];
+
 await Promise.all([producer.connect(), consumer.connect()]);
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
 await consumer.run({
   async eachBatch({ batch }) {
-    const messages = batch.messages.map(({ value }) => ({ value }));
+    let messages = batch.messages.map(({ value }) => ({ value }));
+    if (values["write-behind"]) [messages, heldBack] = [heldBack, messages];
     try {
       await producer.send({ topic: "invoices", messages });
     } catch (error) {

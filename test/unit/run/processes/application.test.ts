@@ -190,4 +190,8 @@ test("the output of lsof gives the local ports of connections", () => {
   const output =
     "p7\nf3\nn*:8080\nf4\nn127.0.0.1:50001->127.0.0.1:9092\nn[::1]:50002->[::1]:9092\n";
   expect(parseLsof(output)).toEqual([50_001, 50_002]);
+  // With -g, each process also has a line for its group. An unconnected socket has no arrow.
+  const ofGroup =
+    "p811\ng811\nf21\nn*:*\np812\ng811\nf9\nn[::127.0.0.1]:49731->[::127.0.0.1]:9092\n";
+  expect(parseLsof(ofGroup)).toEqual([49_731]);
 });

@@ -20,3 +20,10 @@ test.each(["4096", "1048576", "unlimited"])("does not warn about a limit of %s",
 test("does not warn if the limit is unknown", () => {
   expect(openFilesWarning(openFilesLimit(null))).toBeNull();
 });
+
+test.each([
+  ["bash", "max memory size (kbytes, -m) unlimited\nopen files                      (-n) 256\n"],
+  ["dash", "process              127000\nnofiles              256\n"],
+])("reads the limit from `ulimit -a` of %s", (_shell, output) => {
+  expect(openFilesLimit(output)).toBe(256);
+});

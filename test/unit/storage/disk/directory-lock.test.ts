@@ -1,18 +1,19 @@
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { once } from "node:events";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DiskError, type DiskLock } from "../../../../src/base/disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { type LockFiles, takeDirectoryLock } from "../../../../src/storage/disk/directory-lock.ts";
-import { LOCK_FILES, NodeDisk } from "../../../../src/storage/disk/node-disk.ts";
+import { LOCK_FILES, symlinkAlias } from "../../../../src/storage/disk/lock-files.ts";
+import { NodeDisk } from "../../../../src/storage/disk/node-disk.ts";
 
 let directory = "";
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "holdfast-lock-"));
+  // The tests bind sockets in it, for which TMPDIR may be too long.
+  directory = mkdtempSync("/tmp/holdfast-test-");
 });
 afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
@@ -113,12 +114,12 @@ describe("directory lock", () => {
       },
     };
     const random = new SeededRandom("smaller");
-    const lock = await takeDirectoryLock({ files, random }, { directory, procDirectory: null });
+    const lock = await takeDirectoryLock({ files, random }, directory);
     expect(readdirSync(directory)).toEqual([".lock"]);
     await lock.release();
   });
 
-  test("works through /proc when the path is too long for a socket", async () => {
+  test("works when the path is too long for a socket", async () => {
     const parent = directory;
     directory = join(parent, "x".repeat(120));
     mkdirSync(directory);
@@ -127,6 +128,48 @@ describe("directory lock", () => {
     expect(await tryLock(new NodeDisk())).toBeNull();
     await lock.release();
     directory = parent;
+  });
+
+  test("has one winner through symbolic links, which it removes, if there is no /proc", async () => {
+    const long = join(directory, "x".repeat(120));
+    mkdirSync(long);
+    const links: string[] = [];
+    const files: LockFiles = {
+      ...LOCK_FILES,
+      alias: (path) => {
+        const alias = symlinkAlias(path);
+        links.push(alias.path);
+        return alias;
+      },
+    };
+    const results = await Promise.allSettled(
+      Array.from({ length: 10 }, (_, i) =>
+        takeDirectoryLock({ files, random: new SeededRandom(i) }, long),
+      ),
+    );
+    const winners = results.filter((result) => result.status === "fulfilled");
+    expect(winners).toHaveLength(1);
+    expect(readdirSync(long)).toEqual([".lock"]);
+    expect(links.map((link) => existsSync(link))).toEqual(results.map(() => false));
+    await winners[0]!.value.release();
+  });
+
+  test("is not taken from its owner if the symbolic link disappears", async () => {
+    const long = join(directory, "x".repeat(120));
+    mkdirSync(long);
+    const owner = await new NodeDisk().lock(long);
+    const alias = symlinkAlias(long);
+    const files: LockFiles = {
+      ...LOCK_FILES,
+      alias: () => alias,
+      list: (path) => {
+        alias.close();
+        return LOCK_FILES.list(path);
+      },
+    };
+    const taking = takeDirectoryLock({ files, random: new SeededRandom(1) }, long);
+    await expect(taking).rejects.toMatchObject({ code: "EBUSY" });
+    await owner.release();
   });
 
   test("names a missing directory in the error", async () => {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fc } from "../../../support/fast-check.ts";
@@ -46,7 +46,10 @@ describe("NodeDisk", () => {
     writeFileSync(join(directory, "file"), "");
     expect(await codeOf(disk.mkdir(join(directory, "file")))).toBe("ENOTDIR");
     expect(await codeOf(disk.mkdir(join(directory, "file/x")))).toBe("ENOTDIR");
-    expect(await codeOf(disk.mkdir("/proc/holdfast/x"))).toBe("ENOENT");
+  });
+
+  test.runIf(existsSync("/proc/self"))("mkdir does not loop forever under /proc", async () => {
+    expect(await codeOf(new NodeDisk().mkdir("/proc/holdfast/x"))).toBe("ENOENT");
   });
 
   test("remove deletes a directory recursively", async () => {

@@ -950,3 +950,25 @@ describe("syncLogFactory", () => {
     await manager.close(null);
   });
 });
+
+test("does not let topics that differ in case share a directory where case is ignored", async () => {
+  const disk = new ScriptedDisk();
+  const lock = disk.lock.bind(disk);
+  disk.lock = async (path) => {
+    const held = await lock(path);
+    return { ignoresCase: true, release: () => held.release() };
+  };
+  const { start } = managerWorld(disk);
+  const twin = { ...partition(0, TOPIC_B), topic: "Topic" };
+  const first = await start();
+  const log = await first.openLog(partition(0), CONFIG);
+  await expect(first.openLog(twin, CONFIG)).rejects.toThrow(/Topic-0 would share .* topic-0/);
+  log.append(batchOf(1), CLIENT);
+  await first.close(1);
+
+  const second = await start();
+  await expect(second.openLog(twin, CONFIG)).rejects.toThrow(/ignores case/);
+  await second.deleteLog("topic", 0);
+  expect((await second.openLog(twin, CONFIG)).directory).toBe("/data/Topic-0");
+  await second.close(2);
+});
