@@ -38,7 +38,7 @@ export async function archiveKafkaClasses(): Promise<void> {
   rmSync(folder, { recursive: true });
 }
 
-/** Starts one of Kafka's command line tools. test/bench/kafka/README.md lists the class names. */
+/** Starts one of Kafka's command line tools. kafka-tools.ts lists the class names. */
 export function spawnKafkaTool(
   className: string,
   args: readonly string[],

@@ -25,7 +25,7 @@ export interface TopicMove {
 
 /**
  * Copies a partition directory into another cluster's topic of the same name, following the steps
- * in docs/broker/moving-topics.md.
+ * in docs/broker/mirroring.md.
  */
 export async function moveTopic(move: TopicMove): Promise<void> {
   const name = `${move.topic}-${move.partition}`;

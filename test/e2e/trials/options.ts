@@ -17,7 +17,7 @@ export function parseOptions(args: readonly string[]): TrialOptions {
       kill: { type: "string", default: "0" },
       power: { type: "string", default: "0" },
       partitions: { type: "string", default: "1" },
-      results: { type: "string", default: "docs/results" },
+      results: { type: "string", default: "test-results/trials" },
     },
   });
   const rounds = {

@@ -1,7 +1,7 @@
 // Usage: npm run generate [-- FILE...]
 //
 // Runs the given test files, or else those whose results are stale. Records what their tests have
-// verified in docs/results/compatibility.json, and renders docs/reference/compatibility.md from it.
+// verified in results.json, and renders docs/reference/compatibility.md from it.
 import { writeFileSync } from "node:fs";
 import { relative } from "node:path";
 import { startVitest, type TestModule } from "vitest/node";

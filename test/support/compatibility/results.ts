@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type Client, type ClientKey, CLIENTS, type Feature, versionOf } from "./clients.ts";
 
-const RESULTS_FILE = "docs/results/compatibility.json";
+const RESULTS_FILE = "test/support/compatibility/results.json";
 
 /** The features that one passed test has shown for one client. */
 export interface Claim {
