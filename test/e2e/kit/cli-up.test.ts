@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { ClusterInfo } from "../../../src/cluster/api/types.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
@@ -37,6 +37,32 @@ async function pageCacheFilesIn(folder: string): Promise<string[]> {
 
 const wasShutDownCleanly = (folder: string, nodeId: number): boolean =>
   existsSync(join(folder, "data", `node-${nodeId}`, ".kafka_cleanshutdown"));
+
+describe("holdfast cluster up --temporary", () => {
+  const TEMPORARY = "cluster up --temporary --json --nodes 1";
+
+  test("stops when stdin ends, and leaves no process and no file", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const cli = new CliProcess(TEMPORARY, { folder, env: { TMPDIR: folder } });
+      const [line] = await cli.waitFor(/.*\n/);
+      const { nodes, dataDir } = JSON.parse(line) as ClusterInfo;
+      expect(await readdir(folder)).toEqual([basename(dataDir)]);
+      cli.child.stdin.end();
+      expect(await cli.exited).toMatchObject({ code: 0 });
+      expect(isAlive(nodes[0]!.pid!)).toBe(false);
+      expect(await readdir(folder)).toEqual([]);
+    });
+  });
+
+  test("stops if its parent has closed all pipes before the cluster was ready", async () => {
+    await withTemporaryFolder(async (folder) => {
+      const cli = new CliProcess(TEMPORARY, { folder, env: { TMPDIR: folder } });
+      for (const pipe of cli.child.stdio) pipe?.destroy();
+      expect(await cli.exited).toMatchObject({ code: 0 });
+      expect(await readdir(folder)).toEqual([]);
+    });
+  });
+});
 
 describe("holdfast cluster up", () => {
   test("runs piped lines in order, and power-off all includes a killed node", async () => {

@@ -163,6 +163,21 @@ describe("cluster.scenario", () => {
     await expect(cluster.scenario("application-crash")).rejects.toThrow("needs the option crash");
   });
 
+  test("a started scenario hits the very next write, and keeps its result", async () => {
+    const topic = await newTopic();
+    const command = (line: string) =>
+      holdfast(`cluster ${line} --json --url ${cluster.controlUrl}`);
+    const started = await command(`start-scenario lost-ack --topic ${topic} --timeout-ms 600000`);
+    const { id } = JSON.parse(started.stdout) as { id: number };
+    await produce(topic, { count: 1 });
+    const { stdout } = await command(`wait-for-scenario ${id}`);
+    expect(JSON.parse(stdout)).toMatchObject({ name: "lost-ack", metTraffic: true });
+    expect(await command(`wait-for-scenario ${id}`)).toMatchObject({ stdout });
+    expect(await command(`wait-for-scenario ${id + 1}`)).toMatchObject({
+      stdout: textWith("NOT_FOUND"),
+    });
+  });
+
   test("injects nothing without traffic, after a timeout or a cancellation", async () => {
     const topic = await newTopic();
     const { finished } = await begin(["power-loss-all", "leader-crash"], { topic });
