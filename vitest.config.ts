@@ -57,6 +57,10 @@ export default defineConfig({
       // The pitfalls spend most of their time waiting for failovers.
       project("e2e/package", { maxConcurrency: CONCURRENT_CLUSTERS + 1, globalSetup: [BUILD] }),
       project("e2e/artifacts", { ...SERIAL, globalSetup: [BUILD, "test/e2e/artifacts/setup.ts"] }),
+      project("e2e/docs", {
+        ...SERIAL,
+        globalSetup: [BUILD, "test/e2e/artifacts/setup.ts", "test/e2e/docker/engine.ts"],
+      }),
       project("e2e/monitoring", {
         ...SERIAL,
         globalSetup: [BUILD, "test/e2e/monitoring/install.ts"],

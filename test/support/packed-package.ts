@@ -83,7 +83,7 @@ interface RunOptions {
 }
 
 /** The environment without the variables through which npm and vitest refer to this repository. */
-function userEnvironment(): NodeJS.ProcessEnv {
+export function userEnvironment(): NodeJS.ProcessEnv {
   const isOurs = /^(VITEST|NODE_PATH|NODE_ENV|npm_(package|lifecycle|config_local_prefix))/;
   const kept = Object.entries(process.env).filter(([name]) => !isOurs.test(name));
   return { ...Object.fromEntries(kept), NO_COLOR: "1" };

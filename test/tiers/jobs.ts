@@ -134,6 +134,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job("pitfalls", INSTALL_KAFKA, pitfalls(3)),
   job("kafka-target", INSTALL_KAFKA, suite("kafka-target", { needs: ["kafka"] })),
   only(suite("artifacts", { needs: ["kafka", "go"] })),
+  only(suite("docs", { needs: ["kafka", "docker"] })),
   only(suite("audit-memory")),
   only(suite("platforms", { needs: ["mounts"] })),
   only(

@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { apiByKey } from "../../src/protocol/apis.ts";
 import { documentedApis } from "../golden/api-status.ts";
+import { linksOf, proseOf } from "../support/markdown.ts";
 
 /** The top-level folders that are under version control. */
 const FOLDERS = [
@@ -13,6 +14,7 @@ const FOLDERS = [
   "docker",
   "docs",
   "examples",
+  "packages",
   "scripts",
   "src",
   "test",
@@ -36,40 +38,6 @@ function apiOfHandler(fileName: string) {
   const source = readFileSync(join("src/server/api/handlers", fileName), "utf8");
   const maxVersion = Number(/\{ maxVersion: (\d+) \}/.exec(source)?.[1] ?? api.maxVersion);
   return { ...api, maxVersion };
-}
-
-/** The text of a page without its fenced code blocks. */
-function proseOf(page: string): string {
-  return readFileSync(page, "utf8").replace(/^ *```[^]*?^ *```/gm, "");
-}
-
-/** The explicit anchors of a page, and those that GitHub generates for its headings. */
-function anchorsOf(page: string): string[] {
-  const explicit = [...proseOf(page).matchAll(/<a id="([^"]+)">/g)].map((match) => match[1]!);
-  const headings = [...proseOf(page).matchAll(/^#+ (.+)$/gm)].map((match) =>
-    match[1]!
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N} _-]/gu, "")
-      .replaceAll(" ", "-"),
-  );
-  // GitHub numbers the repetitions of a heading from 1.
-  const numbered = headings.map((heading, index) => {
-    const count = headings.slice(0, index).filter((each) => each === heading).length;
-    return count === 0 ? heading : `${heading}-${count}`;
-  });
-  return [...explicit, ...numbered];
-}
-
-function relativeLinksOf(page: string): string[] {
-  return [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)]
-    .map((match) => match[1]!)
-    .filter((target) => !/^[a-z]+:/.test(target));
-}
-
-function resolves(page: string, link: string): boolean {
-  const [file = "", anchor] = link.split("#");
-  const target = file === "" ? page : join(dirname(page), file);
-  return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
 }
 
 /**
@@ -96,9 +64,9 @@ function scriptsOf(packageFile: string): string[] {
 
 describe("documents", () => {
   test("every relative link points to an existing file and heading", () => {
-    const links = pages.flatMap((page) => relativeLinksOf(page).map((link) => ({ page, link })));
+    const links = linksOf(pages);
     expect(links.length).toBeGreaterThan(20);
-    expect(links.filter(({ page, link }) => !resolves(page, link))).toEqual([]);
+    expect(links.filter(({ isBroken }) => isBroken)).toEqual([]);
   });
 
   test("every repository path in code font exists", () => {

@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { startCluster } from "../../../src/index.ts";
 import { ConsoleClient, expectPages, startConsole } from "../../support/console-client.ts";
+import { linksOf } from "../../support/markdown.ts";
 import { PackedProject } from "../../support/packed-package.ts";
 import { outputOf } from "../../support/programs.ts";
 
@@ -63,6 +64,14 @@ describe("the tarball", () => {
     expect(licensed.map((notice) => notice.trim().split(" ")[0])).toEqual(
       expect.arrayContaining(["fastify", "pino", "zod", "commander"]),
     );
+  });
+
+  test("has no link to a file or heading that it lacks", async () => {
+    const files = await readdir(installed, { recursive: true });
+    const pages = files.filter((name) => name.endsWith(".md") && !name.includes("node_modules"));
+    const links = linksOf(pages.map((name) => join(installed, name)));
+    expect(links.length).toBeGreaterThan(20);
+    expect(links.filter(({ isBroken }) => isBroken)).toEqual([]);
   });
 
   test("has a current API reference", async () => {

@@ -1,0 +1,83 @@
+// Reads the links and the commands of a Markdown page.
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+/** The text of a page without its fenced code blocks. */
+export function proseOf(page: string): string {
+  return readFileSync(page, "utf8").replace(/^ *```[^]*?^ *```/gm, "");
+}
+
+/** The explicit anchors of a page, and those that GitHub generates for its headings. */
+function anchorsOf(page: string): string[] {
+  const explicit = [...proseOf(page).matchAll(/<a id="([^"]+)">/g)].map((match) => match[1]!);
+  const headings = [...proseOf(page).matchAll(/^#+ (.+)$/gm)].map((match) =>
+    match[1]!
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N} _-]/gu, "")
+      .replaceAll(" ", "-"),
+  );
+  // GitHub numbers the repetitions of a heading from 1.
+  const numbered = headings.map((heading, index) => {
+    const count = headings.slice(0, index).filter((each) => each === heading).length;
+    return count === 0 ? heading : `${heading}-${count}`;
+  });
+  return [...explicit, ...numbered];
+}
+
+function relativeLinksOf(page: string): string[] {
+  return [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)]
+    .map((match) => match[1]!)
+    .filter((target) => !/^[a-z]+:/.test(target));
+}
+
+function resolves(page: string, link: string): boolean {
+  const [file = "", anchor] = link.split("#");
+  const target = file === "" ? page : join(dirname(page), file);
+  return existsSync(target) && (anchor === undefined || anchorsOf(target).includes(anchor));
+}
+
+/** The relative links of the pages, each with whether its file and its heading exist. */
+export function linksOf(pages: readonly string[]) {
+  return pages.flatMap((page) =>
+    relativeLinksOf(page).map((link) => ({ page, link, isBroken: !resolves(page, link) })),
+  );
+}
+
+/** A fenced code block. `title` is the name of the file that the block shows. */
+export interface CodeBlock {
+  readonly language: string;
+  readonly title: string | undefined;
+  readonly text: string;
+}
+
+export function codeBlocksOf(page: string): CodeBlock[] {
+  const blocks = readFileSync(page, "utf8").matchAll(/^```(\w*)(?: title="(.+)")?\n([^]*?)^```$/gm);
+  return Array.from(blocks, ([, language, title, text]) => ({
+    language: language!,
+    title,
+    text: text!,
+  }));
+}
+
+/**
+ * Returns a bash script that does what a reader of the blocks would: it saves each block that has a title, and runs each
+ * `sh` block. It stops at the first command that fails. A command that ends in `# exits with N` must exit with N.
+ */
+export function scriptOf(blocks: readonly CodeBlock[]): string {
+  const steps = blocks.flatMap(({ language, title, text }) => {
+    if (title !== undefined) {
+      return `mkdir -p '${dirname(title)}'\ncat > '${title}' <<'END_OF_FILE'\n${text}END_OF_FILE`;
+    }
+    return language === "sh" ? text.replaceAll("\\\n", " ").trimEnd().split("\n").map(checked) : [];
+  });
+  return ["set -e", ...steps].join("\n");
+}
+
+function checked(command: string): string {
+  const code = /# exits with (\d+)$/.exec(command)?.[1];
+  if (code !== undefined) {
+    return `status=0; { ${command}\n} || status=$?\n[ $status = ${code} ] || { echo "Expected exit code ${code}, got $status" >&2; exit 1; }`;
+  }
+  // `set -e` ignores a failure on the left of `&&`.
+  return command.includes("&&") ? `{ ${command}\n} || exit` : command;
+}
