@@ -12,6 +12,12 @@ const NOTHING_RECEIVED: Doubt = {
   remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
 };
 
+const NO_TRAFFIC: Doubt = {
+  reason: "No client has produced or consumed a record.",
+  remedy:
+    "Check that the application uses this cluster's bootstrap servers, and audit after it has worked.",
+};
+
 /** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
   readonly findings: readonly Finding[];
@@ -42,6 +48,8 @@ export function findDoubts(
   const observed = observations?.doubts ?? [];
   return [
     ...observed,
+    // A run has watched its application connect, and knows better why there may be no record.
+    ...(observations === undefined && isIdle(evidence) ? [NO_TRAFFIC] : []),
     ...(observations?.hasFetched === true && consumers.deliveredCount === 0 && arrivals === null
       ? [NOTHING_RECEIVED]
       : []),
@@ -60,6 +68,10 @@ export function findDoubts(
     ...doubtForeignInput(evidence, options, arrivals !== null),
     ...(results.processed?.doubts() ?? []),
   ];
+}
+
+function isIdle({ source, producers, consumers }: Evidence): boolean {
+  return source.incomplete.length === 0 && producers.sentCount + consumers.deliveredCount === 0;
 }
 
 /** `observed` has the run's own doubts, which are more specific than these. */

@@ -93,6 +93,16 @@ test("is inconclusive if the ledger of a node is removed before the node is kill
   });
 });
 
+test("is inconclusive until a client has used the cluster", async () => {
+  await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
+  expect(await cluster.audit(WAIT)).toMatchObject({
+    verdict: "inconclusive",
+    doubts: [{ reason: "No client has produced or consumed a record." }],
+  });
+  await send(cluster, "orders", "value");
+  expect(await cluster.audit(WAIT)).toMatchObject({ verdict: "passed" });
+});
+
 test("is inconclusive if the ledger is truncated", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");

@@ -221,7 +221,8 @@ describe("npx holdfast", () => {
     const cluster = await startCluster({ nodes: 1 });
     try {
       const args = ["holdfast", "audit", "--url", cluster.controlUrl, "--report", "audit"];
-      await project.outputOf("npx", ["--no", "--", ...args]);
+      // No client has used the cluster, so the audit is inconclusive.
+      expect(await project.run("npx", ["--no", "--", ...args])).toMatchObject({ exitCode: 4 });
     } finally {
       await cluster.close();
     }
