@@ -78,6 +78,10 @@ const scenarioInput = input({
 const scenarioResult = z.object({
   name: z.string(),
   metTraffic: z.boolean(),
+  isSkipped: z
+    .literal(true)
+    .optional()
+    .describe("Present if the scenario met a request but could not act; the last step says why"),
   steps: z.array(z.string()),
 });
 

@@ -39,10 +39,15 @@ async function play(
   { name, ...aim }: InputOf<"scenario">,
 ): Promise<ScenarioResult> {
   const steps: string[] = [];
-  const log = (sentence: string): void => void steps.push(sentence);
+  const skip: { isSkipped?: true } = {};
+  const log = (sentence: string, isSkipped?: boolean): void => {
+    steps.push(sentence);
+    if (isSkipped === true) skip.isSkipped = true;
+  };
   try {
     const stage = { session, application: null, log };
-    return { name, metTraffic: await playScenario(SCENARIOS[name], aim, stage), steps };
+    const metTraffic = await playScenario(SCENARIOS[name], aim, stage);
+    return { name, metTraffic, steps, ...skip };
   } finally {
     await session.close();
   }
