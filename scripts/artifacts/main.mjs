@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 import { buildArchive } from "./archive.mjs";
 import { BuildError } from "./build-error.mjs";
 import { stageEngine } from "./engine.mjs";
+import { buildMavenRepository } from "./maven.mjs";
 import { buildNpmPackage } from "./npm.mjs";
 import { findRuntime } from "./runtime.mjs";
 
@@ -17,6 +18,7 @@ import { findRuntime } from "./runtime.mjs";
 const BUILDERS = {
   npm: buildNpmPackage,
   archive: buildArchive,
+  maven: buildMavenRepository,
 };
 
 try {

@@ -1,0 +1,70 @@
+package dev.holdfast.junit;
+
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+
+/** The options of {@code holdfast audit}. Instances are immutable. */
+public final class AuditOptions {
+  private final Map<String, Object> options;
+
+  private AuditOptions(Map<String, Object> options) {
+    this.options = options;
+  }
+
+  /** {@return the options of an audit for which duplicates and reordering are only warnings} */
+  public static AuditOptions defaults() {
+    return new AuditOptions(Map.of());
+  }
+
+  /**
+   * Sets what the application promises.
+   *
+   * @param guarantees the promises; {@link Guarantee#AT_LEAST_ONCE} by default
+   * @return a changed copy
+   */
+  public AuditOptions withGuarantees(Guarantee... guarantees) {
+    String names = Arrays.stream(guarantees).map(Json::nameOf).collect(Collectors.joining(","));
+    return with("--guarantee", names);
+  }
+
+  /**
+   * Makes warnings fail the audit.
+   *
+   * @param kinds kinds of finding, such as {@code abandoned}
+   * @return a changed copy
+   */
+  public AuditOptions failingOn(String... kinds) {
+    return with("--fail-on", String.join(",", kinds));
+  }
+
+  /**
+   * Also checks that no group has committed a record that the application has not processed.
+   *
+   * @param file the processed records, one {@code TOPIC PARTITION OFFSET} per line
+   * @return a changed copy
+   */
+  public AuditOptions withProcessed(Path file) {
+    return with("--processed", file);
+  }
+
+  /**
+   * Writes {@code report.html}, {@code report.json} and {@code junit.xml}.
+   *
+   * @param directory the directory for these files
+   * @return a changed copy
+   */
+  public AuditOptions withReport(Path directory) {
+    return with("--report", directory);
+  }
+
+  List<String> arguments() {
+    return options.entrySet().stream().map(each -> each.getKey() + "=" + each.getValue()).toList();
+  }
+
+  private AuditOptions with(String option, Object value) {
+    return new AuditOptions(Json.with(options, option, value));
+  }
+}

@@ -1,0 +1,11 @@
+package dev.holdfast.junit;
+
+/** What the application promises. It decides whether duplicates and reordering fail an audit. */
+public enum Guarantee {
+  /** No record is lost. This is always checked. */
+  AT_LEAST_ONCE,
+  /** No record is duplicated. */
+  EXACTLY_ONCE,
+  /** No record overtakes another in its partition. */
+  ORDERED
+}

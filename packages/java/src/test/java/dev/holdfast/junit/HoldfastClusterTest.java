@@ -1,0 +1,155 @@
+package dev.holdfast.junit;
+
+import static dev.holdfast.junit.NodeSelector.leaderOf;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.StringSerializer;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Nested;
+import org.junit.jupiter.api.RepeatedTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+@Timeout(120)
+class HoldfastClusterTest {
+  @RegisterExtension
+  static final HoldfastCluster CLUSTER = new HoldfastCluster().withTopic("orders", 1);
+
+  /** Read before JUnit calls the extension, as Spring may do. */
+  private static final String EARLY_SERVERS = CLUSTER.getBootstrapServers();
+
+  private static final List<Path> DATA_OF_SINGLE_TESTS = new ArrayList<>();
+
+  @AfterAll
+  static void theClusterOfTheClassOutlivesTestsAndNestedClasses() {
+    assertEquals(EARLY_SERVERS, CLUSTER.getBootstrapServers());
+    DATA_OF_SINGLE_TESTS.forEach(data -> assertFalse(Files.exists(data)));
+  }
+
+  @Test
+  void aScenarioWithoutTrafficFails() {
+    Scenario scenario = Scenario.named("lost-ack").withTimeout(Duration.ofMillis(1));
+    assertFails("met no request", () -> CLUSTER.runDuring(scenario, () -> {}));
+    assertFails("met no request", () -> CLUSTER.repeatDuring(scenario, () -> {}));
+  }
+
+  @Test
+  void anExceptionInTheTrafficCancelsTheScenario() {
+    Scenario scenario = Scenario.named("lost-ack").withTimeout(Duration.ofHours(1));
+    IOException failure = new IOException();
+    Executable traffic =
+        () -> {
+          throw failure;
+        };
+    // Scenarios run one at a time, so the second would wait for a first that was not cancelled.
+    assertSame(
+        failure, assertThrows(IOException.class, () -> CLUSTER.runDuring(scenario, traffic)));
+    assertSame(
+        failure, assertThrows(IOException.class, () -> CLUSTER.repeatDuring(scenario, traffic)));
+  }
+
+  @Test
+  void anInterruptionEndsTheWaitForAScenario() {
+    Scenario scenario = Scenario.named("lost-ack").withTimeout(Duration.ofHours(1));
+    Executable traffic = () -> Thread.currentThread().interrupt();
+    assertThrows(InterruptedException.class, () -> CLUSTER.runDuring(scenario, traffic));
+    assertThrows(InterruptedException.class, () -> CLUSTER.repeatDuring(scenario, traffic));
+  }
+
+  @Test
+  void aDuplicateFailsTheAuditOnlyUnderExactlyOnce(@TempDir Path report) throws Exception {
+    int fault = CLUSTER.injectRequestFault(RequestFault.dropResponse("Produce").times(1));
+    send(CLUSTER, "orders");
+    assertEquals(1, CLUSTER.waitForHit(fault));
+
+    Path processed = Files.createFile(report.resolve("processed"));
+    CLUSTER.assertNoDataLoss(AuditOptions.defaults().withProcessed(processed).withReport(report));
+    assertTrue(Files.exists(report.resolve("report.html")));
+    AuditOptions exactlyOnce = AuditOptions.defaults().withGuarantees(Guarantee.EXACTLY_ONCE);
+    assertFails("duplicated", () -> CLUSTER.assertNoDataLoss(exactlyOnce));
+    assertEquals(
+        Verdict.FAILED, CLUSTER.audit(AuditOptions.defaults().failingOn("duplicated")).verdict());
+  }
+
+  @Test
+  void killingTheLeaderElectsAnother() {
+    int leader = CLUSTER.findNode(leaderOf("orders", 0));
+    CLUSTER.kill(NodeSelector.node(leader));
+    assertNotEquals(leader, CLUSTER.findNode(leaderOf("orders", 0)));
+    CLUSTER.startNodes(NodeSelector.allNodes());
+    CLUSTER.waitUntilHealthy();
+    assertEquals(3, CLUSTER.partitionsOf("orders").get(0).isr().size());
+  }
+
+  @Test
+  void errorsHaveTheCodeOfTheApi() {
+    assertCode(ErrorCode.NOT_FOUND, () -> CLUSTER.call("no such operation", Map.of()));
+    assertCode(ErrorCode.INVALID_ARGUMENT, () -> CLUSTER.call("heal", Map.of("node", 1)));
+    assertCode(
+        ErrorCode.INVALID_ARGUMENT, () -> CLUSTER.call("heal", Map.of("x", URI.create("x"))));
+    assertCode(
+        ErrorCode.INVALID_ARGUMENT, () -> CLUSTER.audit(AuditOptions.defaults().failingOn("x")));
+    assertCode(ErrorCode.INVALID_CONFIG, () -> new HoldfastCluster().withConfig("a.b", 1).start());
+    assertCode(ErrorCode.CLOSED, () -> new HoldfastCluster().assertNoDataLoss());
+    assertThrows(IllegalStateException.class, () -> CLUSTER.withNodes(1));
+  }
+
+  @Nested
+  class WithAClusterPerTest {
+    @RegisterExtension
+    final HoldfastCluster own = new HoldfastCluster().withNodes(1).withProfile(Profile.KAFKA);
+
+    @RepeatedTest(2)
+    void eachTestGetsAnEmptyCluster() {
+      assertEquals(List.of(), own.partitionsOf("payments"));
+      own.createTopic("payments", 1, Map.of());
+      Map<String, Object> info = own.call("info", Map.of());
+      assertEquals("kafka", info.get("profile"));
+      DATA_OF_SINGLE_TESTS.add(Path.of((String) info.get("dataDir")));
+    }
+
+    @Test
+    void aScenarioThatCannotActFails() {
+      own.createTopic("payments", 1, Map.of());
+      assertFails(
+          "no other replica",
+          () -> own.runDuring(Scenario.named("leader-move"), () -> send(own, "payments")));
+    }
+  }
+
+  private static void send(HoldfastCluster cluster, String topic) throws Exception {
+    Map<String, Object> config =
+        Map.of("bootstrap.servers", cluster.getBootstrapServers(), "enable.idempotence", false);
+    var text = new StringSerializer();
+    try (var producer = new KafkaProducer<>(config, text, text)) {
+      producer.send(new ProducerRecord<>(topic, "order")).get();
+    }
+  }
+
+  private static void assertFails(String phrase, Executable action) {
+    String message = assertThrows(AssertionError.class, action).getMessage();
+    assertTrue(message.contains(phrase), message);
+  }
+
+  private static void assertCode(ErrorCode code, Executable action) {
+    assertEquals(code, assertThrows(HoldfastException.class, action).getCode());
+  }
+}
