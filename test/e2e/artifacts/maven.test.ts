@@ -1,0 +1,115 @@
+import { existsSync } from "node:fs";
+import { mkdir, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { artifact, type CommandOptions, UserWithoutNode } from "./user.ts";
+
+const TIMEOUT_MS = 600_000;
+const MAVEN_FLAGS = ["--batch-mode", "--no-transfer-progress"];
+
+let user: UserWithoutNode;
+
+// The user's local repository starts empty, so an earlier build of this version cannot hide the new one.
+beforeAll(async () => {
+  user = await UserWithoutNode.create();
+  await user.copy(artifact(/^maven$/), "repository");
+});
+afterAll(() => user.remove());
+
+describe(
+  "a new project with one dependency on the file repository",
+  { timeout: TIMEOUT_MS },
+  () => {
+    const KEEPS_ORDERS = [...MAVEN_FLAGS, "test", "-Dtest=OrdersTest#keepsOrders"];
+
+    beforeAll(() => user.copy("test/e2e/artifacts/maven-project", "orders"));
+
+    test("fails with the audit's summary if the producer loses records", async () => {
+      const { exitCode, stdout } = await user.run(
+        "mvn",
+        KEEPS_ORDERS,
+        inFolder("orders", { ACKS: "1" }),
+      );
+
+      expect(stdout).toMatch(/AssertionError: \s*FAILED: .*lost/);
+      expect(stdout).toContain("acks=all");
+      expect(stdout).toContain("Tests run: 1, Failures: 1, Errors: 0");
+      expect(exitCode).toBe(1);
+      await user.expectNothingRunning();
+    });
+
+    test("passes its twin, with a control token and a JVM whose HTTP proxy is dead", async () => {
+      const proxy = "-DargLine=-Dhttp.proxyHost=127.0.0.1 -Dhttp.proxyPort=1 -Dhttp.nonProxyHosts=";
+      const options = inFolder("orders", {
+        ACKS: "all",
+        HOLDFAST_CONTROL_TOKEN: "a-long-secret-token",
+      });
+      const stdout = await user.outputOf("mvn", [...KEEPS_ORDERS, proxy], options);
+
+      expect(stdout).toContain("Tests run: 1, Failures: 0, Errors: 0, Skipped: 0");
+      // Surefire warns of output that bypasses its channel, and JUnit of a deprecated extension.
+      expect(stdout).not.toMatch(/Corrupted|WARNING/);
+      expect(await readdir(join(user.home, ".cache/holdfast/engines"))).toHaveLength(1);
+      await user.expectNothingRunning();
+    });
+
+    test("names the remedy if the cache is read-only", async () => {
+      const cache = join(user.home, "read-only");
+      await mkdir(cache, { mode: 0o555 });
+      const options = inFolder("orders", { HOLDFAST_CACHE_DIR: cache });
+      const { stdout } = await user.run("mvn", KEEPS_ORDERS, options);
+
+      expect(stdout).toContain(
+        `into ${cache}/engines: set HOLDFAST_CACHE_DIR to a writable directory`,
+      );
+    });
+
+    test("leaves no process and no data after kill -9 of the test JVM", async () => {
+      const args = [...MAVEN_FLAGS, "test", "-Dtest=OrdersTest#waitsToBeKilled"];
+      const maven = user.start("mvn", args, inFolder("orders"));
+      const [, pid, dataDirectory = ""] = await maven.waitFor(/JVM (\d+) uses (.+)\.\n/);
+      const engines = user.processes().filter(({ command }) => command.includes("runtime/node"));
+      expect(engines.length).toBeGreaterThan(3);
+      expect(existsSync(dataDirectory)).toBe(true);
+
+      process.kill(Number(pid), "SIGKILL");
+
+      await user.expectNothingRunning();
+      expect(existsSync(dataDirectory)).toBe(false);
+    });
+  },
+);
+
+describe("with the artifacts copied into the local repository", { timeout: TIMEOUT_MS }, () => {
+  beforeAll(async () => {
+    await rm(join(user.home, ".m2/repository/dev/holdfast"), { recursive: true, force: true });
+    await user.copy(join(user.home, "repository/dev"), ".m2/repository/dev");
+  });
+
+  test("the package's own tests pass, including the check against the OpenAPI document", async () => {
+    const stdout = await testProject("packages/java");
+
+    expect(stdout).toMatch(/Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0.*OpenApiTest/);
+  });
+
+  test("the Spring example catches acks=1 and passes acks=all", async () => {
+    const stdout = await testProject("examples/spring-junit");
+
+    expect(stdout).toContain("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0");
+  });
+});
+
+/** Runs the tests of a project of this repository in a copy, and returns Maven's output. */
+async function testProject(source: string): Promise<string> {
+  const folder = await user.copy(source);
+  await rm(join(folder, "target"), { recursive: true, force: true });
+  const stdout = await user.outputOf("mvn", [...MAVEN_FLAGS, "test"], inFolder(folder));
+  await user.expectNothingRunning();
+  return stdout;
+}
+
+function inFolder(folder: string, env: Readonly<Record<string, string>> = {}): CommandOptions {
+  // Java takes the home directory from the user database, and ignores HOME.
+  const JAVA_TOOL_OPTIONS = `-Duser.home=${user.home} -XX:TieredStopAtLevel=1`;
+  return { folder, env: { JAVA_TOOL_OPTIONS, ...env } };
+}
