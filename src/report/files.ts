@@ -4,6 +4,7 @@ import type { AuditReport } from "../audit/api/types.ts";
 import { renderHtml } from "./html.ts";
 import { renderJson } from "./json.ts";
 import { renderJunit } from "./junit.ts";
+import { renderMarkdown } from "./markdown.ts";
 import type { Reporter, RunDetails } from "./reporter.ts";
 
 /** The file of each format, and the function that renders it. */
@@ -11,6 +12,7 @@ const FORMATS = [
   { file: "report.json", render: renderJson },
   { file: "junit.xml", render: renderJunit },
   { file: "report.html", render: renderHtml },
+  { file: "report.md", render: renderMarkdown },
 ] as const;
 
 /** Keeps the temporary files of concurrent writes apart. */
@@ -18,11 +20,12 @@ let temporaryCount = 0;
 
 /** Returns the paths of the report files in a directory. */
 export function reportPathsOf(directory: string) {
-  const [json, junit, html] = FORMATS;
+  const [json, junit, html, markdown] = FORMATS;
   return {
     json: join(directory, json.file),
     junit: join(directory, junit.file),
     html: join(directory, html.file),
+    markdown: join(directory, markdown.file),
   };
 }
 

@@ -39,7 +39,7 @@ export function auditCommand(): Command {
     .addOption(processedOption())
     .option(
       "--report <directory>",
-      "Write report.html, report.json and junit.xml to this directory",
+      "Write report.html, report.json, report.md and junit.xml to this directory",
     )
     .option("--json", "Print the report or the error as JSON")
     .action(audit);

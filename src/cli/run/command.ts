@@ -35,7 +35,7 @@ export function runCommand(): Command {
     );
   const report = new Option(
     "--report <directory>",
-    "Where to write report.html, report.json and junit.xml, and to save the run",
+    "Where to write report.html, report.json, report.md and junit.xml, and to save the run",
   ).default(DEFAULT_REPORT_DIRECTORY);
   return addRunOptions(runner, addFaultOptions, report).action(run);
 }

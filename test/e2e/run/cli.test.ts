@@ -19,6 +19,7 @@ function start(folder: string, line: string) {
       "plan.json",
       "report.html",
       "report.json",
+      "report.md",
       "run.json",
     ]);
     return { ...result, report: reportIn(directory) };

@@ -147,7 +147,12 @@ test("concurrent writes leave three complete files", async () => {
   const directory = join(parent, "new");
   const reports = [FAILED_EXPLORATION, PASSED_EXPLORATION];
   await Promise.all(reports.map((report) => writeExplorationReports(directory, report)));
-  expect((await readdir(directory)).sort()).toEqual(["junit.xml", "report.html", "report.json"]);
+  expect((await readdir(directory)).sort()).toEqual([
+    "junit.xml",
+    "report.html",
+    "report.json",
+    "report.md",
+  ]);
   expect(reports).toContainEqual(
     JSON.parse(await readFile(join(directory, "report.json"), "utf8")),
   );
