@@ -54,4 +54,9 @@ if ! "$holdfast_engine/runtime/node" --version > /dev/null 2>&1; then
   exit 1
 fi
 
+# The command lines that Holdfast prints, such as the one that replays a run, must work when they are pasted.
+if ! command -v holdfast > /dev/null; then
+  export HOLDFAST_COMMAND="${HOLDFAST_COMMAND:-$0}"
+fi
+
 exec "$holdfast_engine/runtime/node" "$holdfast_engine/package/bin/holdfast" "$@"

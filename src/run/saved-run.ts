@@ -9,6 +9,7 @@ import { randomHyphenatedUuid, SystemRandom } from "../base/random.ts";
 import { ClusterError, messageOf } from "../client/errors.ts";
 import { parse } from "../client/validate.ts";
 import type { ClusterSpec, Config } from "../cluster/api/types.ts";
+import { holdfastCommand } from "../report/command.ts";
 import { createDirectories, reportPathsOf } from "../report/files.ts";
 import type { RunDetails } from "../report/reporter.ts";
 import { shellQuoted } from "../report/text.ts";
@@ -138,7 +139,7 @@ export class RunDirectory {
 
 /** Returns the shell command line that repeats a saved run. */
 export function replayCommandOf(directory: string): string {
-  return `holdfast replay ${shellQuoted(directory)}`;
+  return `${holdfastCommand()} replay ${shellQuoted(directory)}`;
 }
 
 /** Returns the command lines of a report for a copy of its run in `directory`. */

@@ -6,6 +6,7 @@ import { ClusterError } from "../../client/errors.ts";
 import type { ClusterInfo } from "../../cluster/api/types.ts";
 import type { Connection } from "../../cluster/client/connection.ts";
 import { controlToken } from "../../cluster/client/control-token.ts";
+import { holdfastCommand } from "../../report/command.ts";
 import { HttpConnection } from "../../cluster/client/http-connection.ts";
 
 export const DEFAULT_DATA_DIR = "data";
@@ -39,7 +40,7 @@ export async function connect({ url, dataDir }: ClusterLocation): Promise<Connec
   if (connection !== null) return connection;
   throw new ClusterError(
     "CLOSED",
-    `No cluster is running in ${directory}. Start one with "holdfast cluster up", or pass --data-dir or --url.`,
+    `No cluster is running in ${directory}. Start one with "${holdfastCommand()} cluster up", or pass --data-dir or --url.`,
   );
 }
 

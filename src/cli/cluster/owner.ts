@@ -2,6 +2,7 @@ import { ClusterError } from "../../client/errors.ts";
 import type { NodeLogEntry } from "../../cluster/api/messages.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../cluster/api/types.ts";
 import { Supervisor } from "../../cluster/client/supervisor.ts";
+import { holdfastCommand } from "../../report/command.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
 import { securityText } from "../common/security.ts";
 import { removeUrlFile, writeUrlFile } from "./discovery.ts";
@@ -36,7 +37,7 @@ export class ClusterOwner {
   async runDetached(spec: ClusterSpec): Promise<void> {
     await this.#start(spec);
     await this.#supervisor.detach();
-    this.#printStarted('Stop the cluster with "holdfast cluster down".');
+    this.#printStarted(`Stop the cluster with "${holdfastCommand()} cluster down".`);
   }
 
   /**
@@ -105,7 +106,7 @@ export class ClusterOwner {
           ? []
           : [
               `Security:          ${securityText(info.security)}`,
-              "Client config:     holdfast cluster client-config java|librdkafka|env",
+              `Client config:     ${holdfastCommand()} cluster client-config java|librdkafka|env`,
             ]),
         `Data and logs:     ${info.dataDir}`,
       ].join("\n"),

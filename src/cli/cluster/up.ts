@@ -3,6 +3,7 @@ import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
 import type { ClusterProfile, ClusterSpec, Config, TopicOptions } from "../../cluster/api/types.ts";
 import { controlToken } from "../../cluster/client/control-token.ts";
+import { holdfastCommand } from "../../report/command.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
@@ -104,7 +105,7 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
   if (dataDir !== undefined && (await clusterIn(dataDir)) !== null) {
     throw new ClusterError(
       "INVALID_STATE",
-      `A cluster is already running in ${dataDir}. Stop it with "holdfast cluster down", or pass another --data-dir.`,
+      `A cluster is already running in ${dataDir}. Stop it with "${holdfastCommand()} cluster down", or pass another --data-dir.`,
     );
   }
   const owner = new ClusterOwner(options.json === true);

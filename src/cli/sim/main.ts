@@ -2,6 +2,7 @@
 import { availableParallelism } from "node:os";
 import { must } from "../../base/assert.ts";
 import { ClusterError } from "../../client/errors.ts";
+import { holdfastCommand } from "../../report/command.ts";
 import { InlineOffload } from "../../server/process/offload.ts";
 import { runNodeSeed } from "../../sim/workloads/node/run.ts";
 import { seedRange } from "../common/arguments.ts";
@@ -19,7 +20,7 @@ import { WORKLOADS } from "./workloads.ts";
  * the project's other test programs.
  */
 const LAUNCHER = import.meta.url.endsWith("/dist/bin/simulator.js")
-  ? { command: "holdfast sim", violationCode: EXIT_CODES.violation }
+  ? { command: `${holdfastCommand()} sim`, violationCode: EXIT_CODES.violation }
   : { command: "npm run sim --", violationCode: EXIT_CODES.failure };
 
 /** Checks the options, and returns the work that they select. Throws ClusterError if they are invalid. */

@@ -1,5 +1,6 @@
 // Decides which seeds run, and summarizes the runs of each cell.
 import { must } from "../../base/assert.ts";
+import { holdfastCommand } from "../../report/command.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import { cellText, observedText } from "./cell-text.ts";
 import { VARIANTS } from "./cells.ts";
@@ -91,7 +92,7 @@ function reportOf(cell: Cell, runs: readonly CellRun[], { profile, mode }: LabPl
     result:
       violating !== undefined ? "violation" : isMissed ? "loss not reproduced" : "as expected",
     seed,
-    replay: `holdfast lab ${options.join(" ")}`,
+    replay: `${holdfastCommand()} lab ${options.join(" ")}`,
     runs,
   };
 }
