@@ -14,7 +14,11 @@ import { build } from "esbuild";
 import { CODE_CACHE, compileProgram, SCRIPT } from "../bin/program.js";
 import { bundleConsole } from "./bundle-console.mjs";
 import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
-import { thirdPartyNotices } from "./third-party-notices.mjs";
+import {
+  BUNDLED_PACKAGES_FILE,
+  packageFoldersOf,
+  thirdPartyNotices,
+} from "./third-party-notices.mjs";
 
 /** The programs other than the broker, by their names in dist/bin. */
 const PROGRAMS = {
@@ -49,13 +53,12 @@ const [consoleFiles, ...bundles] = await Promise.all([
   bundlePrograms(),
   bundleLibrary(),
 ]);
-writeFileSync(
-  "dist/bin/THIRD-PARTY-NOTICES.txt",
-  thirdPartyNotices([
-    ...consoleFiles,
-    ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
-  ]),
-);
+const bundledPackages = packageFoldersOf([
+  ...consoleFiles,
+  ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
+]);
+writeFileSync("dist/bin/THIRD-PARTY-NOTICES.txt", thirdPartyNotices(bundledPackages));
+writeFileSync(BUNDLED_PACKAGES_FILE, JSON.stringify(bundledPackages));
 
 async function bundleBroker() {
   const bundle = await build({

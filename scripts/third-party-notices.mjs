@@ -2,12 +2,20 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Returns the text of the notices file for the packages that contain the given source files. */
-export function thirdPartyNotices(files) {
+/** The folders of the bundled packages, as JSON. The bundle script writes it last, and the SBOM is made from it. */
+export const BUNDLED_PACKAGES_FILE = "dist/bundled-packages.json";
+
+/** Returns the folders of the packages that contain the given source files. */
+export function packageFoldersOf(files) {
   const folders = files.flatMap(
     (file) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
   );
-  const notices = new Set([...new Set(folders)].map(noticeOf));
+  return [...new Set(folders)].sort();
+}
+
+/** Returns the text of the notices file for the packages in the given folders. */
+export function thirdPartyNotices(folders) {
+  const notices = new Set(folders.map(noticeOf));
   const introduction = "Holdfast's bundles contain code from the following packages.";
   return `${[introduction, ...[...notices].sort()].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
 }

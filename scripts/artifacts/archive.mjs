@@ -1,5 +1,6 @@
-// The self-contained archive: the engine directory as a tarball.
+// The self-contained archive, which is the engine directory as a tarball, and the source maps that it leaves out.
 import { execFile } from "node:child_process";
+import { readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 
@@ -7,6 +8,18 @@ export async function buildArchive({ engineDirectory, outputDirectory }) {
   const name = basename(engineDirectory);
   const path = join(outputDirectory, `${name}.tar.gz`);
   await writeTarball(path, dirname(engineDirectory), [name]);
+  return [path];
+}
+
+/** Extracted in the package's directory, the maps make the broker's stack traces point into the sources. */
+export async function buildSourceMaps({ outputDirectory, version }) {
+  const maps = (await readdir("dist/bin")).filter((name) => name.endsWith(".map"));
+  const path = join(outputDirectory, `holdfast-${version}-source-maps.tar.gz`);
+  await writeTarball(
+    path,
+    ".",
+    maps.map((name) => `dist/bin/${name}`),
+  );
   return [path];
 }
 

@@ -4,12 +4,15 @@ import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { buildArchive } from "./archive.mjs";
+import { BUNDLED_PACKAGES_FILE } from "../third-party-notices.mjs";
+import { buildArchive, buildSourceMaps } from "./archive.mjs";
 import { BuildError } from "./build-error.mjs";
+import { writeChecksums } from "./checksums.mjs";
 import { stageEngine } from "./engine.mjs";
 import { buildMavenRepository } from "./maven.mjs";
 import { buildNpmPackage } from "./npm.mjs";
 import { findRuntime } from "./runtime.mjs";
+import { buildSbom } from "./sbom.mjs";
 
 /**
  * The builders, by the name of their artifact. Each takes `{ engineDirectory, outputDirectory, version, platform }`,
@@ -17,6 +20,8 @@ import { findRuntime } from "./runtime.mjs";
  */
 const BUILDERS = {
   npm: buildNpmPackage,
+  "source-maps": buildSourceMaps,
+  sbom: buildSbom,
   archive: buildArchive,
   maven: buildMavenRepository,
 };
@@ -47,8 +52,8 @@ function parseCommandLine() {
 
 async function buildArtifacts({ names, outputDirectory }) {
   const runtime = findRuntime();
-  if (!existsSync("dist/bin/holdfast.js")) {
-    throw new BuildError("dist is missing; run `npm run build` first.");
+  if (!existsSync(BUNDLED_PACKAGES_FILE)) {
+    throw new BuildError("dist is missing or incomplete; run `npm run build` first.");
   }
   const { version } = JSON.parse(await readFile("package.json", "utf8"));
   const { platform } = runtime;
@@ -57,10 +62,13 @@ async function buildArtifacts({ names, outputDirectory }) {
     const engineDirectory = join(staging, `holdfast-${version}-${platform}`);
     await stageEngine(engineDirectory, runtime);
     await mkdir(outputDirectory, { recursive: true });
+    const written = [];
     for (const name of names) {
       const paths = await BUILDERS[name]({ engineDirectory, outputDirectory, version, platform });
       for (const path of paths) console.log(path);
+      written.push(...paths);
     }
+    console.log(writeChecksums(outputDirectory, written));
   } finally {
     await rm(staging, { recursive: true, force: true });
   }

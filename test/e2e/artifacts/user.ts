@@ -12,7 +12,8 @@ import { until } from "../../support/until.ts";
 const IDENTITY = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined;
 const NODE_PROGRAMS = new Set(["node", "nodejs", "npm", "npx", "corepack"]);
 /** The variables that locate toolchains and package registries. */
-const INHERITED = /^(LANG|JAVA_HOME|PIP_.*|GOPROXY|GOSUMDB|SSL_CERT_.*|.*_CA_BUNDLE|.*_proxy)$/i;
+const INHERITED =
+  /^(LANG|JAVA_HOME|NODE_EXTRA_CA_CERTS|HOLDFAST_MAVEN_MIRROR|PIP_.*|GOPROXY|GOSUMDB|SSL_CERT_.*|.*_CA_BUNDLE|.*_proxy)$/i;
 
 /** Returns the path of the file or folder of `npm run artifacts` whose name matches. */
 export function artifact(pattern: RegExp): string {

@@ -1,0 +1,72 @@
+// The software bill of materials of the engine directory, as CycloneDX. Tools that read package.json cannot write it:
+// most of the packages that Holdfast ships are devDependencies, which scripts/bundle.mjs has copied into dist.
+import { readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { Contrib, Enums, Models, Serialize, Spec } from "@cyclonedx/cyclonedx-library";
+import { PackageURL } from "packageurl-js";
+import parseSpdxExpression from "spdx-expression-parse";
+import { BUNDLED_PACKAGES_FILE } from "../third-party-notices.mjs";
+import { productionDependencies } from "./engine.mjs";
+
+const licenses = new Contrib.License.Factories.LicenseFactory(parseSpdxExpression);
+const { Builders, Factories } = Contrib.FromNodePackageJson;
+const components = new Builders.ComponentBuilder(
+  new Factories.ExternalReferenceFactory(),
+  licenses,
+);
+
+export async function buildSbom({ outputDirectory, version, platform }) {
+  const folders = [...readJson(BUNDLED_PACKAGES_FILE), ...(await productionDependencies())];
+  const all = [nodeComponent(), ...folders.map((folder) => packageComponent(folder))];
+  // npm may install one version of a package in several folders.
+  const distinct = new Map(all.map((component) => [component.purl, component]));
+
+  const bom = new Models.Bom({ components: new Models.ComponentRepository(distinct.values()) });
+  bom.serialNumber = Contrib.Bom.Utils.randomSerialNumber();
+  bom.metadata.timestamp = new Date();
+  bom.metadata.component = holdfastComponent();
+  for (const { bomRef } of bom.components) bom.metadata.component.dependencies.add(bomRef);
+
+  const serializer = new Serialize.JsonSerializer(
+    new Serialize.JSON.Normalize.Factory(Spec.Spec1dot6),
+  );
+  const path = join(outputDirectory, `holdfast-${version}-${platform}.cdx.json`);
+  await writeFile(path, `${serializer.serialize(bom, { sortLists: true, space: 2 })}\n`);
+  return [path];
+}
+
+/** It has no package URL, because `pkg:npm/holdfast` is an unrelated package. */
+function holdfastComponent() {
+  const manifest = readJson("package.json");
+  const component = components.makeComponent(manifest, Enums.ComponentType.Application);
+  component.bomRef.value = manifest.name;
+  return component;
+}
+
+function packageComponent(folder) {
+  const component = components.makeComponent(readJson(join(folder, "package.json")));
+  const { group, name, version } = component;
+  return identified(component, new PackageURL("npm", group, name, version));
+}
+
+/** The Node that runs this script is the one in the engine directory. Scanners know it by its CPE name. */
+function nodeComponent() {
+  const version = process.versions.node;
+  const component = new Models.Component(Enums.ComponentType.Platform, "node", {
+    version,
+    cpe: `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*`,
+  });
+  component.licenses.add(licenses.makeFromString("MIT"));
+  return identified(component, new PackageURL("generic", undefined, "node", version));
+}
+
+function identified(component, packageUrl) {
+  component.purl = packageUrl.toString();
+  component.bomRef.value = component.purl;
+  return component;
+}
+
+function readJson(path) {
+  return JSON.parse(readFileSync(path, "utf8"));
+}

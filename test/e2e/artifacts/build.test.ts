@@ -1,0 +1,35 @@
+import { expect, test } from "vitest";
+import { runProgram } from "../../support/programs.ts";
+
+/** Runs the build on a Node that `change`, a line of JavaScript, has made look like another. */
+function build(change: string, ...args: string[]) {
+  const preload = `data:text/javascript,${encodeURIComponent(change)}`;
+  return runProgram(process.execPath, ["--import", preload, "scripts/artifacts/main.mjs", ...args]);
+}
+
+function set(name: string, value: unknown): string {
+  return `Object.defineProperty(process, "${name}", { value: ${JSON.stringify(value)} });`;
+}
+
+test.each([
+  ["Debian's Node", set("config", { variables: { node_shared: true } }), /\(libnode\).*nodejs.org/],
+  ["Homebrew's Node", set("config", { variables: { node_shared_libuv: true } }), /\(libuv\)/],
+  ["a Node without its license", set("execPath", import.meta.filename), /without its LICENSE/],
+  ["another CPU", set("arch", "s390x"), /no artifacts for \w+-s390x; build on one of linux-x64/],
+  [
+    "musl",
+    `${set("platform", "linux")} process.report.getReport = () => ({ header: {} });`,
+    /no artifacts for linux-\w+-musl/,
+  ],
+])("rejects %s in one sentence", async (_, change, message) => {
+  const { exitCode, stderr } = await build(change);
+  expect(stderr).toMatch(/^artifacts: .*\.\n$/);
+  expect(stderr).toMatch(message);
+  expect(exitCode).toBe(1);
+});
+
+test("rejects an unknown artifact, and lists the others", async () => {
+  const { exitCode, stderr } = await build("", "deb");
+  expect(stderr).toMatch(/^artifacts: There is no artifact "deb"; choose from .*archive.*\n$/);
+  expect(exitCode).toBe(1);
+});
