@@ -39,3 +39,38 @@ jobs:
         with:
           name: commit
           path: test-results
+
+  # The suites that need neither Linux nor other toolchains.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "lts/*"
+          cache: npm
+      - run: npm ci
+      - run: npm test
+      - if: ${{ !cancelled() }}
+        env:
+          HOLDFAST_BUILT: "1"
+        # The excluded files inspect the brokers through /proc.
+        run: >-
+          npx vitest run --project kit --project run
+          --exclude 'test/e2e/kit/{cli-programs,lifecycle,plain-broker,security}.test.ts'
+
+  # The action as a user's workflow calls it, which builds it from its checkout.
+  action:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.12"
+      - run: pip install --requirement test/e2e/artifacts/producer/requirements.txt
+      - uses: ./
+        with:
+          working-directory: test/e2e/artifacts/producer
+          args: run --feed stdin --expect topic:orders -- python producer.py all

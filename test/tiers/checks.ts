@@ -11,6 +11,7 @@ export const TOOLCHAINS = [
   "go",
   "kafka",
   "kubernetes",
+  "micromamba",
   "mounts",
   "prometheus",
   "root",

@@ -135,6 +135,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job("kafka-target", INSTALL_KAFKA, suite("kafka-target", { needs: ["kafka"] })),
   only(suite("artifacts", { needs: ["kafka", "go"] })),
   only(suite("docs", { needs: ["kafka", "docker"] })),
+  only(program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba")),
   only(suite("audit-memory")),
   only(suite("platforms", { needs: ["mounts"] })),
   only(

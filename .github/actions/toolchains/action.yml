@@ -38,6 +38,8 @@ runs:
       run: docker info && docker compose version
     - if: contains(fromJSON(inputs.names), 'kubernetes')
       uses: mamba-org/setup-micromamba@v2
+    - if: contains(fromJSON(inputs.names), 'micromamba')
+      uses: mamba-org/setup-micromamba@v2
     # The suite downloads the package, for which the package lists must be current.
     - if: contains(fromJSON(inputs.names), 'prometheus')
       shell: bash
