@@ -13,6 +13,7 @@ import { buildMavenRepository } from "./maven.mjs";
 import { buildNpmPackage } from "./npm.mjs";
 import { findRuntime } from "./runtime.mjs";
 import { buildSbom } from "./sbom.mjs";
+import { buildWheel } from "./wheel.mjs";
 
 /**
  * The builders, by the name of their artifact. Each takes `{ engineDirectory, outputDirectory, version, platform }`,
@@ -23,6 +24,7 @@ const BUILDERS = {
   "source-maps": buildSourceMaps,
   sbom: buildSbom,
   archive: buildArchive,
+  wheel: buildWheel,
   maven: buildMavenRepository,
 };
 

@@ -1,0 +1,101 @@
+package orders
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"testing"
+)
+
+// The exit codes of "holdfast audit". Any other means that the audit was inconclusive or did not run.
+const auditPassed, auditFailed = 0, 3
+
+type cluster struct {
+	t                *testing.T
+	BootstrapServers string `json:"bootstrapServers"`
+	ControlURL       string `json:"controlUrl"`
+}
+
+type input map[string]any
+
+// startCluster starts three nodes for this test. They stop when their stdin closes, which
+// also happens if the test process is killed.
+func startCluster(t *testing.T, args ...string) *cluster {
+	c := &cluster{t: t}
+	up := exec.Command("holdfast", append([]string{"cluster", "up", "--temporary", "--json"}, args...)...)
+	up.Stderr = t.Output()
+	stdin, err := up.StdinPipe()
+	c.check(err)
+	stdout, err := up.StdoutPipe()
+	c.check(err)
+	c.check(up.Start())
+	t.Cleanup(func() { stdin.Close(); up.Wait() })
+
+	events := bufio.NewReader(stdout)
+	ready, _ := events.ReadBytes('\n')
+	go io.Copy(io.Discard, events)
+	if json.Unmarshal(ready, c) != nil || c.ControlURL == "" {
+		t.Fatalf("The cluster did not start: %s", ready)
+	}
+	return c
+}
+
+// call runs an operation of the control API. GET /openapi.json lists them.
+func (c *cluster) call(operation string, in input, out any) {
+	body, err := json.Marshal(in)
+	c.check(err)
+	request, err := http.NewRequest("POST", c.ControlURL+"/v1/"+operation, bytes.NewReader(body))
+	c.check(err)
+	request.Header.Set("Content-Type", "application/json")
+	if token := os.Getenv("HOLDFAST_CONTROL_TOKEN"); token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	response, err := http.DefaultClient.Do(request)
+	c.check(err)
+	defer response.Body.Close()
+	body, err = io.ReadAll(response.Body)
+	c.check(err)
+	if response.StatusCode != http.StatusOK {
+		c.t.Fatalf("%s: %s", operation, body)
+	}
+	c.check(json.Unmarshal(body, out))
+}
+
+// scenario aims a sequence of faults at the requests that traffic sends.
+func (c *cluster) scenario(name string, traffic func()) {
+	var started struct {
+		ID int `json:"id"`
+	}
+	c.call("start-scenario", input{"name": name}, &started)
+	traffic()
+	var result struct {
+		MetTraffic bool     `json:"metTraffic"`
+		IsSkipped  bool     `json:"isSkipped"`
+		Steps      []string `json:"steps"`
+	}
+	c.call("wait-for-scenario", input{"id": started.ID}, &result)
+	if !result.MetTraffic || result.IsSkipped {
+		c.t.Fatalf("The scenario %s had nothing to test: %v", name, result.Steps)
+	}
+}
+
+// expectAudit logs the audit's summary, and fails the test unless the audit has this exit code.
+func (c *cluster) expectAudit(exitCode int) {
+	audit := exec.Command("holdfast", "audit", "--url", c.ControlURL)
+	summary, err := audit.CombinedOutput()
+	c.t.Logf("%s", summary)
+	if audit.ProcessState.ExitCode() != exitCode {
+		c.t.Fatalf("Expected the audit to exit with %d, but its error is: %v", exitCode, err)
+	}
+}
+
+func (c *cluster) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}

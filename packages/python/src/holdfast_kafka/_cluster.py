@@ -1,0 +1,297 @@
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
+from http.client import HTTPConnection, HTTPException
+from typing import Any, cast
+from urllib.parse import quote, urlsplit
+
+from ._engine import engine_command
+from ._errors import HoldfastError
+from .types import (
+    AuditReport,
+    ConfigValue,
+    Fault,
+    FindingKind,
+    Guarantee,
+    Node,
+    NodeSelector,
+    RequestAction,
+    ScenarioName,
+    Status,
+)
+
+# The exit codes of `holdfast audit`.
+_USAGE_ERROR, _FAILED, _INCONCLUSIVE = 2, 3, 4
+
+
+class Cluster:
+    """A running cluster. An operation returns when its effect is in force, or raises HoldfastError.
+
+    A `timeout_ms` defaults to 30 seconds.
+
+    Attributes:
+        bootstrap_servers: The value for a client's `bootstrap.servers`.
+        control_url: The address of the control API and, in a browser, of the console.
+    """
+
+    def __init__(self, bootstrap_servers: str, control_url: str, token: str | None = None) -> None:
+        self.bootstrap_servers = bootstrap_servers
+        self.control_url = control_url
+        self._token = token
+
+    def __repr__(self) -> str:
+        return f"Cluster({self.bootstrap_servers!r}, {self.control_url!r})"
+
+    def call(self, operation: str, /, **input: object) -> Any:
+        """Calls any operation of the control API, and returns its result.
+
+        Names are spelled as in the API: `call("skew-clock", nodes=[1], ms=60_000)`.
+        An input that is None is left out.
+        """
+        body = json.dumps({key: value for key, value in input.items() if value is not None})
+        headers = {"Content-Type": "application/json"}
+        if self._token:
+            headers["Authorization"] = f"Bearer {self._token}"
+        # Unlike urllib, http.client ignores HTTP_PROXY. The engine limits how long a call takes.
+        try:
+            with closing(HTTPConnection(urlsplit(self.control_url).netloc, timeout=None)) as http:
+                http.request("POST", f"/v1/{quote(operation)}", body.encode(), headers)
+                response = http.getresponse()
+                result = json.load(response)
+        except (OSError, HTTPException) as error:
+            message = f"{operation}: the cluster at {self.control_url} has stopped ({error})."
+            raise HoldfastError("CLOSED", message) from error
+        if response.status != 200:
+            raise HoldfastError(result["code"], result["message"])
+        return result
+
+    @contextmanager
+    def scenario(
+        self,
+        name: ScenarioName,
+        *,
+        topic: str | None = None,
+        group: str | None = None,
+        seed: int | None = None,
+        timeout_ms: int | None = None,
+        outage_ms: int | None = None,
+    ) -> Iterator[list[str]]:
+        """Aims a sequence of faults at the requests that clients send while the block runs.
+
+        The end of the block waits until the scenario has restored the cluster. The list that
+        `as` binds then holds the scenario's steps, as sentences.
+
+        Raises:
+            AssertionError: No request to aim at arrived within `timeout_ms`, or the scenario does
+                not apply to this cluster.
+        """
+        __tracebackhide__ = True
+        started = self.call(
+            "start-scenario",
+            name=name,
+            topic=topic,
+            group=group,
+            seed=seed,
+            timeoutMs=timeout_ms,
+            outageMs=outage_ms,
+        )
+        steps: list[str] = []
+        try:
+            yield steps
+        except BaseException:
+            # A failure to cancel must not hide the block's own exception.
+            with suppress(HoldfastError):
+                self.call("cancel-scenarios")
+            raise
+        result = self.call("wait-for-scenario", id=started["id"])
+        steps += result["steps"]
+        if not result["metTraffic"]:
+            raise AssertionError(
+                f"The scenario {name} met no request to aim at, so it has tested nothing. "
+                f"Inside the block, run a client that connects to {self.bootstrap_servers}."
+            )
+        if result.get("isSkipped"):
+            raise AssertionError(f"The scenario {name} had nothing to test. {steps[-1]}")
+
+    def assert_no_data_loss(
+        self,
+        *,
+        guarantee: Sequence[Guarantee] = (),
+        fail_on: Sequence[FindingKind] = (),
+        processed: str | os.PathLike[str] | None = None,
+        report: str | os.PathLike[str] | None = None,
+    ) -> None:
+        """Asserts that an audit passes. An inconclusive audit does not.
+
+        Args:
+            guarantee: What the application promises. The default is at-least-once.
+            fail_on: The kinds of finding to treat as errors.
+            processed: A file with a line "TOPIC PARTITION OFFSET [GROUP]" per processed record.
+            report: A directory for report.html, report.json and junit.xml.
+
+        Raises:
+            AssertionError: Its message is the audit's summary.
+        """
+        __tracebackhide__ = True
+        command = engine_command("audit", f"--url={self.control_url}")
+        command += [f"--guarantee={each}" for each in _list_of(guarantee)]
+        command += [f"--fail-on={each}" for each in _list_of(fail_on)]
+        if processed is not None:
+            command.append(f"--processed={os.fspath(processed)}")
+        if report is not None:
+            command.append(f"--report={os.fspath(report)}")
+        audit = subprocess.run(
+            command,
+            env={**os.environ, "HOLDFAST_CONTROL_TOKEN": self._token or ""},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            encoding="utf-8",
+        )
+        output = (audit.stdout + audit.stderr).strip()
+        if audit.returncode in (_FAILED, _INCONCLUSIVE):
+            raise AssertionError(output)
+        if audit.returncode == _USAGE_ERROR:
+            raise HoldfastError("INVALID_ARGUMENT", output)
+        if audit.returncode != 0:
+            raise HoldfastError("INTERNAL", f"The audit exited with {audit.returncode}: {output}")
+
+    def audit(
+        self,
+        *,
+        guarantee: Sequence[Guarantee] = (),
+        fail_on: Sequence[FindingKind] = (),
+        timeout_ms: int | None = None,
+    ) -> AuditReport:
+        """Reports which records were lost, duplicated, abandoned or skipped."""
+        report = self.call(
+            "audit",
+            guarantee=_list_of(guarantee) or None,
+            failOn=_list_of(fail_on) or None,
+            timeoutMs=timeout_ms,
+        )
+        return cast(AuditReport, report)
+
+    def status(self) -> Status:
+        """Returns the nodes, and each partition's leader and in-sync replicas."""
+        return cast(Status, self.call("status"))
+
+    def wait_until_healthy(self, *, timeout_ms: int | None = None) -> Status:
+        """Waits until all nodes run and every partition has a leader and a full ISR."""
+        return cast(Status, self.call("wait-until-healthy", timeoutMs=timeout_ms))
+
+    def find_node(self, node: NodeSelector, *, timeout_ms: int | None = None) -> Node:
+        """Returns the node that a selector such as "leader:orders/0" names, once there is one."""
+        return cast(Node, self.call("find-node", node=node, timeoutMs=timeout_ms))
+
+    def create_topic(
+        self,
+        topic: str,
+        *,
+        partitions: int | None = None,
+        replication_factor: int | None = None,
+        config: Mapping[str, ConfigValue] | None = None,
+    ) -> None:
+        """Creates a topic, and waits until its partitions have leaders."""
+        self.call(
+            "create-topic",
+            topic=topic,
+            partitions=partitions,
+            replicationFactor=replication_factor,
+            config=None if config is None else dict(config),
+        )
+
+    def kill(self, *nodes: NodeSelector) -> None:
+        """Crashes nodes with SIGKILL. Written data survives, fsynced or not."""
+        self.call("kill", nodes=nodes)
+
+    def power_off(self, *nodes: NodeSelector) -> None:
+        """Simulates a power loss. Data that was not fsynced is lost."""
+        self.call("power-off", nodes=nodes)
+
+    def pause(self, *nodes: NodeSelector) -> None:
+        """Freezes nodes with SIGSTOP, like a long GC pause."""
+        self.call("pause", nodes=nodes)
+
+    def resume(self, *nodes: NodeSelector) -> None:
+        """Resumes paused nodes."""
+        self.call("resume", nodes=nodes)
+
+    def stop(self, *nodes: NodeSelector) -> None:
+        """Shuts nodes down cleanly."""
+        self.call("stop", nodes=nodes)
+
+    def start(self, *nodes: NodeSelector, timeout_ms: int | None = None) -> None:
+        """Starts nodes, and waits until they serve clients."""
+        self.call("start", nodes=nodes, timeoutMs=timeout_ms)
+
+    def restart(self, *nodes: NodeSelector, timeout_ms: int | None = None) -> None:
+        """Shuts nodes down cleanly, then starts them."""
+        self.call("restart", nodes=nodes, timeoutMs=timeout_ms)
+
+    def isolate(self, node: NodeSelector) -> None:
+        """Blocks the traffic between one node and all others. Clients still reach the node."""
+        self.call("isolate", node=node)
+
+    def heal(self) -> None:
+        """Removes all network partitions and delays between nodes."""
+        self.call("heal")
+
+    def move_leader(self, topic: str, partition: int, *, to: NodeSelector | None = None) -> Node:
+        """Moves a partition's leadership to another in-sync replica, and returns that node."""
+        return cast(Node, self.call("move-leader", topic=topic, partition=partition, to=to))
+
+    def rebalance(self, group: str) -> None:
+        """Makes a consumer group rebalance."""
+        self.call("rebalance", group=group)
+
+    def inject_request_fault(
+        self,
+        action: RequestAction,
+        *,
+        api: str | None = None,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        client_id: str | None = None,
+        skip: int | None = None,
+        times: int | None = None,
+        error: str | None = None,
+        delay_ms: int | None = None,
+    ) -> Fault:
+        """Fails, drops or delays the client requests that match.
+
+        `api` and `error` are Kafka's names, such as "Produce" and "NOT_ENOUGH_REPLICAS".
+        """
+        fault = self.call(
+            "inject-request-fault",
+            action=action,
+            api=api,
+            topic=topic,
+            partition=partition,
+            group=group,
+            clientId=client_id,
+            skip=skip,
+            times=times,
+            error=error,
+            delayMs=delay_ms,
+        )
+        return cast(Fault, fault)
+
+    def wait_for_hit(
+        self, id: int, *, count: int | None = None, timeout_ms: int | None = None
+    ) -> Fault:
+        """Waits until the fault with this id has struck `count` times, by default once."""
+        return cast(Fault, self.call("wait-for-hit", id=id, count=count, timeoutMs=timeout_ms))
+
+    def remove_fault(self, id: int) -> Fault:
+        """Removes the fault with this id, and returns it with its number of hits."""
+        return cast(Fault, self.call("remove-fault", id=id))
+
+
+def _list_of(names: Sequence[str]) -> list[str]:
+    """Takes a lone string as one name, and not as a sequence of letters."""
+    return [names] if isinstance(names, str) else list(names)

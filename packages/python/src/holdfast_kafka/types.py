@@ -1,0 +1,151 @@
+"""The control API's values. Results are dictionaries with the API's own keys.
+
+A result has more keys than are declared here. `GET /openapi.json` describes them all.
+"""
+
+from typing import Literal, Optional, TypedDict, Union
+
+NodeSelector = Union[int, str]
+"""A node id, "all", "controller", "leader:TOPIC/PARTITION", "coordinator:GROUP" or
+"transaction-coordinator:TRANSACTIONAL_ID"."""
+
+ConfigValue = Union[str, int, float, bool]
+
+Profile = Literal["durable", "kafka"]
+
+Guarantee = Literal["at-least-once", "exactly-once", "ordered"]
+
+ErrorCode = Literal[
+    "INVALID_ARGUMENT",
+    "FORBIDDEN",
+    "NOT_FOUND",
+    "INVALID_STATE",
+    "INVALID_CONFIG",
+    "START_FAILED",
+    "INTERNAL",
+    "CLOSED",
+    "TIMEOUT",
+]
+
+FindingKind = Literal[
+    "missing",
+    "stalled",
+    "lost",
+    "read-then-lost",
+    "unprocessed",
+    "skipped",
+    "abandoned",
+    "duplicated",
+    "reordered",
+    "aborted-read",
+    "hanging-transaction",
+]
+
+RequestAction = Literal[
+    "drop-response",
+    "drop-request",
+    "blackhole",
+    "kill",
+    "power-off",
+    "stall",
+    "delay-request",
+    "delay-response",
+    "throttle",
+    "error",
+    "error-after-effect",
+]
+
+ScenarioName = Literal[
+    "lost-ack",
+    "retriable-errors",
+    "leader-move",
+    "unreplicated-tail",
+    "power-loss-all",
+    "leader-crash",
+    "leader-stays-down",
+    "leader-stays-down-under-consumer",
+    "below-min-isr",
+    "leader-move-under-consumer",
+    "leaders-move-together",
+    "leaders-move-together-under-consumer",
+    "stale-metadata",
+    "stale-broker-list",
+    "throttling",
+    "isr-shrink-power-loss",
+    "unclean-election",
+    "zombie-leader",
+    "full-disk",
+    "slow-disk",
+    "coordinator-failover",
+    "coordinator-stays-down",
+    "coordinator-loading",
+    "transaction-coordinator-loading",
+    "rebalance-storm",
+    "rolling-restart",
+    "short-outage",
+    "long-outage",
+    "long-below-min-isr",
+    "reassignment",
+    "added-input-partition",
+    "added-output-partition",
+    "new-broker-address",
+    "truncation",
+    "expired-producer-id",
+    "expired-transactional-id",
+    "transaction-timeout",
+    "expired-sasl-sessions",
+    "application-restart",
+    "application-crash",
+    "application-crash-before-commit",
+    "application-freeze",
+    "application-scale",
+]
+
+
+class Node(TypedDict):
+    id: int
+    state: Literal["starting", "running", "paused", "stopped", "killed", "powered-off", "crashed"]
+    pid: Optional[int]
+    advertisedAddress: Optional[str]
+
+
+class Partition(TypedDict):
+    topic: str
+    partition: int
+    leader: Optional[int]
+    replicas: list[int]
+    isr: list[int]
+    highWatermark: Optional[float]
+
+
+class Status(TypedDict):
+    nodes: list[Node]
+    controller: Optional[int]
+    partitions: list[Partition]
+
+
+class Fault(TypedDict):
+    id: int
+    hits: int
+
+
+class Finding(TypedDict):
+    kind: FindingKind
+    severity: Literal["error", "warning"]
+    message: str
+    topic: Optional[str]
+    partition: Optional[int]
+    count: int
+
+
+class Doubt(TypedDict):
+    """Why an audit is inconclusive."""
+
+    reason: str
+    remedy: str
+
+
+class AuditReport(TypedDict):
+    verdict: Literal["passed", "failed", "inconclusive"]
+    findings: list[Finding]
+    doubts: list[Doubt]

@@ -1,0 +1,119 @@
+"""Tests the installed wheel against real clusters."""
+
+import json
+import os
+import sys
+from pathlib import Path
+
+import pytest
+from confluent_kafka import Producer
+
+from holdfast_kafka import Cluster, HoldfastError, start_cluster
+from holdfast_kafka.__main__ import main
+
+pytestmark = pytest.mark.holdfast(nodes=1, topics={"orders": 1})
+
+
+def produce(count: int = 1) -> None:
+    producer = Producer({"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]})
+    for number in range(count):
+        producer.produce("orders", f"order-{number}")
+        producer.flush()
+
+
+@pytest.mark.holdfast(
+    topics={"invoices": 2}, profile="kafka", config={"auto.create.topics.enable": False}
+)
+def test_a_marker_adds_to_that_of_the_module(holdfast: Cluster) -> None:
+    status = holdfast.status()
+    assert len(status["nodes"]) == 1
+    topics = sorted(partition["topic"] for partition in status["partitions"])
+    assert topics.count("invoices") == 2
+    assert "orders" not in topics
+    assert holdfast.call("info")["profile"] == "kafka"
+
+
+def test_a_marker_alone_starts_a_cluster() -> None:
+    cluster = Cluster(os.environ["KAFKA_BOOTSTRAP_SERVERS"], os.environ["HOLDFAST_CONTROL_URL"])
+    assert cluster.find_node(1)["advertisedAddress"] == cluster.bootstrap_servers
+
+
+def test_a_scenario_without_traffic_fails(holdfast: Cluster) -> None:
+    scenario = holdfast.scenario("lost-ack", timeout_ms=1)
+    with pytest.raises(AssertionError, match="lost-ack met no request"), scenario:
+        pass
+
+
+def test_a_scenario_that_does_not_apply_fails(holdfast: Cluster) -> None:
+    scenario = holdfast.scenario("leader-move")
+    with pytest.raises(AssertionError, match="has no other replica"), scenario:
+        produce()
+
+
+def test_an_exception_cancels_the_scenario(holdfast: Cluster) -> None:
+    scenario = holdfast.scenario("short-outage", timeout_ms=3_600_000)
+    with pytest.raises(pytest.fail.Exception, match="my own"), scenario:
+        pytest.fail("my own")
+    # Scenarios run one at a time, so this one starts only if the first has ended.
+    with holdfast.scenario("lost-ack") as steps:
+        produce()
+    assert steps
+
+
+def test_the_audit_takes_options_and_shows_its_summary(holdfast: Cluster, tmp_path: Path) -> None:
+    fault = holdfast.inject_request_fault("drop-response", api="Produce", times=1)
+    produce()
+    assert holdfast.wait_for_hit(fault["id"])["hits"] == 1
+    holdfast.assert_no_data_loss()
+    with pytest.raises(AssertionError, match=r"(?s)FAILED.*enable\.idempotence"):
+        holdfast.assert_no_data_loss(guarantee=["exactly-once"], report=tmp_path)
+    assert json.loads((tmp_path / "report.json").read_text())["verdict"] == "failed"
+    with pytest.raises(AssertionError, match="FAILED"):
+        holdfast.assert_no_data_loss(fail_on=["duplicated"])
+    assert holdfast.audit(fail_on=["duplicated"])["findings"][0]["severity"] == "error"
+    with pytest.raises(HoldfastError, match=r"absent\.log"):
+        holdfast.assert_no_data_loss(processed=tmp_path / "absent.log")
+
+
+def test_an_inconclusive_audit_is_not_a_pass(holdfast: Cluster) -> None:
+    # The audit cannot know whether the producer has reported the failed write to its caller.
+    holdfast.inject_request_fault("error", api="Produce", error="INVALID_RECORD", times=1)
+    produce(count=2)
+    assert holdfast.audit()["verdict"] == "inconclusive"
+    with pytest.raises(AssertionError, match="INCONCLUSIVE"):
+        holdfast.assert_no_data_loss()
+
+
+def test_errors_have_the_code_of_the_api(holdfast: Cluster) -> None:
+    with pytest.raises(HoldfastError) as unknown_node:
+        holdfast.kill(7)
+    assert unknown_node.value.code == "NOT_FOUND"
+    with pytest.raises(HoldfastError, match=r"^INVALID_ARGUMENT: .*nodes"), start_cluster(nodes=0):
+        pass
+    misconfigured = start_cluster(nodes=1, config={"min.insync.replicas": "many"})
+    with pytest.raises(HoldfastError, match=r"^INVALID_CONFIG: .*min\.insync"), misconfigured:
+        pass
+
+
+def test_a_token_and_a_proxy_in_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOLDFAST_CONTROL_TOKEN", "a-token-of-the-test")
+    monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
+    monkeypatch.setenv("no_proxy", "")
+    with start_cluster(nodes=1, topics={"orders": 1}) as cluster:
+        monkeypatch.setenv("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers)
+        monkeypatch.delenv("HOLDFAST_CONTROL_TOKEN")
+        produce()
+        cluster.assert_no_data_loss()
+        directory = Path(cluster.call("info")["dataDir"])
+        with pytest.raises(HoldfastError, match=r"^FORBIDDEN"):
+            Cluster(cluster.bootstrap_servers, cluster.control_url).status()
+    assert not directory.exists()
+    with pytest.raises(HoldfastError, match=r"^CLOSED"):
+        cluster.status()
+
+
+def test_an_unsupported_platform_gets_one_sentence(monkeypatch: pytest.MonkeyPatch) -> None:
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "win32")
+        with pytest.raises(SystemExit, match=r"^holdfast: .* on win32: .* WSL\.$"):
+            main()
