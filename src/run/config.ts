@@ -85,6 +85,7 @@ const schema = input({
       "must have a process that is not a driver",
     )
     .optional(),
+  compose: z.array(path, 'must be a list of files, such as ["compose.yaml"]').min(1).optional(),
   service: z.boolean().optional(),
   repeat: z.boolean().optional(),
   reset: path.optional(),
@@ -120,8 +121,8 @@ const schema = input({
   signal: z.instanceof(AbortSignal, { error: "must be an AbortSignal" }).optional(),
   ...clusterSpec.shape,
 })
-  .refine((options) => (options.command ?? options.processes) !== undefined, {
-    error: "there is no application to run. Pass command or processes.",
+  .refine((options) => (options.command ?? options.processes ?? options.compose) !== undefined, {
+    error: "there is no application to run. Pass command, processes or compose.",
   })
   .refine((options) => options.command === undefined || options.processes === undefined, {
     error: "command and processes exclude each other. Pass only one of them.",
@@ -156,6 +157,7 @@ export function configOf(options: RunOptions): RunConfig {
   checkOptions("run", options);
   // These are called for their errors, which must come before anything starts.
   if (targetOf(options).kind === "external") bootstrapServersOf(options);
+  checkComposeOptions(options);
   deliverySpecOf(options);
   instancesOf(options, "", {});
   const { durationMs = 0, scenarioTimeoutMs = DEFAULT_SCENARIO_TIMEOUT_MS } = options;
@@ -213,6 +215,23 @@ export function readJsonFile(file: string, remedy: string): unknown {
   }
 }
 
+/** Throws INVALID_ARGUMENT if an option cannot apply to containers. */
+function checkComposeOptions(options: RunOptions): void {
+  const { compose, command, processes, repeat, advertise, security, feed = "" } = options;
+  if (compose === undefined) return;
+  const excluded = { "a command": command, processes, repeat, advertise, "TLS and SASL": security };
+  const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
+  if (name !== undefined) throw invalid(`--compose cannot be combined with ${name}. Remove one.`);
+  if (targetOf(options).kind === "external")
+    throw invalid("--compose starts its own cluster. Use --target holdfast or --target kafka.");
+  // Docker's port proxy accepts a connection even if nothing listens in the container, and then drops its data.
+  if (/^(stdin$|tcp:)/.test(feed)) {
+    throw invalid(
+      `--feed ${feed} cannot tell whether a container has received an input. Feed a topic, an HTTP URL or a file.`,
+    );
+  }
+}
+
 function specOf(options: RunOptions): ClusterSpec {
   return Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape));
 }
@@ -243,7 +262,7 @@ function clusterSituationOf(options: RunOptions) {
         : nodes.filter(({ roles }) => roles?.includes("broker") ?? true).length,
     hasTopicFeed: inputTopic !== null,
     allowsUncleanElection: String(inputConfig["unclean.leader.election.enable"]) === "true",
-    hasFixedAddresses: (basePort ?? advertise) !== undefined,
+    hasFixedAddresses: (basePort ?? advertise ?? options.compose) !== undefined,
     hasSasl: security?.sasl !== undefined,
   };
 }

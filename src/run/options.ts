@@ -8,13 +8,18 @@ import type { Scenario } from "../scenarios/types.ts";
 export interface RunOptions extends ClusterSpec {
   /**
    * The application's program and its arguments. No shell interprets them, but `{brokers}` is replaced.
-   * Either this or `processes` is required.
+   * One of this, `processes` and `compose` is required.
    */
   readonly command?: readonly string[] | undefined;
   /** The number of copies of `command`, each with `HOLDFAST_INSTANCE` from 1 on. Implies `service`. Default: 1. */
   readonly instances?: number | undefined;
   /** The processes of an application that has several, by name. Implies `service`. */
   readonly processes?: Readonly<Record<string, ProcessOptions>> | undefined;
+  /**
+   * The Compose files of an application that runs in containers, as for `docker compose -f`. The cluster stands in
+   * for their Kafka service, and `instances` scales the services that use it. Implies `service`.
+   */
+  readonly compose?: readonly string[] | undefined;
   /** Whether the command runs until it is stopped, and may be restarted. Otherwise it may run to its own end. */
   readonly service?: boolean | undefined;
   /** Whether to run a short command again until the plan is complete. */

@@ -20,6 +20,7 @@ import type { Capability } from "../scenarios/faults.ts";
 import { PLAN_VERSION } from "../scenarios/plan.ts";
 import type { TrafficView } from "../scenarios/rounds.ts";
 import { requestLogPathOf } from "../intercept/supervised/request-log.ts";
+import { ComposeStack } from "./compose/stack.ts";
 import { configOf, type RunConfig } from "./config.ts";
 import { inputTopicOf } from "./delivery/spec.ts";
 import { DeliveryTracker } from "./delivery/tracker.ts";
@@ -35,7 +36,7 @@ import { SharedCluster } from "./phases/shared-cluster.ts";
 import { checkPorts } from "./ports.ts";
 import { readProcessedFile } from "./processed-file.ts";
 import { Application, type ApplicationExit } from "./processes/application.ts";
-import { processesOf } from "./processes/spec.ts";
+import { type Environment, processesOf } from "./processes/spec.ts";
 import {
   confirmationFlagsOf,
   type Replay,
@@ -101,6 +102,7 @@ async function runOnCluster(config: RunConfig, context: RunContext): Promise<Gui
   const { options } = config;
   options.signal?.throwIfAborted();
   await checkPorts(config.spec);
+  const stack = options.compose === undefined ? undefined : await ComposeStack.load(config);
   const directory =
     options.report === undefined ? null : await RunDirectory.prepare(options.report, config);
   if (options.processed !== undefined) await emptyProcessedFile(options.processed);
@@ -109,23 +111,32 @@ async function runOnCluster(config: RunConfig, context: RunContext): Promise<Gui
   let result: GuidedRun;
   try {
     reporters.emit((each) => each.onPhase?.("starting"));
-    owned = await startCluster(config, (sentence) =>
-      reporters.emit((each) => each.onStartProgress?.(sentence)),
-    );
+    const onProgress = (sentence: string): void =>
+      reporters.emit((each) => each.onStartProgress?.(sentence));
+    const effective = (await stack?.create(onProgress)) ?? config;
+    owned = await startCluster(effective, onProgress);
+    await stack?.startSupport(owned.cluster, onProgress);
     const clientEnvironment = await clientEnvironmentOf(owned.cluster);
     result = await new Run(
-      { owned, reporters, directory, clientEnvironment, ...context },
-      config,
+      { owned, reporters, directory, clientEnvironment, stack, ...context },
+      effective,
     ).execute();
   } finally {
     reporters.emit((each) => each.onPhase?.("finished"));
     // The data directory may be kept, and this file has the user's own login.
     if (owned !== undefined && isExternal(options))
       await rm(clientPropertiesPathOf(owned.cluster), { force: true });
-    await owned?.cluster.close();
+    const onNotice = (sentence: string): void =>
+      reporters.emit((each) => each.onNotice?.(sentence));
+    await Promise.all([stack?.close(onNotice), owned?.cluster.close()]);
   }
   await reporters.end(result.report);
   return result;
+}
+
+/** Returns the variables that the application has besides those of the options. */
+function variablesOf({ clientEnvironment, stack }: RunDependencies): Environment {
+  return { ...process.env, ...clientEnvironment, ...stack?.variables };
 }
 
 function reportersOf({ report, reporters = [] }: RunOptions): Reporters<Reporter> {
@@ -146,6 +157,8 @@ interface RunDependencies extends RunContext {
   /** Null if the run is not saved. */
   readonly directory: RunDirectory | null;
   readonly clientEnvironment: Readonly<Record<string, string>>;
+  /** Set if the application is a Compose project. */
+  readonly stack: ComposeStack | undefined;
 }
 
 /** One run on a cluster that has started. It connects the parts, and `Phases` drives them. */
@@ -174,7 +187,7 @@ class Run {
     this.#dependencies = dependencies;
     this.#config = config;
     this.#reporters = reporters;
-    this.#redact = redactorOf(options, { ...process.env, ...dependencies.clientEnvironment });
+    this.#redact = redactorOf(options, variablesOf(dependencies));
     this.#interrupted = options.signal ?? new AbortController().signal;
     const application = this.#newApplication();
     const tracker = new DeliveryTracker({
@@ -252,7 +265,7 @@ class Run {
       faults: [...new Set(this.#faults.names)],
       unsupportedScenarios: this.#config.unsupportedScenarios,
       scenarios: this.#faults.results.map((each) => ({ ...each, steps: each.steps.map(redact) })),
-      exitStatus: exit.status,
+      exitStatus: redact(exit.status),
       exitCode: exit.code,
       isInterrupted,
       failures: failures.map(redact),
@@ -277,12 +290,13 @@ class Run {
   }
 
   #newApplication(): Application {
-    const { owned, reporters, clientEnvironment, guide } = this.#dependencies;
+    const { owned, reporters, clientEnvironment, guide, stack } = this.#dependencies;
     const { bootstrapServers, controlUrl } = owned.cluster;
     const { options } = this.#config;
     return new Application({
       options,
       bootstrapServers,
+      deployment: stack,
       env: {
         ...clientEnvironment,
         HOLDFAST_CONTROL_URL: controlUrl,
@@ -308,6 +322,7 @@ class Run {
       progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
     };
     try {
+      for (const sentence of this.#dependencies.stack?.notices ?? []) this.#notify(sentence);
       await this.#faults.check();
       await application.reset();
       // A reset may have recreated topics.
@@ -346,7 +361,8 @@ class Run {
     const problem =
       processes.size > 0
         ? "The command connected, but neither produced nor consumed a record."
-        : "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.";
+        : (this.#dependencies.stack?.neverConnected ??
+          "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.");
     const { protocol } = this.#dependencies.owned.cluster.security;
     const hint = `The brokers require ${protocol}: use the KAFKA_* variables or HOLDFAST_CLIENT_PROPERTIES.`;
     return [...failures, protocol === "PLAINTEXT" ? problem : `${problem} ${hint}`];
@@ -371,6 +387,7 @@ class Run {
       doubts: [
         ...failures.map((reason) => ({ reason, remedy: "Remove that cause, and run it again." })),
         ...this.#dependencies.doubts,
+        ...(this.#dependencies.stack?.doubts() ?? []),
         ...doubts,
         ...(failures.length > 0 || (isCutShort && doubts.length + stalls.length > 0)
           ? []

@@ -32,6 +32,7 @@ const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), 
 /** The options that are saved as they are. They are listed, so that a new one is not saved by accident. */
 const SAVED_OPTIONS = [
   "command",
+  "compose",
   "instances",
   "service",
   "repeat",

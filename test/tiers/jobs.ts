@@ -77,6 +77,7 @@ export const COMMIT_JOB: Job = {
   ],
 };
 
+const COMPOSE_TEST = "test/e2e/docker/compose.test.ts";
 const COMPAT_TOOLS = ["acls", "admin", "config", "tools"].map((name) => `test/compat/${name}/`);
 const COMPAT_TRANSACTIONS = ["test/compat/transaction-requests/", "test/compat/transactions/"];
 const COMPAT_FAILOVER = ["test/compat/profile/"];
@@ -209,7 +210,13 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     parts(2).map((part) => job(`trials-${fault}-${part}`, INSTALL_KAFKA, trials(fault, 100))),
   ),
   only(suite("ext4", { needs: ["root"] })),
-  only(suite("docker", { needs: ["kafka", "docker"] })),
+  only(
+    suite("docker", {
+      files: testFilesIn("test/e2e/docker", [COMPOSE_TEST]),
+      needs: ["kafka", "docker"],
+    }),
+  ),
+  only(suite("docker", { name: "compose", files: [COMPOSE_TEST], needs: ["kafka", "docker"] })),
   only(suite("deploy", { needs: ["kafka", "docker", "kubernetes", "root"] })),
 ];
 

@@ -31,7 +31,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
-  "src/run": "options.ts < delivery < processes < config.ts < phases < . < explore",
+  "src/run": "options.ts < delivery < processes < config.ts < compose, phases < . < explore",
   "src/scenarios": ". < built-in < outcomes",
   "src/report": ". < exploration",
   "src/run/delivery": "common < feeds, sinks < .",

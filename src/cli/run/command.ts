@@ -96,6 +96,11 @@ export function replayCommand(): Command {
 function addApplicationOptions(command: Command): void {
   command
     .option(
+      "--compose <file>",
+      "Instead of a command, run this Compose file, and stand in for its Kafka service; may be repeated",
+      collect,
+    )
+    .option(
       "--feed <source>",
       "Supply numbered input: topic:NAME, an HTTP URL, file:PATH, stdin or tcp:PORT",
     )
@@ -225,10 +230,10 @@ export async function runOptionsOf(
   const options = optionsOf(
     mergeFlags(await flagsInFile(file), command.length === 0 ? given : { ...given, command }),
   );
-  if ((options.command ?? options.processes) === undefined) {
+  if ((options.command ?? options.processes ?? options.compose) === undefined) {
     throw new ClusterError(
       "INVALID_ARGUMENT",
-      'There is no command to run. Pass it after "--", or set command or processes in holdfast.yaml.',
+      'There is no command to run. Pass it after "--", pass --compose, or set command or processes in holdfast.yaml.',
     );
   }
   return options;

@@ -23,7 +23,8 @@ export type RunFlags = Omit<RunOptions, Renamed[keyof Renamed] | "security"> &
 
 /** The keys of the file that a flag overrides, besides its own. */
 const OVERRIDDEN: Readonly<Record<string, readonly string[]>> = {
-  command: ["processes"],
+  command: ["processes", "compose"],
+  compose: ["command", "processes"],
   plan: ["faults", "seed"],
   faults: ["plan"],
   seed: ["plan"],

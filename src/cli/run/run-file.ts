@@ -53,6 +53,7 @@ const { profile, config, topics, host, advertise, security } = clusterSpec.shape
 const schema = input({
   command,
   processes: z.record(z.string(), processSchema).describe("Instead of command: processes by name"),
+  compose: listOf(text).describe("Instead of command: the Compose files of the application"),
   env: variables.describe("Variables to add to the environment of all processes"),
   instances,
   service: z.boolean().describe("Whether the command runs until it is stopped"),

@@ -171,8 +171,9 @@ function sharedResourceOf(options: RunOptions): string | null {
     ([, each]) => each.ready?.startsWith("stdout:") === false,
   )?.[1].ready;
   if (ready !== undefined) return `the target of the readiness check ${ready}`;
-  const { basePort, advertise, control, dataDir, reset, processed } = options;
+  const { basePort, advertise, control, dataDir, reset, processed, compose } = options;
   const others = {
+    "the ports and bind mounts of --compose": compose,
     "the ports of --base-port": basePort,
     "the addresses of --advertise": advertise,
     "the port of the control API": control?.port,

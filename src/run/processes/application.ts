@@ -5,12 +5,13 @@ import { ClusterError } from "../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../scenarios/application.ts";
 import type { Target } from "../../scenarios/target.ts";
 import type { RunOptions } from "../options.ts";
+import type { Stream } from "./execution.ts";
 import { type ApplicationExit, exitOf } from "./exit.ts";
 import { Instance } from "./instance.ts";
-import type { Stream } from "./process-group.ts";
 import { runShell } from "./shell.ts";
 import {
   DEFAULT_START_TIMEOUT_MS,
+  type Deployment,
   type Environment,
   type InstanceSpec,
   instancesOf,
@@ -34,6 +35,8 @@ export interface ApplicationDependencies {
   readonly bootstrapServers: string;
   /** The variables with which a client connects, and the run's own. */
   readonly env: Environment;
+  /** Supplies the instances instead of the options. */
+  readonly deployment?: Deployment | undefined;
   /** Receives every complete line. */
   readonly onLine: (line: OutputLine) => void;
   /** Receives the output, before `options.stdio` has it printed. */
@@ -57,8 +60,6 @@ export class Application {
   readonly names: readonly string[];
   /** The means by which scenarios inject faults into the instances. */
   readonly control: ApplicationControl = { instanceAt: (port) => this.#controlAt(port) };
-  /** While true, exits of a service do not count as "keeps exiting". */
-  isUnderFaults = false;
   /** How often a service has exited by itself and was restarted. */
   restartCount = 0;
   readonly #dependencies: ApplicationDependencies;
@@ -72,21 +73,33 @@ export class Application {
   #onExited: (exit: ApplicationExit | Promise<ApplicationExit>) => void = ignore;
   /** The exit that has ended the application before it was stopped. */
   #failure: ApplicationExit | null = null;
+  #isUnderFaults = false;
+  #hasHadFaults = false;
   #isRepeating: boolean;
   #stdinCount = 0;
 
   /** Starts nothing. Call `stop` in the end, even if the application has exited. */
   constructor(dependencies: ApplicationDependencies) {
-    const { options, bootstrapServers, env } = dependencies;
+    const { options, bootstrapServers, env, deployment } = dependencies;
     this.#dependencies = dependencies;
     this.#env = sharedEnvironmentOf(options, bootstrapServers, env);
-    const specs = instancesOf(options, bootstrapServers, this.#env);
+    const specs = deployment?.instances ?? instancesOf(options, bootstrapServers, this.#env);
     this.#instances = specs.map((spec) => this.#instanceOf(spec, specs.length === 1));
     this.#targets = this.#instances.filter(({ spec }) => !spec.isDriver);
     this.#drivers = this.#instances.filter(({ spec }) => spec.isDriver);
     this.names = this.#targets.map(({ spec }) => spec.name);
     this.#isRepeating = options.repeat === true;
     this.exited = new Promise((resolve) => (this.#onExited = resolve));
+  }
+
+  /** While true, exits of a service do not count as "keeps exiting". */
+  get isUnderFaults(): boolean {
+    return this.#isUnderFaults;
+  }
+
+  set isUnderFaults(value: boolean) {
+    this.#isUnderFaults = value;
+    this.#hasHadFaults ||= value;
   }
 
   /** Runs the option `reset`. Rejects with START_FAILED if it fails. */
@@ -124,6 +137,8 @@ export class Application {
 
   /** Returns the instance that owns the client end of a connection, or null if that cannot be found out. */
   async instanceAt(clientPort: number): Promise<{ name: string; isDriver: boolean } | null> {
+    const bystander = this.#bystanderAt(clientPort);
+    if (bystander !== null) return { name: bystander, isDriver: true };
     const instance = await this.#ownerOf(clientPort);
     instance?.addPort(clientPort);
     return instance && { name: instance.spec.name, isDriver: instance.spec.isDriver };
@@ -213,7 +228,8 @@ export class Application {
     return (exit: ApplicationExit, uptimeMs: number): number | ApplicationExit => {
       if (!exit.hasStarted) return this.#fail(spec, exit);
       if (spec.isDriver) return this.#onDriverExit(spec, exit);
-      if (!isService(options)) return this.#isRepeating && exit.code === 0 ? 0 : exit;
+      if (!isService(options)) return this.#onCommandExit(exit);
+      if (this.#isFinishedJob(spec, exit)) return exit;
       if (uptimeMs >= STABLE_UPTIME_MS) [exitCount, healthyExitCount] = [0, 0];
       exitCount += 1;
       healthyExitCount = this.isUnderFaults ? 0 : healthyExitCount + 1;
@@ -226,6 +242,16 @@ export class Application {
       if (exit.code !== 0) onCrash?.();
       return Math.min(MIN_BACKOFF_MS * 2 ** (exitCount - 1), MAX_BACKOFF_MS);
     };
+  }
+
+  #onCommandExit(exit: ApplicationExit): 0 | ApplicationExit {
+    return this.#isRepeating && exit.code === 0 ? 0 : exit;
+  }
+
+  #isFinishedJob({ name, mayBeJob }: InstanceSpec, { code }: ApplicationExit): boolean {
+    if (mayBeJob !== true || code !== 0 || this.#hasHadFaults) return false;
+    this.#dependencies.onNotice(`"${name}" finished before the faults, and was not restarted.`);
+    return true;
   }
 
   /** A driver is never restarted, because it would supply the same input again. */
@@ -247,7 +273,15 @@ export class Application {
     return { ...exit, status: `of "${name}" ${exit.status}` };
   }
 
+  /** Returns the name of a client that is no instance, such as a schema registry. Like a driver, it gets no faults. */
+  #bystanderAt(port: number): string | null {
+    const name = this.#dependencies.deployment?.clientAt(port) ?? null;
+    return this.#instances.some(({ spec }) => spec.name === name) ? null : name;
+  }
+
   async #ownerOf(port: number): Promise<Instance | null> {
+    const name = this.#dependencies.deployment?.clientAt(port);
+    if (name !== undefined) return this.#instances.find(({ spec }) => spec.name === name) ?? null;
     if (this.#instances.length === 1) return this.#instances[0] ?? null;
     if (!this.#owners.has(port)) await this.#findOwners();
     return this.#owners.get(port) ?? null;
@@ -260,6 +294,7 @@ export class Application {
   }
 
   async #controlAt(port: number | null): Promise<InstanceControl | null> {
+    if (port !== null && this.#bystanderAt(port) !== null) return null;
     // The system reuses ports, and a fault must not hit the previous owner.
     if (port !== null) this.#owners.delete(port);
     // A plan's first step may come before the application has started.
@@ -267,7 +302,7 @@ export class Application {
       await this.#targets[0]?.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
     const owner = port === null ? null : await this.#ownerOf(port);
     // Behind a proxy or in a container, no instance owns the connection.
-    const instance = owner ?? this.#targets.find(({ isRunning }) => isRunning);
+    const instance = owner ?? this.#anyRunningClient();
     if (instance === undefined || instance.spec.isDriver || !instance.isRunning) return null;
     return {
       name: instance.spec.name,
@@ -278,6 +313,12 @@ export class Application {
         return instance.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
       },
     };
+  }
+
+  #anyRunningClient(): Instance | undefined {
+    const { deployment } = this.#dependencies;
+    const running = this.#targets.filter(({ isRunning }) => isRunning);
+    return running.find(({ spec }) => deployment?.hasConnected(spec.name)) ?? running[0];
   }
 
   #startTimeoutMs(): number {

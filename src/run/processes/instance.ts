@@ -1,7 +1,7 @@
 import { SystemClock } from "../../base/clock.ts";
 import { sleep } from "../../client/wait.ts";
+import type { Execution, ExecutionOptions } from "./execution.ts";
 import { type ApplicationExit, exitOf } from "./exit.ts";
-import { ProcessGroup, type ProcessGroupOptions } from "./process-group.ts";
 import { probeHttp, probeTcp } from "./readiness.ts";
 import { runShell } from "./shell.ts";
 import type { InstanceSpec } from "./spec.ts";
@@ -19,7 +19,7 @@ const READY_COMMAND_TIMEOUT_MS = 10_000;
 
 const clock = new SystemClock();
 
-export interface InstanceDependencies extends Omit<ProcessGroupOptions, "command" | "env"> {
+export interface InstanceDependencies extends ExecutionOptions {
   readonly onNotice: (sentence: string) => void;
   /** Called before a restart after an exit that was not requested, with the ports that the process has used. */
   readonly expireClients: ((clientPorts: readonly number[]) => Promise<void>) | null;
@@ -32,7 +32,7 @@ export class Instance {
   readonly spec: InstanceSpec;
   readonly #dependencies: InstanceDependencies;
   readonly #stopped = new AbortController();
-  #group: ProcessGroup | null = null;
+  #execution: Execution | null = null;
   #hasReadyLine = false;
   /** Set while a fault keeps the instance down or frozen. */
   #fault: { readonly ended: AbortController; isDown: boolean } | null = null;
@@ -45,7 +45,9 @@ export class Instance {
 
   /** Whether it has a process that is neither exiting nor under a fault. */
   get isRunning(): boolean {
-    return this.#group?.hasExited === false && this.#group.stopSignal === null && !this.#fault;
+    return (
+      this.#execution?.hasExited === false && this.#execution.stopSignal === null && !this.#fault
+    );
   }
 
   /** Starts the command, and again after each exit. Resolves when it has ended for good. Never rejects. */
@@ -75,37 +77,34 @@ export class Instance {
   }
 
   writeLine(line: string): Promise<boolean> {
-    return this.#group?.writeLine(line) ?? Promise.resolve(false);
+    return this.#execution?.writeLine(line) ?? Promise.resolve(false);
   }
 
   localPorts(): Promise<readonly number[]> {
-    return this.#group?.localPorts() ?? Promise.resolve([]);
+    return this.#execution?.localPorts() ?? Promise.resolve([]);
   }
 
   /** Notes a connection of the current process, which may close too soon for a sample to find it. */
   addPort(port: number): void {
-    this.#group?.seenPorts.add(port);
+    this.#execution?.seenPorts.add(port);
   }
 
   /** Sends a signal, and resolves when it has taken effect. The instance stays down or frozen until `resume`. */
   async interrupt(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP"): Promise<void> {
-    const group = this.#group;
-    if (group === null || this.#stopped.signal.aborted) return;
+    const execution = this.#execution;
+    if (execution === null || this.#stopped.signal.aborted) return;
     const fault = (this.#fault ??= { ended: new AbortController(), isDown: false });
-    if (signal === "SIGSTOP") {
-      group.signal(signal);
-      return;
-    }
+    if (signal === "SIGSTOP") return execution.freeze();
     if (signal === "SIGTERM" && this.#dependencies.stdin === "pipe")
       await sleep(STDIN_DRAIN_MS, this.#stopped.signal);
     fault.isDown = true;
-    group.requestStop(signal);
-    await this.#close(group, RESTART_TIMEOUT_MS);
+    execution.requestStop(signal);
+    await this.#close(execution, RESTART_TIMEOUT_MS);
   }
 
   /** Ends the fault, so that the instance continues or starts again. */
   resume(): void {
-    this.#group?.signal("SIGCONT");
+    this.#execution?.unfreeze();
     this.#fault?.ended.abort();
     this.#fault = null;
   }
@@ -114,30 +113,30 @@ export class Instance {
   requestStop(signal: NodeJS.Signals): void {
     if (this.#stopped.signal.aborted) return;
     this.#stopped.abort();
-    this.#group?.requestStop(signal);
+    this.#execution?.requestStop(signal);
   }
 
   /** Stops all processes for good, and kills those that take too long. */
   async stop(): Promise<void> {
     this.requestStop("SIGTERM");
-    if (this.#group !== null) await this.#close(this.#group, STOP_TIMEOUT_MS);
+    if (this.#execution !== null) await this.#close(this.#execution, STOP_TIMEOUT_MS);
   }
 
   /** Resolves with null when it is time for the next start. */
   async #runOnce(): Promise<ApplicationExit | null> {
     const { signal } = this.#stopped;
     const startMs = clock.nowMs();
-    const group = this.#spawn();
-    void this.#samplePorts(group);
-    const outcome = await group.exited;
-    const exit = exitOf(outcome, group.stopSignal);
+    const execution = this.#spawn();
+    void this.#samplePorts(execution);
+    const outcome = await execution.exited;
+    const exit = exitOf(outcome, execution.stopSignal);
     const fault = this.#fault;
     if (fault?.isDown !== true) {
       const next = signal.aborted ? exit : this.#dependencies.onExit(exit, clock.nowMs() - startMs);
       if (typeof next !== "number") return next;
       // Children that the command has left behind may hold its ports and locks.
-      await this.#close(group, STOP_TIMEOUT_MS);
-      await this.#dependencies.expireClients?.([...group.seenPorts]);
+      await this.#close(execution, STOP_TIMEOUT_MS);
+      await this.#dependencies.expireClients?.([...execution.seenPorts]);
       await sleep(next, signal);
     }
     if (this.#fault !== null)
@@ -145,23 +144,21 @@ export class Instance {
     return null;
   }
 
-  /** Keeps the group's `seenPorts` up to date until the command has exited. */
-  async #samplePorts(group: ProcessGroup): Promise<void> {
+  /** Keeps the execution's `seenPorts` up to date until the command has exited. */
+  async #samplePorts(execution: Execution): Promise<void> {
     const exited = new AbortController();
-    void group.exited.then(() => exited.abort());
+    void execution.exited.then(() => exited.abort());
     while (this.#dependencies.expireClients !== null && !exited.signal.aborted) {
-      await group.localPorts();
+      await execution.localPorts();
       await sleep(PORT_SAMPLE_MS, exited.signal);
     }
   }
 
-  #spawn(): ProcessGroup {
-    const { command, env, ready } = this.spec;
+  #spawn(): Execution {
+    const { launch, ready } = this.spec;
     const { stdin, onText, onLine } = this.#dependencies;
     this.#hasReadyLine = false;
-    return (this.#group = new ProcessGroup({
-      command,
-      env,
+    return (this.#execution = launch({
       stdin,
       ...(onText && { onText }),
       onLine: (text, stream) => {
@@ -171,11 +168,11 @@ export class Instance {
     }));
   }
 
-  async #close(group: ProcessGroup, graceMs: number): Promise<void> {
-    const neededKill = await group.close(graceMs);
-    // Several callers may wait for the same group, and only the first one reports it.
-    if (this.#group !== group) return;
-    this.#group = null;
+  async #close(execution: Execution, graceMs: number): Promise<void> {
+    const neededKill = await execution.close(graceMs);
+    // Several callers may wait for the same execution, and only the first one reports it.
+    if (this.#execution !== execution) return;
+    this.#execution = null;
     if (!neededKill) return;
     this.#dependencies.onNotice(
       `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL.`,
@@ -185,6 +182,7 @@ export class Instance {
   async #probe(signal: AbortSignal): Promise<string | null> {
     const { ready, env } = this.spec;
     if (ready === null) return null;
+    if (ready.kind === "probe") return ready.probe();
     if (ready.kind === "http") return probeHttp(ready.url, signal);
     if (ready.kind === "tcp") return probeTcp(ready.port);
     if (ready.kind === "stdout")

@@ -4,6 +4,7 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import { within } from "../../client/wait.ts";
 import { Watchdog } from "../../cluster/watchdog.ts";
+import type { Execution, ExecutionOptions } from "./execution.ts";
 import type { Outcome } from "./exit.ts";
 import { LineSplitter } from "./lines.ts";
 import { hasOnlyZombies, localPortsOf } from "./process-table.ts";
@@ -16,28 +17,20 @@ const DRAIN_TIMEOUT_MS = 1_000;
 
 const clock = new SystemClock();
 
-export type Stream = "stdout" | "stderr";
-
-export interface ProcessGroupOptions {
+export interface ProcessGroupOptions extends ExecutionOptions {
   readonly command: readonly string[];
   /** Variables to add to this process's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly stdin: "pipe" | "inherit" | "ignore";
-  readonly onText?: (text: string, stream: Stream) => void;
-  readonly onLine?: (text: string, stream: Stream) => void;
 }
 
 /**
  * One execution of a command. It has a process group of its own, so that a signal also reaches the children
  * of a wrapper such as `npm run`. No process of that group outlives this one.
  */
-export class ProcessGroup {
-  /** Resolves when the first process has exited. Never rejects. */
+export class ProcessGroup implements Execution {
   readonly exited: Promise<Outcome>;
-  /** The last signal that requested the processes to exit. */
   stopSignal: NodeJS.Signals | null = null;
   hasExited = false;
-  /** The local ports of all its connections that have been noticed. */
   readonly seenPorts = new Set<number>();
   readonly #options: ProcessGroupOptions;
   readonly #watchdog = new Watchdog(null);
@@ -68,7 +61,15 @@ export class ProcessGroup {
     }
   }
 
-  /** Requests the processes to exit. After the first call, only SIGKILL has an effect. */
+  freeze(): Promise<void> {
+    this.signal("SIGSTOP");
+    return Promise.resolve();
+  }
+
+  unfreeze(): void {
+    this.signal("SIGCONT");
+  }
+
   requestStop(signal: NodeJS.Signals): void {
     if (this.stopSignal !== null && signal !== "SIGKILL") return;
     if (!this.hasExited) this.stopSignal = signal;
@@ -78,16 +79,11 @@ export class ProcessGroup {
     this.#child?.stdin?.end();
   }
 
-  /**
-   * Stops all processes, kills them after `graceMs`, and reads their remaining output. Resolves with whether
-   * they had to be killed. A further call can shorten the time.
-   */
   close(graceMs: number): Promise<boolean> {
     this.#killDeadlineMs = Math.min(this.#killDeadlineMs, clock.nowMs() + graceMs);
     return (this.#closed ??= this.#close());
   }
 
-  /** Resolves with whether the line has been written to stdin. */
   writeLine(line: string): Promise<boolean> {
     const stdin = this.#child?.stdin;
     if (stdin?.writable !== true) return Promise.resolve(false);

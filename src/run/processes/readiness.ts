@@ -10,7 +10,9 @@ export type Readiness =
   | { readonly kind: "http"; readonly url: string }
   | { readonly kind: "tcp"; readonly port: number }
   | { readonly kind: "stdout"; readonly pattern: RegExp }
-  | { readonly kind: "exec"; readonly command: string };
+  | { readonly kind: "exec"; readonly command: string }
+  /** A check that no option can name. It resolves with null, or with why the instance is not ready. */
+  | { readonly kind: "probe"; readonly probe: () => Promise<string | null> };
 
 /** Parses the option `ready`. Throws INVALID_ARGUMENT with a message that starts with `subject`. */
 export function parseReadiness(subject: string, text: string): Readiness {

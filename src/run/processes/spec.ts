@@ -1,5 +1,7 @@
 // Turns the options of a run into the list of instances to start.
 import type { ProcessOptions, RunOptions } from "../options.ts";
+import type { Execution, ExecutionOptions } from "./execution.ts";
+import { ProcessGroup } from "./process-group.ts";
 import { parseReadiness, type Readiness } from "./readiness.ts";
 
 export const DEFAULT_START_TIMEOUT_MS = 60_000;
@@ -23,10 +25,22 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export interface InstanceSpec {
   /** Such as "application" or, if its process has several instances, "worker#2". */
   readonly name: string;
-  readonly command: readonly string[];
+  readonly launch: (options: ExecutionOptions) => Execution;
+  /** The variables of its readiness command. */
   readonly env: Environment;
   readonly ready: Readiness | null;
   readonly isDriver: boolean;
+  /** Whether it may turn out to be a job: it is not restarted if it succeeds before the first fault. */
+  readonly mayBeJob?: boolean;
+}
+
+/** Instances that are not processes of this machine, such as the containers of a Compose project. */
+export interface Deployment {
+  readonly instances: readonly InstanceSpec[];
+  /** Returns the name of the client behind a connection, or null if it is unknown. It need not be an instance. */
+  clientAt(clientPort: number): string | null;
+  /** Whether the client of this name has ever connected to a broker. */
+  hasConnected(name: string): boolean;
 }
 
 /** Whether the application runs until it is stopped, and may be restarted. */
@@ -35,13 +49,18 @@ export function isService({
   feed,
   instances,
   processes,
-}: Pick<RunOptions, "service" | "feed" | "instances" | "processes">): boolean {
-  return service === true || (feed ?? instances ?? processes) !== undefined;
+  compose,
+}: Pick<RunOptions, "service" | "feed" | "instances" | "processes" | "compose">): boolean {
+  return service === true || (feed ?? instances ?? processes ?? compose) !== undefined;
 }
 
-/** Returns the application's processes by name. The option `command` is the process "application". */
+/** Returns the application's processes by name. The option `command` is the process "application", and so is a Compose project. */
 export function processesOf(options: RunOptions): [string, ProcessOptions][] {
-  const { command = [], instances, processes = { application: { command, instances } } } = options;
+  const { compose = [], instances } = options;
+  const {
+    command = ["docker", "compose", ...compose.flatMap((file) => ["-f", file]), "up"],
+    processes = { application: { command, instances } },
+  } = options;
   return Object.entries(processes);
 }
 
@@ -67,14 +86,28 @@ export function instancesOf(
   shared: Environment,
 ): InstanceSpec[] {
   return processesOf(options).flatMap(([name, { command, env, instances = 1, ready, driver }]) =>
-    Array.from({ length: instances }, (_, index) => ({
-      name: instances === 1 ? name : `${name}#${index + 1}`,
-      command: command.map((argument) => withBrokers(argument, brokers)),
-      env: { ...shared, ...valuesWithBrokers(env, brokers), HOLDFAST_INSTANCE: String(index + 1) },
-      ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
-      isDriver: driver === true,
-    })),
+    Array.from({ length: instances }, (_, index): InstanceSpec => {
+      const program = {
+        command: command.map((argument) => withBrokers(argument, brokers)),
+        env: {
+          ...shared,
+          ...valuesWithBrokers(env, brokers),
+          HOLDFAST_INSTANCE: String(index + 1),
+        },
+      };
+      return {
+        name: instanceNameOf(name, index, instances),
+        launch: (streams) => new ProcessGroup({ ...program, ...streams }),
+        env: program.env,
+        ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
+        isDriver: driver === true,
+      };
+    }),
   );
+}
+
+export function instanceNameOf(processName: string, index: number, count: number): string {
+  return count === 1 ? processName : `${processName}#${index + 1}`;
 }
 
 export function withBrokers(text: string, brokers: string): string {

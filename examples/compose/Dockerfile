@@ -1,0 +1,7 @@
+FROM node:20-bookworm-slim
+WORKDIR /app
+COPY package.json .
+RUN npm install --no-audit --no-fund
+COPY orders.js .
+USER node
+CMD ["node", "orders.js"]

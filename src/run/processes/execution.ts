@@ -1,0 +1,35 @@
+import type { Outcome } from "./exit.ts";
+
+export type Stream = "stdout" | "stderr";
+
+/** The input and output of an execution. */
+export interface ExecutionOptions {
+  readonly stdin: "pipe" | "inherit" | "ignore";
+  readonly onText?: (text: string, stream: Stream) => void;
+  readonly onLine?: (text: string, stream: Stream) => void;
+}
+
+/** The life of an instance from one start to its exit: a process group, or a container. */
+export interface Execution {
+  /** Resolves when the first process has exited. Never rejects. */
+  readonly exited: Promise<Outcome>;
+  readonly hasExited: boolean;
+  /** The last signal that requested the processes to exit. */
+  readonly stopSignal: NodeJS.Signals | null;
+  /** The client ports of all its connections that have been noticed. */
+  readonly seenPorts: Set<number>;
+  /** Returns the client ports of its open connections, as the brokers see them. */
+  localPorts(): Promise<readonly number[]>;
+  /** Resolves with whether the line has been written to stdin. */
+  writeLine(line: string): Promise<boolean>;
+  /** Resolves when all processes are frozen. */
+  freeze(): Promise<void>;
+  unfreeze(): void;
+  /** Requests the processes to exit, even if they are frozen. After the first call, only SIGKILL has an effect. */
+  requestStop(signal: NodeJS.Signals): void;
+  /**
+   * Stops all processes, kills them after `graceMs`, and reads their remaining output. Resolves with whether
+   * they had to be killed. A further call can shorten the time. Call it in the end, even after an exit.
+   */
+  close(graceMs: number): Promise<boolean>;
+}

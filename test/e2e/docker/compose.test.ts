@@ -1,0 +1,246 @@
+// `holdfast run --compose` on a real engine. The Kafka images that the files name are never pulled.
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join, resolve } from "node:path";
+import { text } from "node:stream/consumers";
+import { afterAll, beforeAll, describe, expect, inject, type TestContext } from "vitest";
+import { CliProcess } from "../../support/cli.ts";
+import { freePorts } from "../../support/ports.ts";
+import { outputOf } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+import { contentsOf, kindsOf, reportIn, test } from "../run/support.ts";
+
+const EXAMPLE = resolve("examples/compose/compose.yaml");
+const SHOP_FILE = resolve("test/e2e/docker/shop/compose.yaml");
+const SHOP = `shop-${randomUUID().slice(0, 8)}`;
+const isSkipped = inject("dockerProblem") !== "";
+
+const docker = (line: string): Promise<string> => outputOf("docker", line.split(" "));
+const shop = (line: string): Promise<string> =>
+  outputOf("env", [`SHOP=${SHOP}`, "docker", "compose", "-f", SHOP_FILE, ...line.split(" ")]);
+
+/** Starts `holdfast run` in a folder, with its temporary files there too. */
+function startRun(folder: string, options: object, env: Record<string, string> = {}): CliProcess {
+  writeFileSync(join(folder, "holdfast.yaml"), JSON.stringify(options));
+  return new CliProcess("run", { folder, env: { SHOP, TMPDIR: folder, ...env } });
+}
+
+/** Lists the engine's objects and the temporary files that belong to a run. */
+async function remainsOf({ stderr }: CliProcess, folder: string): Promise<string[]> {
+  const [project] = /holdfast-[0-9a-f]{12}/.exec(stderr) ?? [];
+  if (project === undefined) throw new Error(`The run has named no project:\n${stderr}`);
+  const lists = await Promise.all(["ps -a", "network ls", "volume ls", "images"].map(docker));
+  return [
+    ...lists.flatMap((list) => list.split("\n")).filter((line) => line.includes(project)),
+    ...readdirSync(folder).filter((name) => name.startsWith("holdfast-compose-")),
+  ];
+}
+
+/** Starts an HTTP proxy that notes the ids for which the service has responded with success. */
+async function startWitness(port: number, onFinished: TestContext["onTestFinished"]) {
+  const accepted: string[] = [];
+  const server = createServer((request, response) => {
+    const forward = async (body: string): Promise<number> => {
+      const { ok, status } = await fetch(`http://127.0.0.1:${port}/orders`, {
+        method: "POST",
+        body,
+      });
+      if (ok) accepted.push(String((JSON.parse(body) as { id: number }).id));
+      return status;
+    };
+    void text(request)
+      .then(forward)
+      .catch(() => 502)
+      .then((status) => response.writeHead(status).end());
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onFinished(() => void server.close());
+  return { accepted, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/orders` };
+}
+
+describe.skipIf(isSkipped)("the example under the default faults", () => {
+  beforeAll(async () => {
+    // docker/docker-up.sh has started this engine, which cannot pull.
+    if ((await docker("info")).includes("holdfast.registry=none"))
+      await docker("build -q -t postgres:15-bookworm test/e2e/docker/postgres");
+  });
+
+  test.for([
+    { writes: "buffered", code: 3, isLossy: true },
+    { writes: "direct", code: 0, isLossy: false },
+  ])(
+    "exits with $code if its writes are $writes",
+    async ({ writes, code, isLossy }, { folder, onTestFinished }) => {
+      const [port = 0] = await freePorts(1);
+      const witness = await startWitness(port, onTestFinished);
+      const query = 'docker compose exec -T db psql -U postgres -Atc "select id from orders"';
+      const options = {
+        compose: EXAMPLE,
+        feed: witness.url,
+        expect: `exec:${query} >rows && cat rows`,
+      };
+      const run = startRun(folder, options, { PORT: String(port), WRITES: writes });
+      const result = await run.exited;
+      expect(result.code, result.stdout + result.stderr).toBe(code);
+
+      const rows = new Set(readFileSync(join(folder, "rows"), "utf8").split("\n"));
+      const lost = witness.accepted.filter((id) => !rows.has(id));
+      const report = reportIn(join(folder, "holdfast-report"));
+      const missing = report.findings.filter(({ kind }) => kind === "missing");
+      expect(witness.accepted.length).toBeGreaterThan(100);
+      expect(lost.length > 0).toBe(isLossy);
+      expect(missing.reduce((sum, { count }) => sum + count, 0)).toBe(lost.length);
+      expect(await remainsOf(run, folder)).toEqual([]);
+    },
+  );
+
+  test("does not start if another program has a port that it publishes", async ({
+    folder,
+    onTestFinished,
+  }) => {
+    const { port } = new URL((await startWitness(1, onTestFinished)).url);
+    const { code, stderr } = await startRun(folder, { compose: EXAMPLE }, { PORT: port }).exited;
+    expect(code).toBe(2);
+    expect(stderr).toContain(`Port ${port}, which the service orders publishes, is not free.`);
+  });
+});
+
+describe.skipIf(isSkipped)("beside the user's running stack", () => {
+  const OPTIONS = {
+    compose: SHOP_FILE,
+    feed: "topic:orders",
+    expect: String.raw`stdout:done (\d+)`,
+  };
+  const stateOfStack = (): Promise<string[]> =>
+    Promise.all(
+      [
+        `inspect --format {{.Id}},{{.State.Status}},{{.State.StartedAt}} ${SHOP}-store`,
+        `image inspect --format {{.Id}},{{.RepoTags}} ${SHOP}-app`,
+        `exec ${SHOP}-store ls /named /outside`,
+      ].map(docker),
+    );
+  let before: string[];
+
+  beforeAll(async () => {
+    await docker(`volume create ${SHOP}-outside`);
+    await shop("build -q worker");
+    await shop("up -d store");
+    await docker(`exec ${SHOP}-store touch /named/mine /outside/mine`);
+    before = await stateOfStack();
+  });
+
+  afterAll(async () => {
+    await shop("down --volumes");
+    await docker(`volume rm ${SHOP}-outside`);
+    await docker(`image rm ${SHOP}-app`);
+  });
+
+  async function expectNoTrace(run: CliProcess, folder: string): Promise<void> {
+    expect(await remainsOf(run, folder)).toEqual([]);
+    expect(await stateOfStack()).toEqual(before);
+  }
+
+  test("faults hit the container that sent the request, and a replay repeats them", async ({
+    folder,
+  }) => {
+    const run = startRun(folder, {
+      ...OPTIONS,
+      instances: 2,
+      reset:
+        "docker compose exec -T store sh -c 'test ! -e /named/mine && touch /named/x /outside/x'",
+      faults: ["application-freeze", "application-scale", "application-crash"],
+    });
+    const { code, stdout, stderr } = await run.exited;
+    expect(code, stdout + stderr).toBe(0);
+    // The job has created the topic with four partitions before the feed could create it with one.
+    expect(stdout).toMatch(/worker#2 \| done \d+/);
+    expect(stdout).toMatch(/done \d+ 3$/m);
+    const directory = join(folder, "holdfast-report");
+    const steps = reportIn(directory)
+      .run.scenarios.flatMap((each) => each.steps)
+      .join("\n");
+    expect(steps).toMatch(/"worker#\d" was frozen.*\n.*the other members took over/);
+    expect(steps).toContain('It joined group "shop" during traffic.');
+    expect(stdout).toContain("logging in with hunter$2-of-the-shop");
+    expect(JSON.stringify(contentsOf(directory))).not.toContain("2-of-the-shop");
+    await expectNoTrace(run, folder);
+
+    const replay = new CliProcess("replay holdfast-report", {
+      folder,
+      env: { SHOP, TMPDIR: folder },
+    });
+    expect((await replay.exited).code, replay.stdout + replay.stderr).toBe(0);
+    await expectNoTrace(replay, folder);
+  });
+
+  test("a container restarts through its one bootstrap address while a node is down", async ({
+    folder,
+  }) => {
+    const steps = [
+      { fault: { kind: "kill", nodes: [1] }, keep: true },
+      { fault: { kind: "application-crash" }, keep: true },
+      { trigger: { api: "OffsetCommit" }, fault: { kind: "application-restart" } },
+    ];
+    writeFileSync(join(folder, "plan.json"), JSON.stringify({ version: 1, steps }));
+    const { code, stdout, stderr } = await startRun(folder, { ...OPTIONS, plan: "plan.json" })
+      .exited;
+    expect(code, stdout + stderr).toBe(0);
+    expect(kindsOf(reportIn(join(folder, "holdfast-report")))).toEqual([]);
+  });
+
+  test("a second file adds a job, and a client that is not recognized", async ({ folder }) => {
+    const common = { image: "node:20-bookworm-slim", extra_hosts: ["other:127.0.0.1"] };
+    const connect = "net.connect(29092, 'events').on('connect', process.exit)";
+    const services = {
+      seed: { ...common, command: "cat /greeting", configs: ["greeting"], depends_on: ["broker"] },
+      stray: { ...common, command: ["node", "-e", connect] },
+    };
+    const configs = { greeting: { content: "costs $$5\n" } };
+    writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services, configs }));
+    const options = { ...OPTIONS, compose: [SHOP_FILE, "more.yaml"], faults: "application-crash" };
+    const { code, stdout, stderr } = await startRun(folder, options).exited;
+    expect(code, stdout + stderr).toBe(4);
+    expect(stdout).toContain("seed | costs $5");
+    const { doubts, run } = reportIn(join(folder, "holdfast-report"));
+    expect(run.notices).toContain('"seed" finished before the faults, and was not restarted.');
+    expect(doubts.map(({ reason }) => reason)).toEqual([
+      expect.stringContaining("stray connected to Kafka, but was not recognized"),
+    ]);
+  });
+
+  test.for(["SIGINT", "SIGKILL"] as const)(
+    "%s leaves nothing behind",
+    async (signal, { folder }) => {
+      const run = startRun(folder, { ...OPTIONS, duration: "1h" });
+      await run.waitFor(/done \d+/);
+      expect(await remainsOf(run, folder)).not.toEqual([]);
+      run.child.kill(signal);
+      expect((await run.exited).code).toBe(signal === "SIGINT" ? 130 : signal);
+      if (signal === "SIGKILL")
+        await until(async () => (await remainsOf(run, folder)).length === 0, "the project is gone");
+      await expectNoTrace(run, folder);
+    },
+  );
+
+  test("a job that fails ends the run with its output, and leaves nothing behind", async ({
+    folder,
+  }) => {
+    const run = startRun(folder, OPTIONS, { JOB: "dance" });
+    expect((await run.exited).code).toBe(1);
+    expect(run.stderr).toContain("The service topics exited with code 7 (unknown task dance).");
+    await expectNoTrace(run, folder);
+  });
+
+  test.for([
+    [{ compose: "absent.yaml" }, {}, "The Compose file absent.yaml does not exist."],
+    [{ compose: "holdfast.yaml" }, {}, "Compose cannot read holdfast.yaml"],
+    [OPTIONS, { PATH: "/absent" }, 'The command "docker compose" is not available.'],
+    [OPTIONS, { DOCKER_HOST: "unix:///absent" }, "Cannot reach the Docker engine"],
+  ] as const)("rejects %j with %j", async ([options, env, message], { folder }) => {
+    const { code, stderr } = await startRun(folder, options, env).exited;
+    expect([code, stderr]).toEqual([2, expect.stringContaining(message)]);
+  });
+});
