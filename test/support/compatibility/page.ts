@@ -31,7 +31,7 @@ This page is generated from tests that ran and passed, with unmodified clients a
 
 ## Client libraries
 
-Each ✓ links to its test. An empty cell means that no test here claims the feature: the client may lack it, or it may
+Each ✓ stands for a test in the [files below](#test-files). An empty cell means that no test here claims the feature: the client may lack it, or it may
 work untested.
 
 ${featureTable(libraries)}
@@ -48,6 +48,10 @@ These are the versions that each library chose in the tests above, taken from th
 means that no such request was recorded. [Protocol support](protocol.md#supported-apis) lists all that Holdfast serves.
 
 ${apiTable(libraries)}
+
+## Test files
+
+${fileTable(clients)}
 `;
 }
 
@@ -58,10 +62,9 @@ function featureTable(libraries: readonly TestedClient[]): string {
     libraries.map((client) => [
       client.name,
       testedVersions(client),
-      ...features.map((feature) => {
-        const claim = client.claims.find((each) => each.features.includes(feature));
-        return claim === undefined ? "" : link("✓", claim.file);
-      }),
+      ...features.map((feature) =>
+        client.claims.some((claim) => claim.features.includes(feature)) ? "✓" : "",
+      ),
     ]),
   );
 }
@@ -70,9 +73,9 @@ function applicationTable(applications: readonly TestedClient[]): string {
   return table(
     ["Software", "Version", "Test"],
     applications.flatMap((client) =>
-      client.claims.map(({ test, file }, index) => [
+      client.claims.map(({ test }, index) => [
         ...(index === 0 ? [client.name, testedVersions(client)] : ["", ""]),
-        link(test, file),
+        test,
       ]),
     ),
   );
@@ -97,8 +100,13 @@ function testedVersions({ claims }: TestedClient): string {
   return [...new Set(claims.map(({ version }) => version))].join(", ");
 }
 
-function link(text: string, file: string): string {
-  return `[${text}](../../${file})`;
+/** The files are not links, because the npm package has this page but not the tests. */
+function fileTable(clients: readonly TestedClient[]): string {
+  const rows = clients.map(({ name, claims }) => [
+    name,
+    [...new Set(claims.map(({ file }) => `\`${file}\``))].join(", "),
+  ]);
+  return table(["Client", "Files in the repository"], rows);
 }
 
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
