@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -86,15 +85,6 @@ class EngineTest {
   void anEngineThatExitsShowsItsOutput() throws IOException {
     Path launcher = script("echo 'needs glibc' >&2; exit 1");
     assertStartFails("needs glibc", () -> ClusterProcess.start(launcher, List.of()));
-  }
-
-  @Test
-  void anInconclusiveAuditIsNoPass() throws IOException {
-    Path launcher = script("echo INCONCLUSIVE; exit 4");
-    Audit audit = AuditCommand.run(launcher, URI.create("http://x"), AuditOptions.defaults());
-    assertEquals(Verdict.INCONCLUSIVE, audit.verdict());
-    assertEquals(
-        "INCONCLUSIVE", assertThrows(AssertionError.class, audit::assertPassed).getMessage());
   }
 
   private Path script(String text) throws IOException {

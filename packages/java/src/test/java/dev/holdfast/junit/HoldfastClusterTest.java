@@ -127,6 +127,12 @@ class HoldfastClusterTest {
     }
 
     @Test
+    void anInconclusiveAuditIsNoPass() {
+      assertEquals(Verdict.INCONCLUSIVE, own.audit(AuditOptions.defaults()).verdict());
+      assertFails("INCONCLUSIVE", own::assertNoDataLoss);
+    }
+
+    @Test
     void aScenarioThatCannotActFails() {
       own.createTopic("payments", 1, Map.of());
       assertFails(
