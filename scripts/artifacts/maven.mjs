@@ -114,11 +114,12 @@ async function runTool(command, args, cwd) {
   try {
     await promisify(execFile)(command, args, { cwd });
   } catch (error) {
-    const cause =
-      error.code === "ENOENT" ? "is not installed" : `failed:\n${error.stdout}${error.stderr}`;
+    if (error.code !== "ENOENT") {
+      throw new BuildError(`${command} failed:\n${error.stdout}${error.stderr}`);
+    }
     throw new BuildError(
-      "The Maven artifact needs Maven and JDK 17 or later; install them, or name the other artifacts, " +
-        `as in \`npm run artifacts -- archive\`. ${command} ${cause}`,
+      `The Maven artifact needs Maven and JDK 17 or later, but ${command} is missing; install them, ` +
+        "or name only the other artifacts, as in `npm run artifacts -- archive`.",
     );
   }
 }
