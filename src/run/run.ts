@@ -322,7 +322,6 @@ class Run {
       progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
     };
     try {
-      for (const sentence of this.#dependencies.stack?.notices ?? []) this.#notify(sentence);
       await this.#faults.check();
       await application.reset();
       // A reset may have recreated topics.
@@ -330,6 +329,7 @@ class Run {
       this.#shared?.begin(await this.#dependencies.owned.startOffsets({ relists }));
       await this.#tracker.prepare();
       this.#reporters.emit((each) => each.onBegin?.({ seed, bootstrapServers }));
+      for (const sentence of this.#dependencies.stack?.notices ?? []) this.#notify(sentence);
       this.#interrupted.addEventListener("abort", forwardSignal);
       progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
       if (!this.#interrupted.aborted) await this.#phases.run(this.#interrupted);

@@ -41,8 +41,10 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   const named = (role: Role): string[] => [...roles.keys()].filter((n) => roles.get(n) === role);
   const [omitted, applications] = [named("omitted"), named("application")];
   const notices = [
-    `Holdfast stands in for ${omitted.join(", ")}. The application is ${applications.join(", ")}.`,
+    `Holdfast stands in for ${kafka.services.join(", ")}. The application is ${applications.join(", ")}.`,
   ];
+  const unneeded = omitted.filter((name) => !kafka.services.includes(name));
+  if (unneeded.length > 0) notices.push(`These services are not started: ${unneeded.join(", ")}.`);
   const kept = Object.entries(original.services).filter(([name]) => !omitted.includes(name));
   const scaled = scaledServicesOf(kept, applications, kafka, options);
   const images = ownImagesOf(kept, options.name);

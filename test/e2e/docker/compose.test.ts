@@ -225,6 +225,22 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     },
   );
 
+  test("does not start if another program has Kafka's port, which it may have published", async ({
+    folder,
+    onTestFinished,
+  }) => {
+    const server = createServer().listen(0, "0.0.0.0");
+    await once(server, "listening");
+    onTestFinished(() => void server.close());
+    const { port } = server.address() as AddressInfo;
+    const services = { worker: { environment: { BROKERS: `events:${port}` } } };
+    writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services }));
+    const run = startRun(folder, { ...OPTIONS, compose: [SHOP_FILE, "more.yaml"] });
+    expect((await run.exited).code).toBe(2);
+    expect(run.stderr).toContain(`Cannot stand in for Kafka on port ${port}`);
+    await expectNoTrace(run, folder);
+  });
+
   test("a job that fails ends the run with its output, and leaves nothing behind", async ({
     folder,
   }) => {
