@@ -17,8 +17,14 @@ test.each(["node", "python", "java"])(
       const output = await follow(blocks, project, {
         HOLDFAST: checkout,
         HOLDFAST_CACHE_DIR: join(folder, "cache"),
+        ...(language === "java" && mavenHomeIn(folder)),
       });
       expect(output).toMatch(/^FAILED: [^]*^PASSED: /m);
     });
   },
 );
+
+/** The page writes to ~/.m2, which must not be the developer's. Java ignores HOME, and takes `user.home` instead. */
+function mavenHomeIn(folder: string): Record<string, string> {
+  return { HOME: folder, MAVEN_OPTS: `-Duser.home=${folder}` };
+}

@@ -121,7 +121,8 @@ public final class HoldfastCluster
 
   /**
    * Asserts that the cluster still has every record that it has acknowledged or delivered, and that
-   * no consumer group has skipped one. The audit covers everything since the cluster started.
+   * no consumer group has skipped one. The audit covers everything since the cluster started. It
+   * cannot see a record that the application drops: assert on the application's output as well.
    *
    * @throws AssertionError with the audit's summary, if the audit fails or is inconclusive
    */
