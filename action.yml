@@ -5,7 +5,7 @@ inputs:
   args:
     description: >-
       The arguments of holdfast, starting with run, explore, replay or merge.
-      Quotes and backslashes work as in a shell, but nothing is expanded.
+      Quotes group words as in a shell, but nothing is expanded. Put JSON in single quotes.
     required: true
   archive:
     description: >-

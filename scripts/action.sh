@@ -16,6 +16,10 @@ broken() {
 # Sets `args`. xargs splits words as a shell does, but expands and executes nothing.
 parse_arguments() {
   local continuation=$'\\\n' word
+  # The exception is \" inside double quotes, where xargs ends the quotation: "{\"id\":1}" would become {\id\:1}.
+  local escaped_quote=$'^([^\'"\\]|\\\\.|\'[^\']*\'|"[^"]*")*"[^"]*\\\\"'
+  [[ ! $INPUT_ARGS =~ $escaped_quote ]] ||
+    broken "The input args escapes a quote inside double quotes; put that argument in single quotes."
   xargs printf '%s\0' <<< "${INPUT_ARGS//"$continuation"/ }" > "$scratch/args" ||
     broken "The input args has a quote that is not closed on its line."
   args=()
@@ -37,7 +41,8 @@ install_archive() {
   local archive=$INPUT_ARCHIVE
   if [[ $archive =~ ^https?:// ]]; then
     archive=$scratch/archive.tar.gz
-    curl --fail --silent --show-error --location --retry 3 --output "$archive" "$INPUT_ARCHIVE" ||
+    # Without --speed-time, curl waits forever for a server that has stalled.
+    curl --fail --silent --show-error --location --retry 3 --speed-time 60 --output "$archive" "$INPUT_ARCHIVE" ||
       broken "The archive could not be downloaded; check the URL in the input archive."
   fi
   [ -f "$archive" ] || broken "The input archive names no file; give a URL, or a path relative to the workspace."
@@ -53,6 +58,7 @@ install_archive() {
 }
 
 build_checkout() {
+  [ -z "$INPUT_SHA256" ] || broken "The input sha256 has no archive to check; set the input archive, or remove sha256."
   holdfast=$GITHUB_ACTION_PATH/bin/holdfast
   [ ! -f "$GITHUB_ACTION_PATH/dist/bin/holdfast.js" ] || return 0
   (cd "$GITHUB_ACTION_PATH" && npm ci --ignore-scripts --include=dev && npm run --silent bundle) ||

@@ -125,6 +125,7 @@ test("passes the arguments on without evaluating them", async () => {
 test.each([
   [{ args: "" }, "must start with run"],
   [{ args: "run -- 'unclosed" }, "quote that is not closed"],
+  [{ args: String.raw`run --value "{\"id\":{id}}" -- true` }, "in single quotes"],
   [{ args: "run --report elsewhere -- true" }, "Set the input report"],
   [{ args: "run --no-such-flag" }, "wrote no report"],
   [{ args: "run --help" }, "code 0 and wrote no report"],
@@ -132,6 +133,7 @@ test.each([
   [{ args: "run", archive: "producer/producer.py" }, "not Holdfast's archive"],
   [{ args: "run", archive: "" }, "set up Node"],
   [{ args: "run", sha256: "0".repeat(64) }, "does not have the checksum"],
+  [{ args: "run", archive: "", sha256: "0".repeat(64) }, "no archive to check"],
   [{ args: "run", "working-directory": "missing" }, "names no directory"],
 ])("is broken with %j, whatever an earlier step has reported", async (inputs, message) => {
   await user.write("holdfast-report/report.md", "PASSED");
