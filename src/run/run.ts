@@ -429,7 +429,7 @@ class Run {
     const { delivery, lags } = this.#monitor;
     const progress = {
       phase: this.#phase,
-      waitingFor: this.#phase === "baseline" ? this.#phases.baselineWait : null,
+      waitingFor: ["baseline", "recovery"].includes(this.#phase) ? this.#phases.waitingFor : null,
       step: this.#faults.step,
       accepted: (feed ?? source) === undefined ? null : delivery.accepted,
       arrived: expect.length === 0 ? null : delivery.arrived,

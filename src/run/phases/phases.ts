@@ -39,8 +39,8 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
   hasRecoveryEnded = false;
   /** Whether the faults ran their course, so that one that has not hit was not merely left out. */
   hasTriedAllFaults = false;
-  /** The event for which the baseline is waiting, or last waited. */
-  baselineWait = "the application to start";
+  /** The event for which the baseline or the recovery is waiting, or last waited. */
+  waitingFor = "the application to start";
   readonly #dependencies: PhaseDependencies;
   readonly #config: RunConfig;
 
@@ -83,7 +83,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     if (problem !== null) return void this.failures.push(problem);
     // A fault at the first start may delay a consumer's position. Input must not begin before it has one.
     const faultMs = await faults.waitForArmedSteps();
-    const onWait = (subject: string): void => void (this.baselineWait = subject);
+    const onWait = (subject: string): void => void (this.waitingFor = subject);
     const doubt = await waitForBaseline({
       state,
       tracker,
@@ -102,6 +102,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
   /** `earlier` is the setback that has ended the faults, if any. */
   async #recover(signal: AbortSignal, earlier: Setback | null): Promise<void> {
     const { application, tracker, recovery, enter } = this.#dependencies;
+    this.waitingFor = `the last records, until ${formatSeconds(recovery.timeoutMs)} pass without progress`;
     enter("recovery");
     await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
     const setback = await recovery.waitUntilDrained(signal, earlier);
@@ -127,7 +128,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     const { startTimeoutMs } = this.#config;
     await faults.arm();
     await application.start(startTimeoutMs, signal);
-    this.baselineWait = "the command to produce or fetch";
+    this.waitingFor = "the command to produce or fetch";
     await faults.waitForFirstRequest(clock.wallMs() + startTimeoutMs, signal);
     this.hasTriedAllFaults = true;
     do await this.#injectFaults(signal);
@@ -142,6 +143,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     const isStillRunningAfter = async (durationMs: number): Promise<boolean> =>
       (await state.until((nowMs) => faults.hasMore || nowMs > startMs + durationMs, signal)) &&
       !faults.hasMore;
+    this.waitingFor = "the command to exit";
     if (!signal.aborted) enter("recovery");
     application.stopRepeating();
     const isRepeated = this.#config.options.repeat === true;

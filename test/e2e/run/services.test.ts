@@ -48,6 +48,18 @@ describe.concurrent("a described service", () => {
     expect(report.findings[0]?.fault).toMatchObject({ scenario: "retriable-errors" });
   });
 
+  test("shows how long the recovery waits for a record that never arrives", async () => {
+    const waits = new Set<string>();
+    const report = await run({
+      ...PIPELINE,
+      command: [...PIPELINE_WORDS, "--write-behind"],
+      recoveryTimeoutMs: 3_000,
+      reporters: [{ onProgress: (each) => void waits.add(`${each.phase}: ${each.waitingFor}`) }],
+    });
+    expect(kindsOf(report)).toContain("missing");
+    expect(waits).toContain("recovery: the last records, until 3.0 s pass without progress");
+  });
+
   test("meets all faults itself, and its driver none", async () => {
     const topics: unknown[] = [];
     const watch: Scenario = {
