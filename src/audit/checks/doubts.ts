@@ -43,16 +43,12 @@ export function findDoubts(
   observations: Observations | undefined,
   results: CheckResults,
 ): Doubt[] {
-  const { source, consumers } = evidence;
+  const { source } = evidence;
   const { arrivals } = results;
   const observed = observations?.doubts ?? [];
   return [
     ...observed,
-    // A run has watched its application connect, and knows better why there may be no record.
-    ...(observations === undefined && isIdle(evidence) ? [NO_TRAFFIC] : []),
-    ...(observations?.hasFetched === true && consumers.deliveredCount === 0 && arrivals === null
-      ? [NOTHING_RECEIVED]
-      : []),
+    ...doubtTraffic(evidence, observations, arrivals),
     ...source.incomplete.map((reason) => ({
       reason,
       remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
@@ -70,8 +66,17 @@ export function findDoubts(
   ];
 }
 
-function isIdle({ source, producers, consumers }: Evidence): boolean {
-  return source.incomplete.length === 0 && producers.sentCount + consumers.deliveredCount === 0;
+function doubtTraffic(
+  { source, producers, consumers }: Evidence,
+  observations: Observations | undefined,
+  arrivals: Arrivals | null,
+): Doubt[] {
+  if (consumers.deliveredCount > 0) return [];
+  // A run has watched its application connect, which may then stop at a fault before its first write.
+  if (observations !== undefined) {
+    return observations.hasFetched && arrivals === null ? [NOTHING_RECEIVED] : [];
+  }
+  return producers.sentCount === 0 && source.incomplete.length === 0 ? [NO_TRAFFIC] : [];
 }
 
 /** `observed` has the run's own doubts, which are more specific than these. */

@@ -63,9 +63,9 @@ test.skipIf(inject("dockerProblem") !== "")("kafkajs survives kill -9 in Docker"
     .replace(/\b9([012])92\b/g, (_, index: string) => String(ports[Number(index)]))
     .replaceAll("name: holdfast", `name: ${name}`);
   await writeFile(file, compose);
-  onTestFinished(
-    async () => void (await outputOf("docker", ["compose", "-f", file, "down", "-v"])),
-  );
+  onTestFinished(async () => {
+    await outputOf("docker", ["compose", "-f", file, "down", "--volumes"]);
+  });
   // The README's reader has installed the checkout by now.
   const install = { ...docker!, text: "[ -d node_modules ] || npm ci" };
   const output = await follow([install, docker!], checkout, {
