@@ -13,6 +13,8 @@ const POLL_MS = 100;
 export const HEALTH_POLL_MS = 400;
 /** How long the engine may take to end a container after SIGKILL. */
 const KILL_TIMEOUT_MS = 15_000;
+/** How long the exit of a container may take to be noticed. */
+const EXIT_DELAY_MS = 2_000;
 
 const clock = new SystemClock();
 
@@ -21,6 +23,8 @@ export interface ContainerDependencies {
   /** Resolves when the container may start, or when the signal aborts. If it rejects, the container cannot start. */
   readonly beforeStart: (signal: AbortSignal) => Promise<void>;
   readonly openPorts: () => readonly number[];
+  /** Called if the engine rejects a command, such as `pause`, for a container that is still running. */
+  readonly onRejected: (command: string, reason: string) => void;
 }
 
 /** A container from one `docker start` to its exit. */
@@ -119,10 +123,16 @@ export class ContainerExecution implements Execution {
     }
   }
 
-  /** A command fails if the container has exited in the meantime, which `exited` reports. */
   #enqueue(argumentsOf: () => readonly string[]): Promise<void> {
     return (this.#commands = this.#commands.then(async () => {
-      if (!this.hasExited) await docker([...argumentsOf(), this.#dependencies.id]).catch(ignore);
+      if (this.hasExited) return;
+      const { id, onRejected } = this.#dependencies;
+      const command = argumentsOf();
+      await docker([...command, id]).catch(async (error: unknown) => {
+        // A command also fails if the container has exited in the meantime, which `exited` reports.
+        await within(EXIT_DELAY_MS, this.exited);
+        if (!this.hasExited) onRejected(command.join(" "), messageOf(error));
+      });
     }));
   }
 

@@ -5,8 +5,11 @@ import * as z from "zod";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { ProcessGroup } from "../processes/process-group.ts";
+import type { Environment } from "../processes/spec.ts";
 
 const MAX_ERROR_LINE_COUNT = 8;
+/** Compose prints its progress to stderr, before the error. */
+const PROGRESS_LINE = /^(Container|Network|Volume) \S+ +Creat(ing|ed)$/;
 
 const container = z.object({
   Id: z.string(),
@@ -45,15 +48,20 @@ export async function docker(
   args: readonly string[],
   {
     signal,
+    env = {},
     includesStderr = false,
-  }: { signal?: AbortSignal | undefined; includesStderr?: boolean } = {},
+  }: {
+    signal?: AbortSignal | undefined;
+    env?: Environment | undefined;
+    includesStderr?: boolean;
+  } = {},
 ): Promise<string> {
   signal?.throwIfAborted();
   const output = { stdout: "", stderr: "" };
   // In a process group of its own, Ctrl-C does not end a call that the run needs in order to finish.
   const group = new ProcessGroup({
     command: ["docker", ...args],
-    env: {},
+    env,
     stdin: "ignore",
     onText: (text, stream) => (output[includesStderr ? "stdout" : stream] += text),
   });
@@ -79,7 +87,10 @@ export async function inspect(ids: readonly string[]): Promise<ContainerInfo[]> 
 /** Returns the end of a program's output as one line. */
 export function lastLinesOf(output: string): string {
   const lines = output.split("\n").map((line) => line.trim());
-  return lines.filter(Boolean).slice(-MAX_ERROR_LINE_COUNT).join("; ");
+  return lines
+    .filter((line) => line !== "" && !PROGRESS_LINE.test(line))
+    .slice(-MAX_ERROR_LINE_COUNT)
+    .join("; ");
 }
 
 /**

@@ -32,6 +32,18 @@ export const ADOPTED_CONFIGS = [
   "transaction.max.timeout.ms",
 ];
 
+/** The broker configs that decide whether data is lost, and that a run does not adopt. */
+const DURABILITY_CONFIGS = [
+  "default.replication.factor",
+  "min.insync.replicas",
+  "unclean.leader.election.enable",
+  "log.flush.interval.messages",
+  "log.retention.ms",
+  "log.retention.minutes",
+  "log.retention.hours",
+  "log.retention.bytes",
+];
+
 /** The Kafka cluster of a project. */
 export interface KafkaServices {
   /** The services that are brokers or controllers. */
@@ -43,6 +55,8 @@ export interface KafkaServices {
   /** The other services whose variables or commands name one of those addresses. */
   readonly clients: readonly string[];
   readonly config: Readonly<Record<string, string>>;
+  /** The configs for durability that the brokers set, and that the run's cluster does not get. */
+  readonly ignoredConfig: Readonly<Record<string, string>>;
   readonly topics: Readonly<Record<string, TopicOptions>>;
 }
 
@@ -55,7 +69,7 @@ interface Listener {
 /** Throws INVALID_ARGUMENT if the project has no Kafka cluster for which a run can stand in. */
 export function findKafka(project: Project, file: string): KafkaServices {
   const all = Object.entries(project.services);
-  const brokers = all.filter(([name, service]) => isBroker(name, service));
+  const brokers = brokersOf(all);
   const services = brokers.map(([name]) => name);
   checkIsOneCluster(brokers, file);
   const ownNames = [...brokers.flatMap(namesOf), ...linkAliasesOf(project, services)];
@@ -79,7 +93,8 @@ export function findKafka(project: Project, file: string): KafkaServices {
     ),
     ports,
     clients: unique(uses.map(({ client }) => client)),
-    config: Object.fromEntries(brokers.flatMap(([, service]) => adoptedConfigsOf(service))),
+    config: configsOf(brokers, ADOPTED_CONFIGS),
+    ignoredConfig: configsOf(brokers, DURABILITY_CONFIGS),
     topics: Object.fromEntries(brokers.flatMap(([, service]) => topicsOf(service))),
   };
 }
@@ -88,7 +103,17 @@ export function hasKafkaImage(service: Service): boolean {
   return KAFKA_IMAGE.test(repositoryOf(service));
 }
 
-function isBroker(name: string, service: Service): boolean {
+/** Variables alone identify a broker only if nothing else does: an `env_file` may give them to every service. */
+function brokersOf(all: readonly [string, Service][]): [string, Service][] {
+  const candidates = all.filter(([name, service]) => mayBeBroker(name, service));
+  const known = candidates.filter(([name, each]) => KAFKA_NAME.test(name) || hasKafkaImage(each));
+  if (known.length === 0) return candidates;
+  const originOf = ({ image, build }: Service): string => JSON.stringify(image ?? build ?? null);
+  const origins = known.map(([, service]) => originOf(service));
+  return candidates.filter(([, service]) => origins.includes(originOf(service)));
+}
+
+function mayBeBroker(name: string, service: Service): boolean {
   const command = commandLineOf(service);
   if (BROKER_COMMAND.test(command) && hasKafkaImage(service)) return true;
   // A job may extend the broker's service, and so have its variables.
@@ -174,11 +199,18 @@ function addressesIn(service: Service): { host: string; port: number }[] {
   );
 }
 
-function adoptedConfigsOf(service: Service): [string, string][] {
-  return ADOPTED_CONFIGS.flatMap((key): [string, string][] => {
-    const value = configOf(service, key);
-    return value === undefined ? [] : [[key, value]];
-  });
+function configsOf(
+  brokers: readonly [string, Service][],
+  keys: readonly string[],
+): Record<string, string> {
+  return Object.fromEntries(
+    brokers.flatMap(([, service]) =>
+      keys.flatMap((key): [string, string][] => {
+        const value = configOf(service, key);
+        return value === undefined ? [] : [[key, value]];
+      }),
+    ),
+  );
 }
 
 /** Parses the `NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY]` entries of wurstmeister's image. */

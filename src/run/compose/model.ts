@@ -48,7 +48,11 @@ const resources = z.record(z.string(), z.looseObject({}).nullable()).optional();
 const files = z
   .record(
     z.string(),
-    z.looseObject({ content: z.string().optional(), environment: z.string().optional() }),
+    z.looseObject({
+      file: z.string().optional(),
+      content: z.string().optional(),
+      environment: z.string().optional(),
+    }),
   )
   .optional();
 

@@ -67,6 +67,7 @@ export class KafkaNetwork {
       () => true,
       () => false,
     );
+    if (!isLocal) await checkIsDesktop();
     const route = { listenHost: gateway, address: gateway, advertisedHost: gateway };
     return new KafkaNetwork(name, isLocal ? route : DESKTOP_ROUTE);
   }
@@ -98,6 +99,18 @@ export class KafkaNetwork {
   forgetAddresses(): void {
     this.#containers = null;
   }
+}
+
+/** On any other engine, `host-gateway` is not this machine's loopback interface, and may lead to a real Kafka. */
+async function checkIsDesktop(): Promise<void> {
+  // On macOS, every local engine runs in a virtual machine.
+  if (process.platform === "darwin") return;
+  if ((await docker(["info", "--format", "{{.OperatingSystem}}"])).includes("Docker Desktop"))
+    return;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    "The Docker engine is remote, rootless or outside this container, so its containers cannot reach the brokers. Run Holdfast on the machine of an engine that is not rootless.",
+  );
 }
 
 async function describe(name: string) {

@@ -1,7 +1,7 @@
 // Derives the project that a run starts from the user's: without Kafka, and sharing no state with the user's stack.
 import { ClusterError } from "../../client/errors.ts";
 import { findKafka, type KafkaServices } from "./kafka.ts";
-import { fixedPortsOf, type Project, replicasOf, type Service } from "./model.ts";
+import { commandLineOf, fixedPortsOf, type Project, replicasOf, type Service } from "./model.ts";
 import { type Role, rolesOf } from "./roles.ts";
 
 /** The key of the network on which the containers reach the brokers. */
@@ -11,9 +11,13 @@ const DATABASE_DIRECTORY =
   /^\/(var\/lib\/(postgresql|mysql|mongodb|redis|clickhouse)|data\/db)(\/|$)/;
 /** The directories in which other servers keep their data. */
 const DATA_DIRECTORY = /^\/(var\/lib\/[^/]+|bitnami(\/[^/]+)?|prometheus|(.*\/)?(pg)?data)\/?$/;
-/** The text before a replication factor of 1 in the arguments of Kafka's and Redpanda's tools. */
+/** The text before a replication factor of 1 in properties, and in the arguments of Kafka's and Redpanda's tools. */
 const SINGLE_REPLICA =
-  /(--replication-factor[=\s]+|topic\s+create\b[^;&\n]*\s(?:-r|--replicas)[=\s]+)1\b/g;
+  /(--replication-factor[=\s]+|replication\.factor=|topic\s+create\b[^;&\n]*\s(?:-r|--replicas)[=\s]+)1\b/g;
+/** The variables whose replication factor is not Kafka's. */
+const OTHER_SYSTEM = /cassandra|scylla|keyspace|dfs/i;
+/** A mount of a single file, which a volume cannot replace. */
+const CONFIG_FILE = /\.(conf|cnf|crt|key|pem|ini|json|xml|ya?ml|sql|sh)$/;
 
 export interface PlanOptions {
   /** The name of the run's project, which is the prefix of everything that it creates. */
@@ -40,23 +44,30 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   const roles = rolesOf(original, kafka, options.file);
   const named = (role: Role): string[] => [...roles.keys()].filter((n) => roles.get(n) === role);
   const [omitted, applications] = [named("omitted"), named("application")];
+  const hasFewBrokers = kafka.services.length < options.replicationFactor;
   const notices = [
     `Holdfast stands in for ${kafka.services.join(", ")}. The application is ${applications.join(", ")}.`,
   ];
   const unneeded = omitted.filter((name) => !kafka.services.includes(name));
   if (unneeded.length > 0) notices.push(`These services are not started: ${unneeded.join(", ")}.`);
+  const ignored = Object.entries(kafka.ignoredConfig).map((entry) => entry.join("="));
+  if (ignored.length > 0)
+    notices.push(
+      `The brokers do not adopt ${ignored.join(", ")}. If production has one of these, pass it with --config.`,
+    );
   const kept = Object.entries(original.services).filter(([name]) => !omitted.includes(name));
   const scaled = scaledServicesOf(kept, applications, kafka, options);
   const images = ownImagesOf(kept, options.name);
   const services = kept.map(([name, each]) => {
     const isApplication = applications.includes(name);
-    checkService(name, each, isApplication || kafka.clients.includes(name));
+    checkService(name, each, isApplication || kafka.clients.includes(name), omitted);
     const notify = (predicate: string): void => void notices.push(`${name} ${predicate}.`);
     const replicas = (scaled.includes(name) ? options.instances : undefined) ?? replicasOf(each);
     const service: Service = {
       ...isolated(each, omitted),
       ...imageOf(name, each, images),
-      ...(kafka.services.length < options.replicationFactor &&
+      ...(hasFewBrokers &&
+        roles.get(name) !== "support" &&
         withReplicationFactor(each, options.replicationFactor, notify)),
       volumes: mountsOf(each, isApplication, notify),
       scale: undefined,
@@ -99,11 +110,19 @@ export function withKafkaAt(
   };
 }
 
-function checkService(name: string, service: Service, usesKafka: boolean): void {
+function checkService(
+  name: string,
+  service: Service,
+  usesKafka: boolean,
+  omitted: readonly string[],
+): void {
   const { network_mode: mode, volumes_from: sources = [] } = service;
-  if (usesKafka && mode !== undefined) {
+  // On the host's network, even a job that deletes topics at localhost:9092 would reach the user's own Kafka.
+  const peer = /^service:(.*)/.exec(mode ?? "")?.[1];
+  const isContained = mode === "none" || (peer !== undefined && !omitted.includes(peer));
+  if (mode !== undefined && (usesKafka || !isContained)) {
     throw invalid(
-      `The service ${name} has "network_mode: ${mode}", so a run cannot redirect it to its own brokers. Put it on a network of the project.`,
+      `The service ${name} has "network_mode: ${mode}", so a run cannot control which servers it reaches. Put it on a network of the project.`,
     );
   }
   if (sources.some((source) => source.startsWith("container:"))) {
@@ -133,7 +152,8 @@ function scaledServicesOf(
 
 /** Removes what refers to omitted services, or to containers outside the project. */
 function isolated(service: Service, omitted: readonly string[]): Service {
-  const { container_name: alias, depends_on = {}, links, networks } = service;
+  const { container_name: alias, depends_on = {}, links, networks, volumes_from } = service;
+  const isKept = (reference: string): boolean => !omitted.includes(reference.replace(/:.*/, ""));
   const withAlias = Object.entries(networks ?? {}).map(([name, network]) => {
     const aliases = [network?.aliases ?? [], alias ?? []].flat();
     return [name, { ...network, aliases }] as const;
@@ -143,10 +163,9 @@ function isolated(service: Service, omitted: readonly string[]): Service {
     // The user's stack may have a container of this name. Other containers still reach this one by it.
     container_name: undefined,
     networks: networks && Object.fromEntries(withAlias),
-    depends_on: Object.fromEntries(
-      Object.entries(depends_on).filter(([name]) => !omitted.includes(name)),
-    ),
-    links: links?.filter((link) => !omitted.includes(link.replace(/:.*/, ""))),
+    depends_on: Object.fromEntries(Object.entries(depends_on).filter(([name]) => isKept(name))),
+    links: links?.filter(isKept),
+    volumes_from: volumes_from?.filter(isKept),
     external_links: undefined,
     // The project has only the services of the active profiles.
     profiles: undefined,
@@ -160,16 +179,24 @@ function ownImagesOf(services: readonly [string, Service][], project: string) {
     .map(([name, { image }]) => ({ name, image, tag: `${project}-${name.toLowerCase()}` }));
   return {
     byService: new Map(built.map(({ name, tag }) => [name, tag])),
-    byImage: new Map(built.map(({ image, tag }) => [image, tag])),
+    byImage: new Map(built.map(({ image, tag }) => [withoutLatest(image), tag])),
   };
 }
 
-/** Neither a build nor a pull may move a tag of the user's. */
+function withoutLatest(image: string | undefined): string | undefined {
+  return image?.replace(/:latest$/, "");
+}
+
+/** Neither a build nor a pull may move a tag of the user's, or overwrite an exported build cache. */
 function imageOf(name: string, service: Service, own: ReturnType<typeof ownImagesOf>): Service {
   const { image, build, pull_policy: policy } = service;
-  const tag = own.byService.get(name) ?? own.byImage.get(image);
+  const tag = own.byService.get(name) ?? own.byImage.get(withoutLatest(image));
   if (build !== undefined)
-    return { image: tag, build: { ...build, tags: undefined }, pull_policy: "build" };
+    return {
+      image: tag,
+      build: { ...build, tags: undefined, cache_to: undefined },
+      pull_policy: "build",
+    };
   return {
     image: tag ?? image,
     pull_policy: tag !== undefined || policy === "never" ? "never" : undefined,
@@ -178,7 +205,7 @@ function imageOf(name: string, service: Service, own: ReturnType<typeof ownImage
 
 /** A file with a single broker has to ask for topics with one replica, whose data no application could keep safe. */
 function withReplicationFactor(
-  { command, entrypoint, environment }: Service,
+  { command, entrypoint, environment = {} }: Service,
   factor: number,
   notify: (predicate: string) => void,
 ): Service {
@@ -191,19 +218,18 @@ function withReplicationFactor(
             ? String(factor)
             : inText(word),
         );
-  const variables = Object.entries(environment ?? {}).map(
-    ([name, value]) =>
-      [name, value === "1" && /REPLICATION_?FACTOR$/i.test(name) ? String(factor) : value] as const,
-  );
-  const before = [command ?? null, entrypoint ?? null, environment];
-  const after = {
-    command: inWords(command) ?? null,
-    entrypoint: inWords(entrypoint) ?? null,
-    environment: environment && Object.fromEntries(variables),
-  };
-  if (JSON.stringify(Object.values(after)) === JSON.stringify(before)) return {};
-  notify(`gets a replication factor of ${factor} instead of 1`);
-  return after;
+  const variables = Object.entries(environment).flatMap(([name, value]) => {
+    if (value === null || OTHER_SYSTEM.test(name)) return [];
+    const isFactor = value === "1" && /REPLICATION[_.-]?FACTOR$/i.test(name);
+    const replaced = isFactor ? String(factor) : inText(value);
+    return replaced === value ? [] : [[name, replaced] as const];
+  });
+  const program = { command: inWords(command), entrypoint: inWords(entrypoint) };
+  const places = variables.map(([name]) => name);
+  if (commandLineOf(program) !== commandLineOf({ command, entrypoint })) places.push("its command");
+  if (places.length === 0) return {};
+  notify(`gets a replication factor of ${factor} instead of 1 in ${places.join(", ")}`);
+  return { ...program, environment: { ...environment, ...Object.fromEntries(variables) } };
 }
 
 /** The application keeps its bind mounts, through which it may be fed. No other service may write to the host. */
@@ -213,13 +239,19 @@ function mountsOf(
   notify: (predicate: string) => void,
 ): Service["volumes"] {
   return volumes?.map((mount) => {
+    // A socket accepts requests even if it is mounted read-only.
+    if (mount.source?.endsWith("/docker.sock") === true) {
+      notify("can control all of your containers through Docker's socket, which it mounts");
+      return mount;
+    }
     if (mount.type !== "bind" || mount.read_only === true) return mount;
     const isDatabase = DATABASE_DIRECTORY.test(mount.target);
     if (isApplication && !isDatabase) {
       notify(`can write to ${mount.source}, which it mounts`);
       return mount;
     }
-    if (!isDatabase && !DATA_DIRECTORY.test(mount.target)) return { ...mount, read_only: true };
+    const isData = isDatabase || DATA_DIRECTORY.test(mount.target);
+    if (!isData || CONFIG_FILE.test(mount.target)) return { ...mount, read_only: true };
     notify(`gets an empty volume instead of ${mount.source}`);
     return { type: "volume", target: mount.target };
   });
@@ -234,6 +266,10 @@ function ownResourcesOf(
     for (const [name, resource] of Object.entries(resources))
       if (resource?.["external"] === true)
         notices.push(`The external ${kind} ${name} is replaced with an empty one.`);
+  }
+  for (const [name, volume] of Object.entries(volumes)) {
+    if (volume?.["driver_opts"] !== undefined)
+      notices.push(`The volume ${name} is replaced with an empty one, without its driver_opts.`);
   }
   return {
     volumes: Object.fromEntries(Object.keys(volumes).map((name) => [name, {}])),

@@ -46,7 +46,7 @@ export function rolesOf(project: Project, kafka: KafkaServices, file: string): M
     );
   const roleOf = (name: string, service: Service): Role => {
     if (isJob(name)) return "job";
-    if (DATABASE.test(repositoryOf(service))) return "support";
+    if (DATABASE.test(repositoryOf(service)) || DATABASE.test(name)) return "support";
     if (isTool(service)) return "tool";
     // The user's own program may have the brokers' address in a file of its image.
     const isOwnProgram = service.build !== undefined && conditionsOn(name).length === 0;

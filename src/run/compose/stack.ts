@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
-import { mkdtemp, writeFile } from "node:fs/promises";
+import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Doubt } from "../../audit/api/types.ts";
@@ -13,6 +13,7 @@ import type { ClusterSpec } from "../../cluster/api/types.ts";
 import type { Cluster } from "../../cluster/client/cluster.ts";
 import { checkPortIsFree } from "../../cluster/supervisor/ports.ts";
 import type { RunConfig } from "../config.ts";
+import type { RunOptions } from "../options.ts";
 import {
   type Deployment,
   type Environment,
@@ -48,13 +49,16 @@ export class ComposeStack implements Deployment {
   readonly #relay = new Relay((address) => this.#clientNameAt(address));
   readonly #closed = new AbortController();
   #containers: readonly Container[] = [];
+  /** The contents of the project's `secrets`. */
+  #secrets: readonly string[] = [];
   #network: KafkaNetwork | null = null;
   #startup: Startup | null = null;
   #cluster: Cluster | null = null;
   #remove: (() => Promise<boolean>) | null = null;
   /** The start of the services that depend on the application. */
   #lateStart: Promise<void> | null = null;
-  #lateFailure: string | null = null;
+  /** What has failed since the application was started. */
+  readonly #failures: Doubt[] = [];
 
   private constructor(config: RunConfig, name: string, original: Project, plan: ComposePlan) {
     this.#config = config;
@@ -67,7 +71,7 @@ export class ComposeStack implements Deployment {
   static async load(config: RunConfig): Promise<ComposeStack> {
     const { compose: files = [], instances, signal } = config.options;
     const name = `holdfast-${randomBytes(6).toString("hex")}`;
-    const original = await readProject(files, name, signal);
+    const original = await readProject(files, name, config.options);
     const replicationFactor = Math.min(MAX_REPLICATION_FACTOR, config.situation.brokerCount);
     const plan = planOf(original, {
       name,
@@ -87,15 +91,14 @@ export class ComposeStack implements Deployment {
     return this.#plan.notices;
   }
 
-  /** The variables of all services, so that their secrets can be kept out of the report. */
+  /** The variables of all services and the project's `secrets`, so that secret values can be kept out of the report. */
   get variables(): Environment {
+    const variables = Object.values(this.#original.services)
+      .flatMap(({ environment = {} }) => Object.entries(environment))
+      .map(([name, value]) => [name, value?.replaceAll("$$", "$")] as const);
+    const secrets = this.#secrets.map((value) => ["secret", value] as const);
     return Object.fromEntries(
-      Object.values(this.#original.services).flatMap(({ environment = {} }, index) =>
-        Object.entries(environment).map(([name, value]) => [
-          `${index}.${name}`,
-          value?.replaceAll("$$", "$"),
-        ]),
-      ),
+      [...variables, ...secrets].map(([name, value], index) => [`${index}.${name}`, value]),
     );
   }
 
@@ -120,10 +123,9 @@ export class ComposeStack implements Deployment {
     const advertise = await this.#listen(network);
     const file = join(directory, "compose.json");
     const route = { networkName: network.name, address: network.route.address };
-    await writeFile(
-      file,
-      JSON.stringify(withKafkaAt(await withFiles(project, directory), kafka.hosts, route)),
-    );
+    const complete = await withFiles(project, directory, { ...process.env, ...options.env });
+    this.#secrets = await secretsOf(complete);
+    await writeFile(file, JSON.stringify(withKafkaAt(complete, kafka.hosts, route)));
     await this.#createContainers(file, network);
     const replicas = Object.entries(project.services)
       .filter(([name]) => roles.get(name) === "application")
@@ -172,8 +174,7 @@ export class ComposeStack implements Deployment {
         reason: `${name} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
         remedy: `Give ${service} "depends_on: [${kafka.services[0]}]", if need be in a second --compose file.`,
       }));
-    if (this.#lateFailure === null) return unrecognized;
-    return [...unrecognized, { reason: this.#lateFailure, remedy: "Then run it again." }];
+    return [...unrecognized, ...this.#failures];
   }
 
   /** Removes everything that the run has created, and notifies if that fails. */
@@ -253,16 +254,24 @@ export class ComposeStack implements Deployment {
     const beforeStart = async (signal: AbortSignal): Promise<void> => {
       this.#lateStart ??= startup
         .startDependent(this.#closed.signal)
-        .catch((error: unknown) => void (this.#lateFailure = messageOf(error)));
+        .catch(
+          (error: unknown) =>
+            void this.#failures.push({ reason: messageOf(error), remedy: "Then run it again." }),
+        );
       // As with Docker's own restarts, only the first start waits.
       await (dependencies ??= startup.waitForDependencies(service, signal));
       network.forgetAddresses();
     };
     const openPorts = (): number[] => this.#relay.openPortsOf(name);
+    const onRejected = (command: string, reason: string): void =>
+      void this.#failures.push({
+        reason: `"docker ${command}" failed for ${name} (${reason}), so a fault may have had no effect.`,
+        remedy: "Use an engine that can pause and kill containers.",
+      });
     return {
       name,
       launch: (streams) => {
-        current = new ContainerExecution({ id, beforeStart, openPorts }, streams);
+        current = new ContainerExecution({ id, beforeStart, openPorts, onRejected }, streams);
         void current.exited.then(() => network.forgetAddresses());
         return current;
       },
@@ -288,7 +297,7 @@ export class ComposeStack implements Deployment {
 async function readProject(
   files: readonly string[],
   name: string,
-  signal: AbortSignal | undefined,
+  { env, signal }: RunOptions,
 ): Promise<Project> {
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) {
@@ -301,29 +310,39 @@ async function readProject(
   );
   const sources = files.flatMap((file) => ["-f", file]);
   const json = await explaining(
-    docker(["compose", "-p", name, ...sources, "config", "--format", "json"], { signal }),
+    docker(["compose", "-p", name, ...sources, "config", "--format", "json"], { env, signal }),
     (reason) => `Compose cannot read ${files.join(" with ")} (${reason}). Correct the file.`,
   );
   return parse("docker compose config", projectSchema, JSON.parse(json));
 }
 
 /** Writes the inline configs and secrets to files. Compose may copy them into a container only when it starts that itself. */
-async function withFiles(project: Project, directory: string): Promise<Project> {
+async function withFiles(project: Project, directory: string, env: Environment): Promise<Project> {
   const result = { ...project };
   for (const kind of ["configs", "secrets"] as const) {
     for (const [name, { content, environment }] of Object.entries(project[kind] ?? {})) {
       if ((content ?? environment) === undefined) continue;
-      const text = content?.replaceAll("$$", "$") ?? process.env[environment ?? ""];
+      const text = content?.replaceAll("$$", "$") ?? env[environment ?? ""];
       if (text === undefined) {
         const message = `${kind}.${name} needs the variable ${environment}, which is not set. Export it.`;
         throw new ClusterError("INVALID_ARGUMENT", message);
       }
       const file = join(directory, `${kind}-${name}`);
       await writeFile(file, text);
+      // The container's user must be able to read it, whatever the umask. The directory keeps other users out.
+      await chmod(file, 0o444);
       result[kind] = { ...result[kind], [name]: { file } };
     }
   }
   return result;
+}
+
+/** Returns the lines of the project's secret files, because output is redacted line by line. */
+async function secretsOf({ secrets = {} }: Project): Promise<string[]> {
+  const files = Object.values(secrets).flatMap(({ file }) => file ?? []);
+  // The engine may be able to read a file that this user cannot.
+  const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
+  return texts.flatMap((text) => text.split("\n")).map((line) => line.trim());
 }
 
 /** The feed, the sinks and the reset command would otherwise reach the program that has the port. */

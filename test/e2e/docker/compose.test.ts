@@ -28,6 +28,14 @@ function startRun(folder: string, options: object, env: Record<string, string> =
   return new CliProcess("run", { folder, env: { SHOP, TMPDIR: folder, ...env } });
 }
 
+/** Returns the variables with which one command of `docker` runs a shell script instead. */
+function replaceDockerCommand(folder: string, command: string, script: string): { PATH: string } {
+  const { PATH } = process.env;
+  const text = `#!/bin/sh\ncase "$*" in "${command} "*) ${script} ;; *) PATH='${PATH}' exec docker "$@" ;; esac\n`;
+  writeFileSync(join(folder, "docker"), text, { mode: 0o755 });
+  return { PATH: `${folder}:${PATH}` };
+}
+
 /** Lists the engine's objects and the temporary files that belong to a run. */
 async function remainsOf({ stderr }: CliProcess, folder: string): Promise<string[]> {
   const [project] = /holdfast-[0-9a-f]{12}/.exec(stderr) ?? [];
@@ -195,15 +203,32 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     const common = { image: "node:20-bookworm-slim", extra_hosts: ["other:127.0.0.1"] };
     const connect = "net.connect(29092, 'events').on('connect', process.exit)";
     const services = {
-      seed: { ...common, command: "cat /greeting", configs: ["greeting"], depends_on: ["broker"] },
+      seed: {
+        ...common,
+        command: "cat /greeting /run/secrets/login",
+        configs: ["greeting"],
+        secrets: ["login"],
+        depends_on: ["broker"],
+      },
       stray: { ...common, command: ["node", "-e", connect] },
     };
-    const configs = { greeting: { content: "costs $$5\n" } };
-    writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services, configs }));
-    const options = { ...OPTIONS, compose: [SHOP_FILE, "more.yaml"], faults: "application-crash" };
+    const configs = { greeting: { content: "costs $$${PRICE}\n" } };
+    const secrets = { login: { file: join(folder, "login.txt") } };
+    writeFileSync(join(folder, "login.txt"), "error-open-sesame\n");
+    writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services, configs, secrets }));
+    const options = {
+      ...OPTIONS,
+      compose: [SHOP_FILE, "more.yaml"],
+      env: { PRICE: "5" },
+      faults: "application-crash",
+    };
     const { code, stdout, stderr } = await startRun(folder, options).exited;
     expect(code, stdout + stderr).toBe(4);
     expect(stdout).toContain("seed | costs $5");
+    expect(stdout).toContain("seed | error-open-sesame");
+    const saved = JSON.stringify(contentsOf(join(folder, "holdfast-report")));
+    expect(saved).toContain("costs $5");
+    expect(saved).not.toContain("open-sesame");
     const { doubts, run } = reportIn(join(folder, "holdfast-report"));
     expect(run.notices).toContain('"seed" finished before the faults, and was not restarted.');
     expect(doubts.map(({ reason }) => reason)).toEqual([
@@ -239,6 +264,31 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     expect((await run.exited).code).toBe(2);
     expect(run.stderr).toContain(`Cannot stand in for Kafka on port ${port}`);
     await expectNoTrace(run, folder);
+  });
+
+  test("does not start on an engine whose gateway is not an address of this machine", async ({
+    folder,
+  }) => {
+    const network = [{ IPAM: { Config: [{ Subnet: "203.0.113.0/24" }] }, Containers: {} }];
+    const env = replaceDockerCommand(
+      folder,
+      "network inspect",
+      `echo '${JSON.stringify(network)}'`,
+    );
+    const run = startRun(folder, OPTIONS, env);
+    expect((await run.exited).code).toBe(2);
+    expect(run.stderr).toContain("The Docker engine is remote, rootless");
+    await expectNoTrace(run, folder);
+  });
+
+  test("does not pass if the engine cannot pause a container", async ({ folder }) => {
+    const env = replaceDockerCommand(folder, "pause", "echo no freezer >&2; exit 1");
+    const options = { ...OPTIONS, faults: "application-crash" };
+    const { code, stdout, stderr } = await startRun(folder, options, env).exited;
+    expect(code, stdout + stderr).toBe(4);
+    expect(reportIn(join(folder, "holdfast-report")).doubts[0]?.reason).toContain(
+      '"docker pause" failed for worker (no freezer)',
+    );
   });
 
   test("a job that fails ends the run with its output, and leaves nothing behind", async ({

@@ -14,6 +14,7 @@ const after = (...names: string[]): Service => ({
 });
 const client = (brokers: string): Service => ({ image: "shop", environment: { BROKERS: brokers } });
 const APP = client("kafka:9092");
+const SHARED_FILE = { KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" };
 
 function plan(services: Services, rest: Partial<Project> = {}, instances?: number) {
   const options = { name: "run", file: "compose.yaml", instances, replicationFactor: 3 };
@@ -105,6 +106,15 @@ describe("the Kafka service", () => {
       { services: ["kafka"], hosts: ["kafka", "host.docker.internal"], ports: [9094] },
     ],
     [
+      "beside services that share its env_file",
+      {
+        kafka: { ...KAFKA, environment: SHARED_FILE },
+        db: { image: "postgres", environment: SHARED_FILE },
+        app: { build: {}, environment: SHARED_FILE },
+      },
+      { services: ["kafka"], hosts: ["kafka"], ports: [9092] },
+    ],
+    [
       "two brokers and a controller",
       {
         kafka1: node(1),
@@ -130,12 +140,18 @@ describe("the Kafka service", () => {
       KAFKA_DEFAULT_REPLICATION_FACTOR: "1",
       KAFKA_MIN_INSYNC_REPLICAS: "1",
     };
-    const { kafka } = plan({ kafka: { image: "wurstmeister/kafka", environment }, app: APP });
+    const { kafka, notices } = plan({
+      kafka: { image: "wurstmeister/kafka", environment },
+      app: APP,
+    });
     expect(kafka.config).toEqual({ "auto.create.topics.enable": "false", "num.partitions": "6" });
     expect(kafka.topics).toEqual({
       orders: { partitions: 4 },
       users: { partitions: 1, config: { "cleanup.policy": "compact" } },
     });
+    expect(notices.join()).toContain(
+      "not adopt default.replication.factor=1, min.insync.replicas=1.",
+    );
     expect(ADOPTED_CONFIGS.filter((key) => specOf(key) === undefined)).toEqual([]);
   });
 });
@@ -154,6 +170,7 @@ test("only the services that use Kafka are the application", () => {
     connect: { ...APP, image: "confluentinc/cp-kafka-connect:7.6.0" },
     mirror: { image, command: ["connect-mirror-maker", "mm2.properties"], ...after("kafka") },
     db: { image: "postgres:17", ...after("kafka") },
+    mysql: { build: {} },
     broker: { image: "rabbitmq:4" },
     stub: { build: {} },
     migrate: { build: {} },
@@ -173,7 +190,7 @@ test("only the services that use Kafka are the application", () => {
     ["kafka", "zookeeper", "ui", "exporter"],
     ["topics", "migrate"],
     ["shell", "registry"],
-    ["db", "broker", "stub", "proxy"],
+    ["db", "mysql", "broker", "stub", "proxy"],
     ["connect", "mirror", "api", "worker", "baked"],
   ]);
 });
@@ -186,14 +203,29 @@ describe("the run's project", () => {
         kafka: KAFKA,
         app: {
           ...APP,
-          build: { tags: ["shop:1"] },
+          build: { tags: ["shop:1"], cache_to: ["type=registry,ref=shop:cache"] },
           container_name: "shop",
           networks: { outside: null },
           restart: "always",
           volumes: [bind("/data")],
         },
-        worker: { ...APP, volumes: [bind("/var/lib/mysql")] },
-        db: { image: "postgres", volumes: [bind("/var/lib/postgresql/data"), bind("/init.sql")] },
+        worker: {
+          ...APP,
+          image: "shop:latest",
+          volumes: [bind("/var/lib/mysql")],
+          volumes_from: ["kafka:ro"],
+        },
+        watchtower: {
+          volumes: [{ ...bind("/run/docker.sock"), source: "/run/docker.sock", read_only: true }],
+        },
+        db: {
+          image: "postgres",
+          volumes: [
+            bind("/var/lib/postgresql/data"),
+            bind("/init.sql"),
+            bind("/var/lib/postgresql/pg_hba.conf"),
+          ],
+        },
       },
       {
         volumes: { real: { name: "real", external: true }, dir: { driver_opts: { device: "/" } } },
@@ -204,19 +236,26 @@ describe("the run's project", () => {
     expect(project.services).toMatchObject({
       app: {
         image: "run-app",
-        build: { tags: undefined },
+        build: { tags: undefined, cache_to: undefined },
         container_name: undefined,
         networks: { outside: { aliases: ["shop"] } },
         restart: "no",
         volumes: [bind("/data")],
       },
-      worker: { image: "run-app", pull_policy: "never", volumes: [{ type: "volume" }] },
+      worker: {
+        image: "run-app",
+        pull_policy: "never",
+        volumes: [{ type: "volume" }],
+        volumes_from: [],
+      },
     });
     expect(project.services["db"]?.volumes).toEqual([
       { type: "volume", target: "/var/lib/postgresql/data" },
       { ...bind("/init.sql"), read_only: true },
+      { ...bind("/var/lib/postgresql/pg_hba.conf"), read_only: true },
     ]);
     expect(notices).toContain("app can write to /home/me/x, which it mounts.");
+    expect(notices.join()).toMatch(/watchtower can control all.*The volume dir is replaced/);
   });
 
   test.each([
@@ -233,6 +272,29 @@ describe("the run's project", () => {
   ])("replicates the topics of %j", (command, expected) => {
     const { project } = plan({ kafka: KAFKA, app: APP, init: { ...KAFKA, command } });
     expect(project.services["init"]?.command).toEqual(expected);
+  });
+
+  test("raises only Kafka's replication factors, and names each", () => {
+    const environment = {
+      TOPIC_REPLICATION_FACTOR: "1",
+      PROPERTIES: "offset.storage.replication.factor=1",
+      CASSANDRA_REPLICATION_FACTOR: "1",
+    };
+    const store = { image: "store", environment: { REPLICATION_FACTOR: "1" } };
+    const { project, notices } = plan({
+      kafka: KAFKA,
+      app: { ...after("kafka"), environment },
+      store,
+    });
+    expect(project.services["app"]?.environment).toEqual({
+      TOPIC_REPLICATION_FACTOR: "3",
+      PROPERTIES: "offset.storage.replication.factor=3",
+      CASSANDRA_REPLICATION_FACTOR: "1",
+    });
+    expect(project.services["store"]).toMatchObject(store);
+    expect(notices).toContain(
+      "app gets a replication factor of 3 instead of 1 in TOPIC_REPLICATION_FACTOR, PROPERTIES.",
+    );
   });
 
   test("scales the clients that publish no fixed port", () => {
@@ -269,6 +331,22 @@ describe("rejects", () => {
     ["port 9092 in compose.yaml uses SASL_SSL", { kafka: { environment }, app: APP }],
     ["several Kafka clusters (a, b)", { a: withZooKeeper("x:2181"), b: withZooKeeper("y:2181") }],
     ['"network_mode: host"', { kafka: KAFKA, app: { ...APP, network_mode: "host" } }],
+    [
+      'init has "network_mode: host"',
+      {
+        kafka: KAFKA,
+        app: APP,
+        init: { ...KAFKA, command: "kafka-topics --delete", network_mode: "host" },
+      },
+    ],
+    [
+      '"network_mode: container:db"',
+      { kafka: KAFKA, app: APP, seed: { network_mode: "container:db" } },
+    ],
+    [
+      '"network_mode: service:kafka"',
+      { kafka: KAFKA, app: APP, seed: { network_mode: "service:kafka" } },
+    ],
     ["outside the project", { kafka: KAFKA, app: { ...APP, volumes_from: ["container:db"] } }],
     ["cannot scale app", { kafka: KAFKA, app: { ...APP, ports: [{ published: "80" }] } }],
   ])("a project with: %s", (message, services) => {
