@@ -59,7 +59,15 @@ export default defineConfig({
       project("e2e/artifacts", { ...SERIAL, globalSetup: [BUILD, "test/e2e/artifacts/setup.ts"] }),
       project("e2e/docs", {
         ...SERIAL,
-        globalSetup: [BUILD, "test/e2e/artifacts/setup.ts", "test/e2e/docker/engine.ts"],
+        name: "readme",
+        include: ["test/e2e/docs/readme.test.ts"],
+        globalSetup: [BUILD, "test/e2e/docker/engine.ts"],
+      }),
+      project("e2e/docs", {
+        ...SERIAL,
+        name: "starts",
+        include: ["test/e2e/docs/starts.test.ts"],
+        globalSetup: [BUILD, "test/e2e/artifacts/setup.ts"],
       }),
       project("e2e/monitoring", {
         ...SERIAL,

@@ -44,6 +44,7 @@ export const COMMIT_JOB: Job = {
       pitfalls(1),
       suite("kafka-target", { files: ["test/e2e/kafka-target/replay.test.ts"], needs: ["kafka"] }),
       suite("package", { files: testFilesIn("test/e2e/package", [PITFALLS]), needs: ["kafka"] }),
+      suite("artifacts", { files: ["test/e2e/artifacts/release.test.ts"], needs: ["kafka"] }),
       suite("report", { needs: ["chromium"] }),
       suite("console-pages", {
         files: ["test/e2e/console-pages/tour.test.ts"],
@@ -135,7 +136,8 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job("pitfalls", INSTALL_KAFKA, pitfalls(3)),
   job("kafka-target", INSTALL_KAFKA, suite("kafka-target", { needs: ["kafka"] })),
   only(suite("artifacts", { needs: ["kafka", "go"] })),
-  only(suite("docs", { needs: ["kafka", "docker"] })),
+  only(suite("readme", { needs: ["kafka", "docker"] })),
+  only(suite("starts", { needs: ["kafka"] })),
   only(program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba")),
   only(suite("audit-memory")),
   only(suite("platforms", { needs: ["mounts"] })),
