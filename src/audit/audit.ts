@@ -1,8 +1,9 @@
 import { loadCodec } from "../protocol/records/compression.ts";
 import type { AuditSource } from "./source/source.ts";
+import { countUnresolved } from "./checks/abandoned.ts";
 import { CHECKS } from "./checks/all.ts";
 import { findCaveats, listBlindSpots } from "./checks/caveats.ts";
-import { failingKindsOf, findDoubts } from "./checks/doubts.ts";
+import { type CheckResults, failingKindsOf, findDoubts } from "./checks/doubts.ts";
 import type { Observations } from "./api/observations.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import { traceFindings } from "./trace/traces.ts";
@@ -42,19 +43,14 @@ export async function auditCluster(
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
   const mustBeUnique = needsUniquePayloads(options, observations);
-  const topicsWithEqualPayloads = auditProducers(
-    evidence,
-    collected,
-    mustBeUnique,
-    suspectsPerPass,
-  );
+  const producerResults = auditProducers(evidence, collected, mustBeUnique, suspectsPerPass);
   const processed =
     options.processed === undefined ? null : new ProcessedOffsets(options.processed);
   const uncheckedGroups = auditConsumers(evidence, processed, collected);
   const { arrivals, runDoubts } = auditRun(evidence, observations, options, collected);
   const traces = traceFindings(evidence, collected.settle(), arrivals, observations?.output ?? []);
   const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
-  const results = { findings, topicsWithEqualPayloads, uncheckedGroups, processed, arrivals };
+  const results = { findings, uncheckedGroups, processed, arrivals, ...producerResults };
   const doubts = [...findDoubts(evidence, options, observations, results), ...runDoubts];
   const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
   const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
@@ -67,7 +63,7 @@ export async function auditCluster(
     risks: findRisks(evidence),
     caveats: findCaveats(
       evidence,
-      arrivals === null ? topicsWithEqualPayloads : new Set(),
+      arrivals === null ? results.topicsWithEqualPayloads : new Set(),
       uncheckedGroups,
     ),
     blindSpots: listBlindSpots(evidence, options, arrivals !== null),
@@ -93,24 +89,26 @@ function needsUniquePayloads(options: AuditOptions, observations?: Observations)
   return failingKindsOf(options).includes("duplicated") && !observations?.delivery;
 }
 
-/** Adds the findings about sent records. Returns the topics in which equal payloads limit them. */
+/** Adds the findings about sent records. Returns what could not be checked. */
 function auditProducers(
   evidence: Evidence,
   findings: Findings,
   mustBeUnique: boolean,
   suspectsPerPass?: number,
-): Set<string> {
+): Pick<CheckResults, "topicsWithEqualPayloads" | "unresolvedCount"> {
   const { identities, uniqueCounts } = evidence.suspects.finish(evidence.logs.all);
   const topicsWithEqualPayloads = new Set<string>();
+  let unresolvedCount = 0;
   for (const pass of readHistories(evidence, identities, suspectsPerPass)) {
     const histories = sortHistories(evidence, pass, uniqueCounts);
     const resent = mustBeUnique ? histories.resent : new Map<never, never>();
     const suspects = { histories, resent, neighbors: pass.neighbors };
     for (const { onSuspects } of Object.values(CHECKS)) onSuspects?.(evidence, suspects, findings);
+    unresolvedCount += countUnresolved(evidence, histories.single);
     for (const history of histories.repeated)
       if (!resent.has(history)) topicsWithEqualPayloads.add(history.topic);
   }
-  return topicsWithEqualPayloads;
+  return { topicsWithEqualPayloads, unresolvedCount };
 }
 
 /** Adds the findings about consumers. Returns the groups whose last commit may have been lost. */

@@ -26,17 +26,9 @@ export function findAbandoned(
   { histories }: SuspectPass,
   findings: Findings,
 ): void {
-  // The missing events may include the retry.
-  if (evidence.source.hasMissingEvents) return;
   const maxAttempts = maxAttemptsOf(evidence, histories.single);
-  for (const { attempts, copies, key } of histories.single) {
-    const sends = attempts.map(({ send }) => send);
-    const last = sends.at(-1);
-    if (last === undefined || copies.length > 0 || !isGivenUp(evidence, last)) continue;
-    const log = evidence.logs.of(last);
-    // A later record with the same key supersedes this one in a compacted topic.
-    if (log === undefined || log.isCompacted || !wasNeverStored(evidence, sends)) continue;
-    if (sends.some((send) => !send.hasRequestFailed)) continue;
+  for (const { key, log, sends, last } of failedRecordsOf(evidence, histories.single)) {
+    if (!isGivenUp(evidence, last)) continue;
     const tally = findings.tally({
       kind: "abandoned",
       log,
@@ -50,10 +42,34 @@ export function findAbandoned(
   }
 }
 
-/** Whether a send failed and its producer then went on with other records. */
+/**
+ * Counts the records that failed and were never stored, but are not `abandoned` because their producer has
+ * not gone on. The brokers cannot tell whether that producer will retry or has exited.
+ */
+export function countUnresolved(evidence: Evidence, histories: readonly RecordHistory[]): number {
+  return failedRecordsOf(evidence, histories).filter(({ last }) => !isGivenUp(evidence, last))
+    .length;
+}
+
+/** Returns the records that were never stored, and whose attempts have all failed. */
+function failedRecordsOf(evidence: Evidence, histories: readonly RecordHistory[]) {
+  // The missing events may include the retry.
+  if (evidence.source.hasMissingEvents) return [];
+  return histories.flatMap(({ attempts, copies, key }) => {
+    const sends = attempts.map(({ send }) => send);
+    const last = sends.at(-1);
+    if (last?.outcome !== "failed" || copies.length > 0) return [];
+    // Under acks=0 the record is `lost`. In a transaction, the failure aborts the whole transaction.
+    if (last.acks === 0 || last.transactionalId !== null) return [];
+    const log = evidence.logs.of(last);
+    // A later record with the same key supersedes this one in a compacted topic.
+    if (log === undefined || log.isCompacted || !wasNeverStored(evidence, sends)) return [];
+    return sends.every((send) => send.hasRequestFailed) ? { key, log, sends, last } : [];
+  });
+}
+
+/** Whether the producer of a failed send has gone on with other records. */
 function isGivenUp({ producers, source }: Evidence, send: Send): boolean {
-  // Under acks=0 the record is `lost`. In a transaction, the failure aborts the whole transaction.
-  if (send.outcome !== "failed" || send.acks === 0 || send.transactionalId !== null) return false;
   const { lastAcknowledgedSendsMs, hasPendingSend } = producers.activityOf(send);
   const hasGoneOn = (partition: number): boolean =>
     (lastAcknowledgedSendsMs.get(partition) ?? -Infinity) > send.resultMs;

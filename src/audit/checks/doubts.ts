@@ -22,6 +22,8 @@ const NO_TRAFFIC: Doubt = {
 export interface CheckResults {
   readonly findings: readonly Finding[];
   readonly topicsWithEqualPayloads: ReadonlySet<string>;
+  /** The number of records whose last write failed, and that their producer may still retry. */
+  readonly unresolvedCount: number;
   /** The groups whose last commit may have been lost. */
   readonly uncheckedGroups: ReadonlySet<string>;
   readonly processed: ProcessedOffsets | null;
@@ -49,6 +51,8 @@ export function findDoubts(
   return [
     ...observed,
     ...doubtTraffic(evidence, observations, arrivals),
+    // A run has watched its application recover and exit, so no retry is outstanding.
+    ...(observations === undefined ? doubtUnresolved(results.unresolvedCount) : []),
     ...source.incomplete.map((reason) => ({
       reason,
       remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
@@ -125,6 +129,17 @@ function doubtAbandoned(findings: readonly Finding[]): Doubt[] {
       reason: `${records(count)} failed and ${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller.`,
       remedy:
         "Describe the application with --feed or --accepted, and --expect. If no write may fail, use --fail-on abandoned.",
+    },
+  ];
+}
+
+function doubtUnresolved(count: number): Doubt[] {
+  if (count === 0) return [];
+  return [
+    {
+      reason: `${records(count)} failed and had not been sent again when the audit began.`,
+      remedy:
+        "Flush the producer before the audit. If it has given up, check that the application reports the failure to its caller.",
     },
   ];
 }

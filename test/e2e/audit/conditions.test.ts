@@ -37,7 +37,11 @@ test.concurrent("an audit during traffic and faults has no finding", async () =>
     audits.push(cluster.audit(WAIT));
   });
   const reports = await Promise.all(audits);
-  for (const report of reports) expectNoFindings(report);
+  for (const { findings, doubts } of reports) {
+    expect(findings).toEqual([]);
+    // The audit may begin between a failed write and its retry.
+    for (const { reason } of doubts) expect(reason).toContain("had not been sent again");
+  }
 
   await traffic();
   await producer.finish();

@@ -52,6 +52,22 @@ test("a record is not abandoned while its retry may be waiting for its partition
   expect(await script.findings()).toEqual(["warning abandoned orders-0 1"]);
 });
 
+test.each(["NOT_ENOUGH_REPLICAS", "INVALID_RECORD"] as const)(
+  "a last write that failed with %s is no finding, but is inconclusive until it is stored",
+  async (result) => {
+    const script = new Script();
+    script.send(["a"]);
+    script.send(["b"], { result });
+    expect(await script.audit()).toMatchObject({
+      verdict: "inconclusive",
+      findings: [],
+      doubts: [{ reason: "1 record failed and had not been sent again when the audit began." }],
+    });
+    script.send(["b"]);
+    expect(await script.audit()).toMatchObject({ verdict: "passed" });
+  },
+);
+
 test("an offset reset is not a skip if the admin client shares the consumer's id", async () => {
   const script = new Script();
   script.sendUnique(10);
