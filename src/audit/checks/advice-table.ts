@@ -27,6 +27,9 @@ const WAIT_FOR_EACH = "Wait for each send to a partition before you start the ne
 /** No number of retries prevents this loss (kafkajs#1798). */
 const ONE_PARTITION_PER_SEND =
   "Give each send() the records of one partition only: kafkajs can resolve a send() although one of its partitions has failed.";
+/** The retries of one send() all go to the same broker, so more of them only stall the producer while it is down. */
+const SEND_AGAIN =
+  "When send() rejects, call it again with the same messages. Raising retries does not help after a broker has crashed.";
 
 /** The Java client's configs, also with the prefixes under which Kafka Streams and Kafka Connect pass them on. */
 function java(scope: Row["scope"], configs: Record<string, string>, text = "") {
@@ -61,6 +64,9 @@ const COMMIT_AFTER_PROCESSING = {
     text: `${COMMIT_LATER} With kgo.DisableAutoCommit and kgo.BlockRebalanceOnPoll, commit after each poll's work.`,
   },
   kafkajs: { text: `${COMMIT_LATER} Await the work inside eachMessage or eachBatch.` },
+  platformatic: {
+    text: `${COMMIT_LATER} With autocommit: false, call message.commit() when the work is done.`,
+  },
   sarama: { text: `${COMMIT_LATER} Call MarkMessage only when the work is done.` },
   "kafka-go": {
     text: `${COMMIT_LATER} Use FetchMessage and then CommitMessages, because ReadMessage commits at once.`,
@@ -73,6 +79,7 @@ export const CHANGES = {
     ...java("producer", { acks: "all" }),
     librdkafka: set("acks", "all"),
     kafkajs: set("acks", "-1", "Pass acks to each call of send()."),
+    platformatic: set("acks", "-1"),
     sarama: set("Producer.RequiredAcks", "sarama.WaitForAll"),
     "kafka-go": set("RequiredAcks", "kafka.RequireAll"),
     "franz-go": set("kgo.RequiredAcks", "kgo.AllISRAcks()"),
@@ -84,6 +91,7 @@ export const CHANGES = {
     ...java("producer", { "enable.idempotence": "true" }),
     librdkafka: set("enable.idempotence", "true"),
     kafkajs: set("idempotent", "true", WAIT_FOR_EACH),
+    platformatic: set("idempotent", "true"),
     sarama: { configs: { "Producer.Idempotent": "true", "Net.MaxOpenRequests": "1" } },
     "kafka-go": {
       text: "kafka-go has no idempotent producer: give each record a unique id by which consumers can skip duplicates.",
@@ -100,6 +108,7 @@ export const CHANGES = {
       configs: { "message.send.max.retries": MAX_INT, "message.timeout.ms": FIVE_MINUTES_MS },
     },
     kafkajs: set("retry.retries", "30", ONE_PARTITION_PER_SEND),
+    platformatic: { text: SEND_AGAIN },
     sarama: set("Producer.Retry.Max", "3000"),
     "kafka-go": set("MaxAttempts", "300"),
     "franz-go": {
@@ -114,6 +123,7 @@ export const CHANGES = {
     ...java("producer", { "delivery.timeout.ms": FIVE_MINUTES_MS }),
     librdkafka: set("message.timeout.ms", FIVE_MINUTES_MS),
     kafkajs: { text: `When a send is rejected, send its records again. ${ONE_PARTITION_PER_SEND}` },
+    platformatic: { text: SEND_AGAIN },
     sarama: { text: "When the producer returns an error, send that message again." },
     "kafka-go": { text: "Call WriteMessages with a context that outlasts a failover." },
     "franz-go": {
@@ -127,6 +137,7 @@ export const CHANGES = {
     ...java("producer", { "max.in.flight.requests.per.connection": "1" }),
     librdkafka: set("max.in.flight.requests.per.connection", "1"),
     kafkajs: { text: WAIT_FOR_EACH },
+    platformatic: { text: WAIT_FOR_EACH },
     // With idempotence, these have one batch in flight for a partition, or keep the order themselves.
     sarama: { text: WAIT_FOR_EACH },
     "kafka-go": { text: WAIT_FOR_EACH },
@@ -171,6 +182,10 @@ export const CHANGES = {
     ...java("consumer", { "auto.offset.reset": "earliest" }),
     librdkafka: set("auto.offset.reset", "earliest"),
     kafkajs: set("fromBeginning", "true", "It is an option of subscribe."),
+    platformatic: {
+      configs: { mode: '"committed"', fallbackMode: '"earliest"' },
+      text: "They are options of consume(), whose default mode ignores committed offsets.",
+    },
     sarama: set("Consumer.Offsets.Initial", "sarama.OffsetOldest"),
     "kafka-go": set("StartOffset", "kafka.FirstOffset"),
     "franz-go": set("kgo.ConsumeResetOffset", "kgo.NewOffset().AtStart()"),
@@ -182,6 +197,7 @@ export const CHANGES = {
     ...java("consumer", { "isolation.level": "read_committed" }),
     librdkafka: set("isolation.level", "read_committed"),
     kafkajs: set("readUncommitted", "false"),
+    platformatic: set("isolationLevel", "FetchIsolationLevels.READ_COMMITTED"),
     sarama: set("Consumer.IsolationLevel", "sarama.ReadCommitted"),
     "kafka-go": set("IsolationLevel", "kafka.ReadCommitted"),
     "franz-go": set("kgo.FetchIsolationLevel", "kgo.ReadCommitted()"),

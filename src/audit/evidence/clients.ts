@@ -8,6 +8,7 @@ export type Library =
   | "connect"
   | "librdkafka"
   | "kafkajs"
+  | "platformatic"
   | "sarama"
   | "kafka-go"
   | "franz-go"
@@ -21,6 +22,7 @@ type Patterns = readonly (readonly [RegExp, Library])[];
 const SOFTWARE: Patterns = [
   [/^apache-kafka-java /, "java"],
   [/rdkafka|^confluent-kafka-/, "librdkafka"],
+  [/^platformatic-kafka /, "platformatic"],
   [/^sarama /, "sarama"],
   [/^kgo /, "franz-go"],
   [/^kafka-python /, "kafka-python"],
