@@ -140,10 +140,14 @@ export function nothingArrived(
     };
   }
   if (sinkError !== null) return { reason: sinkError, remedy: "Check --expect." };
+  // Some clients, such as @platformatic/kafka, do not ask the broker to create a missing topic.
+  const topicHint = expect.some((sink) => sink.startsWith("topic:"))
+    ? " If the application does not create its output topic, pass --topic NAME."
+    : "";
   return {
     reason: `Even without faults, none of ${accepted} accepted inputs reached ${expect.join(" or ")}.`,
     remedy:
       "Check that --expect names the application's output, that the output contains the id, and that the application " +
-      `does not filter the input${feed === undefined ? "" : " (--value)"}. If its first output takes longer, raise --start-timeout.`,
+      `does not filter the input${feed === undefined ? "" : " (--value)"}. If its first output takes longer, raise --start-timeout.${topicHint}`,
   };
 }

@@ -60,7 +60,9 @@ test("doubts the description long before the start timeout if no input arrives",
   const { state, startMs, baseline } = setUp();
   state.send("Fetch");
   state.deliver(40, 0);
-  expect((await baseline())?.reason).toContain("none of 40 accepted inputs reached topic:invoices");
+  const doubt = await baseline();
+  expect(doubt?.reason).toContain("none of 40 accepted inputs reached topic:invoices");
+  expect(doubt?.remedy).toContain("does not create its output topic, pass --topic");
   expect(state.nowMs - startMs).toBeLessThan(20_000);
 });
 
