@@ -60,6 +60,23 @@ def test_an_exception_cancels_the_scenario(holdfast: Cluster) -> None:
     assert steps
 
 
+def test_a_block_can_neither_assert_nor_nest_before_its_faults(holdfast: Cluster) -> None:
+    produce()
+    with holdfast.scenario("lost-ack"):
+        with pytest.raises(HoldfastError, match=r"Cannot audit .* lost-ack"):
+            holdfast.assert_no_data_loss()
+        with pytest.raises(HoldfastError, match="another scenario"), holdfast.scenario("lost-ack"):
+            pass
+        produce()
+    holdfast.assert_no_data_loss()
+
+
+def test_a_crash_that_would_kill_nothing_is_rejected(holdfast: Cluster) -> None:
+    scenario = holdfast.scenario("application-crash")
+    with pytest.raises(HoldfastError, match="holdfast run"), scenario:
+        pass
+
+
 def test_the_audit_takes_options_and_shows_its_summary(holdfast: Cluster, tmp_path: Path) -> None:
     fault = holdfast.inject_request_fault("drop-response", api="Produce", times=1)
     produce()
@@ -75,10 +92,11 @@ def test_the_audit_takes_options_and_shows_its_summary(holdfast: Cluster, tmp_pa
         holdfast.assert_no_data_loss(processed=tmp_path / "absent.log")
 
 
-def test_an_inconclusive_audit_is_not_a_pass(holdfast: Cluster) -> None:
+@pytest.mark.parametrize("count", [1, 2], ids=["only write", "first write"])
+def test_a_failed_write_is_not_a_pass(holdfast: Cluster, count: int) -> None:
     # The audit cannot know whether the producer has reported the failed write to its caller.
     holdfast.inject_request_fault("error", api="Produce", error="INVALID_RECORD", times=1)
-    produce(count=2)
+    produce(count)
     assert holdfast.audit()["verdict"] == "inconclusive"
     with pytest.raises(AssertionError, match="INCONCLUSIVE"):
         holdfast.assert_no_data_loss()
@@ -89,6 +107,8 @@ def test_errors_have_the_code_of_the_api(holdfast: Cluster) -> None:
         holdfast.kill(7)
     assert unknown_node.value.code == "NOT_FOUND"
     with pytest.raises(HoldfastError, match=r"^INVALID_ARGUMENT: .*nodes"), start_cluster(nodes=0):
+        pass
+    with pytest.raises(TypeError, match="must be a list"), start_cluster(arguments="--nodes 1"):
         pass
     misconfigured = start_cluster(nodes=1, config={"min.insync.replicas": "many"})
     with pytest.raises(HoldfastError, match=r"^INVALID_CONFIG: .*min\.insync"), misconfigured:

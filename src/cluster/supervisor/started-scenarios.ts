@@ -18,7 +18,7 @@ export class StartedScenarios {
     if (needs.includes("application") && !isCrashScenario(name)) {
       throw new ClusterError(
         "INVALID_ARGUMENT",
-        `scenario: ${name} sends signals to the application's processes. Use it with "holdfast run".`,
+        `scenario: ${name} must control the application's processes or its input. Use it with "holdfast run".`,
       );
     }
     const result = play(await target.open({ scenario: name, apis }), input);

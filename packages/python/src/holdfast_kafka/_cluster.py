@@ -42,6 +42,7 @@ class Cluster:
         self.bootstrap_servers = bootstrap_servers
         self.control_url = control_url
         self._token = token
+        self._open_scenario: ScenarioName | None = None
 
     def __repr__(self) -> str:
         return f"Cluster({self.bootstrap_servers!r}, {self.control_url!r})"
@@ -88,8 +89,15 @@ class Cluster:
         Raises:
             AssertionError: No request to aim at arrived within `timeout_ms`, or the scenario does
                 not apply to this cluster.
+            HoldfastError: The scenario must control the application, as only `holdfast run` does,
+                or the block of another scenario has not ended.
         """
         __tracebackhide__ = True
+        self._reject_in_scenario("start another scenario")
+        # The control API leaves the kill to its caller. Without one, these would test nothing.
+        if name in ("application-crash", "application-crash-before-commit"):
+            message = f'The scenario {name} must kill the application. Use it with "holdfast run".'
+            raise HoldfastError("INVALID_ARGUMENT", message)
         started = self.call(
             "start-scenario",
             name=name,
@@ -100,6 +108,7 @@ class Cluster:
             outageMs=outage_ms,
         )
         steps: list[str] = []
+        self._open_scenario = name
         try:
             yield steps
         except BaseException:
@@ -107,12 +116,15 @@ class Cluster:
             with suppress(HoldfastError):
                 self.call("cancel-scenarios")
             raise
+        finally:
+            self._open_scenario = None
         result = self.call("wait-for-scenario", id=started["id"])
         steps += result["steps"]
         if not result["metTraffic"]:
             raise AssertionError(
                 f"The scenario {name} met no request to aim at, so it has tested nothing. "
-                f"Inside the block, run a client that connects to {self.bootstrap_servers}."
+                f"Inside the block, run a client that connects to {self.bootstrap_servers}. "
+                "If it does, check the scenario's topic and group, or raise timeout_ms."
             )
         if result.get("isSkipped"):
             raise AssertionError(f"The scenario {name} had nothing to test. {steps[-1]}")
@@ -137,6 +149,7 @@ class Cluster:
             AssertionError: Its message is the audit's summary.
         """
         __tracebackhide__ = True
+        self._reject_in_scenario("audit")
         command = engine_command("audit", f"--url={self.control_url}")
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
@@ -290,6 +303,15 @@ class Cluster:
     def remove_fault(self, id: int) -> Fault:
         """Removes the fault with this id, and returns it with its number of hits."""
         return cast(Fault, self.call("remove-fault", id=id))
+
+    def _reject_in_scenario(self, action: str) -> None:
+        """Inside a block, an audit could precede the faults, and a scenario would wait for them."""
+        if self._open_scenario is not None:
+            raise HoldfastError(
+                "INVALID_STATE",
+                f"Cannot {action} while the scenario {self._open_scenario} may still be playing. "
+                "Do so after its block.",
+            )
 
 
 def _list_of(names: Sequence[str]) -> list[str]:

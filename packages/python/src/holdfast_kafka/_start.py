@@ -53,6 +53,8 @@ def start_cluster(
     """
     if topics is not None and not isinstance(topics, Mapping):
         raise TypeError('topics must map names to partition counts, as in topics={"orders": 3}.')
+    if isinstance(arguments, str):
+        raise TypeError('arguments must be a list, as in arguments=["--target", "kafka"].')
     command = engine_command("cluster", "up", "--temporary", "--json", *arguments)
     if nodes is not None:
         command.append(f"--nodes={nodes}")
