@@ -25,6 +25,7 @@ type input map[string]any
 // startCluster starts three nodes for this test. They stop when their stdin closes, which
 // also happens if the test process is killed.
 func startCluster(t *testing.T, args ...string) *cluster {
+	t.Helper()
 	c := &cluster{t: t}
 	up := exec.Command("holdfast", append([]string{"cluster", "up", "--temporary", "--json"}, args...)...)
 	up.Stderr = t.Output()
@@ -44,8 +45,10 @@ func startCluster(t *testing.T, args ...string) *cluster {
 	return c
 }
 
-// call runs an operation of the control API. GET /openapi.json lists them.
+// call runs an operation of the control API, and decodes its result into out unless that is nil.
+// GET /openapi.json lists the operations.
 func (c *cluster) call(operation string, in input, out any) {
+	c.t.Helper()
 	body, err := json.Marshal(in)
 	c.check(err)
 	request, err := http.NewRequest("POST", c.ControlURL+"/v1/"+operation, bytes.NewReader(body))
@@ -62,11 +65,14 @@ func (c *cluster) call(operation string, in input, out any) {
 	if response.StatusCode != http.StatusOK {
 		c.t.Fatalf("%s: %s", operation, body)
 	}
-	c.check(json.Unmarshal(body, out))
+	if out != nil {
+		c.check(json.Unmarshal(body, out))
+	}
 }
 
 // scenario aims a sequence of faults at the requests that traffic sends.
 func (c *cluster) scenario(name string, traffic func()) {
+	c.t.Helper()
 	var started struct {
 		ID int `json:"id"`
 	}
@@ -85,11 +91,15 @@ func (c *cluster) scenario(name string, traffic func()) {
 
 // expectAudit logs the audit's summary, and fails the test unless the audit has this exit code.
 func (c *cluster) expectAudit(exitCode int) {
+	c.t.Helper()
 	audit := exec.Command("holdfast", "audit", "--url", c.ControlURL)
 	summary, err := audit.CombinedOutput()
+	if audit.ProcessState == nil {
+		c.t.Fatalf("The audit did not start: %v", err)
+	}
 	c.t.Logf("%s", summary)
-	if audit.ProcessState.ExitCode() != exitCode {
-		c.t.Fatalf("Expected the audit to exit with %d, but its error is: %v", exitCode, err)
+	if actual := audit.ProcessState.ExitCode(); actual != exitCode {
+		c.t.Fatalf("The audit exited with %d, not with %d.", actual, exitCode)
 	}
 }
 
