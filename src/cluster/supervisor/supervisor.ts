@@ -4,6 +4,7 @@ import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import type { Observations } from "../../audit/api/observations.ts";
 import type { EvidenceDestination } from "../../audit/api/types.ts";
 import type { LedgerFault } from "../../audit/source/source.ts";
+import { isCrashScenario } from "../../scenarios/built-in/table.ts";
 import type { ClusterFault, NodeSelector } from "../../scenarios/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
@@ -597,10 +598,15 @@ export class Supervisor implements Operations {
   }
 
   async scenario(input: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
-    return this.waitForScenario(await this.startScenario(input));
+    return this.#scenarios.resultOf(await this.#scenarios.start(this.target, input));
   }
 
   async startScenario(input: InputOf<"startScenario">): Promise<OutputOf<"startScenario">> {
+    // These scenarios end at the moment for the kill, which only a caller that waits for them can meet.
+    if (isCrashScenario(input.name)) {
+      const message = `start-scenario: ${input.name} must kill the application. Use it with "holdfast run".`;
+      throw new ClusterError("INVALID_ARGUMENT", message);
+    }
     return { id: await this.#scenarios.start(this.target, input) };
   }
 

@@ -176,6 +176,7 @@ describe("cluster.scenario", () => {
     expect(await command(`wait-for-scenario ${id + 1}`)).toMatchObject({
       stdout: textWith("NOT_FOUND"),
     });
+    expect((await command("start-scenario application-crash")).stdout).toContain("must kill");
   });
 
   test("injects nothing without traffic, after a timeout or a cancellation", async () => {

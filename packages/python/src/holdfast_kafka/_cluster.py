@@ -94,10 +94,6 @@ class Cluster:
         """
         __tracebackhide__ = True
         self._reject_in_scenario("start another scenario")
-        # The control API leaves the kill to its caller. Without one, these would test nothing.
-        if name in ("application-crash", "application-crash-before-commit"):
-            message = f'The scenario {name} must kill the application. Use it with "holdfast run".'
-            raise HoldfastError("INVALID_ARGUMENT", message)
         started = self.call(
             "start-scenario",
             name=name,

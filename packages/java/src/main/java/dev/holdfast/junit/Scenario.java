@@ -18,8 +18,8 @@ public final class Scenario {
   }
 
   /**
-   * Selects a built-in scenario. The two {@code application-crash} scenarios only choose the
-   * moment: the test must kill the application as soon as the scenario has ended.
+   * Selects a built-in scenario. Those that stop or kill the application need {@code holdfast
+   * run}, and a cluster rejects them.
    *
    * @param name a name that {@code holdfast run --faults} takes, such as {@code lost-ack}, {@code
    *     unreplicated-tail} or {@code coordinator-failover}
