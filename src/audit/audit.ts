@@ -42,8 +42,11 @@ export async function auditCluster(
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
-  const mustBeUnique = needsUniquePayloads(options, observations);
-  const producerResults = auditProducers(evidence, collected, mustBeUnique, suspectsPerPass);
+  const producerResults = auditProducers(evidence, collected, {
+    mustBeUnique: needsUniquePayloads(options, observations),
+    haveProducersFinished: observations?.hasCommandSucceeded === true,
+    suspectsPerPass,
+  });
   const processed =
     options.processed === undefined ? null : new ProcessedOffsets(options.processed);
   const uncheckedGroups = auditConsumers(evidence, processed, collected);
@@ -89,12 +92,17 @@ function needsUniquePayloads(options: AuditOptions, observations?: Observations)
   return failingKindsOf(options).includes("duplicated") && !observations?.delivery;
 }
 
+interface ProducerAuditOptions {
+  readonly mustBeUnique: boolean;
+  readonly haveProducersFinished: boolean;
+  readonly suspectsPerPass: number | undefined;
+}
+
 /** Adds the findings about sent records. Returns what could not be checked. */
 function auditProducers(
   evidence: Evidence,
   findings: Findings,
-  mustBeUnique: boolean,
-  suspectsPerPass?: number,
+  { mustBeUnique, haveProducersFinished, suspectsPerPass }: ProducerAuditOptions,
 ): Pick<CheckResults, "topicsWithEqualPayloads" | "unresolvedCount"> {
   const { identities, uniqueCounts } = evidence.suspects.finish(evidence.logs.all);
   const topicsWithEqualPayloads = new Set<string>();
@@ -102,7 +110,7 @@ function auditProducers(
   for (const pass of readHistories(evidence, identities, suspectsPerPass)) {
     const histories = sortHistories(evidence, pass, uniqueCounts);
     const resent = mustBeUnique ? histories.resent : new Map<never, never>();
-    const suspects = { histories, resent, neighbors: pass.neighbors };
+    const suspects = { histories, resent, neighbors: pass.neighbors, haveProducersFinished };
     for (const { onSuspects } of Object.values(CHECKS)) onSuspects?.(evidence, suspects, findings);
     unresolvedCount += countUnresolved(evidence, histories.single);
     for (const history of histories.repeated)

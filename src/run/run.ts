@@ -383,6 +383,7 @@ class Run {
       stalls,
       hasRecoveryEnded,
       hasFetched: this.#monitor.traffic.firstFetchesMs.size > 0,
+      hasCommandSucceeded: hasCommandEnded && failures.length === 0,
       output: this.#output.slice(-OUTPUT.maxLineCount),
       doubts: [
         ...failures.map((reason) => ({ reason, remedy: "Remove that cause, and run it again." })),

@@ -21,6 +21,8 @@ export interface Observations {
   readonly hasRecoveryEnded: boolean;
   /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
   readonly hasFetched?: boolean;
+  /** Whether the application is a command, and has exited with 0. It has then reported no failure by its exit code. */
+  readonly hasCommandSucceeded?: boolean;
 }
 
 /** Which ids the application has accepted, and which have arrived. The lists are parallel, to stay small. */

@@ -23,12 +23,12 @@ const MAX_BACKOFF_MS = 1000;
 /** Finds the records that failed, were never stored, and were not sent again although others were. */
 export function findAbandoned(
   evidence: Evidence,
-  { histories }: SuspectPass,
+  { histories, haveProducersFinished }: SuspectPass,
   findings: Findings,
 ): void {
   const maxAttempts = maxAttemptsOf(evidence, histories.single);
   for (const { key, log, sends, last } of failedRecordsOf(evidence, histories.single)) {
-    if (!isGivenUp(evidence, last)) continue;
+    if (!haveProducersFinished && !isGivenUp(evidence, last)) continue;
     const tally = findings.tally({
       kind: "abandoned",
       log,

@@ -40,6 +40,8 @@ export interface SuspectPass {
   readonly resent: SortedHistories["resent"];
   /** See `HistoryPass.neighbors`. */
   readonly neighbors: readonly Send[];
+  /** Whether the producers have exited as if all was well, and so will retry nothing. */
+  readonly haveProducersFinished: boolean;
 }
 
 /** The activity of a consumer group on one partition. */

@@ -51,7 +51,7 @@ export function findDoubts(
   return [
     ...observed,
     ...doubtTraffic(evidence, observations, arrivals),
-    // A run has watched its application recover and exit, so no retry is outstanding.
+    // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
     ...(observations === undefined ? doubtUnresolved(results.unresolvedCount) : []),
     ...source.incomplete.map((reason) => ({
       reason,

@@ -18,6 +18,21 @@ describe.concurrent("run()", () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
+  test("does not pass a command that ignores the failure of its last write", async () => {
+    const trigger = { api: "Produce", occurrence: 3 } as const;
+    const fault = { kind: "error", error: "NOT_LEADER_OR_FOLLOWER" } as const;
+    const report = await run({
+      ...ONE_NODE,
+      command: [...WRITER, "--retries", "0"],
+      plan: { version: 1, steps: [{ trigger, fault }] },
+    });
+    expect(report).toMatchObject({
+      verdict: "inconclusive",
+      findings: [{ kind: "abandoned", count: 1 }],
+      totals: { acknowledged: 2 },
+    });
+  });
+
   test("emits its events in order, and rejects with a reporter's error only after the end", async () => {
     const events: string[] = [];
     let output = "";
