@@ -16,7 +16,7 @@ test("resumes from saved results and stamps each entry with its commit", async (
     const next = new Results(folder, { name: "kill", wanted: "28 rounds" }, summaryOf);
     expect(next.summary).toEqual({ rounds: 28 });
     expect(next.entries).toEqual(first.entries);
-    expect(next.entries[0]?.commit).toMatch(/^[0-9a-f]{7,}/);
+    expect(next.entries[0]?.commit).toMatch(/^([0-9a-f]{7,}|unknown$)/);
     expect(await readdir(folder)).toEqual(["kill.json"]);
   });
 });

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** The commit and time of a trial. */
@@ -54,9 +54,10 @@ const COMMIT = commitOf("src", "config", "test");
 
 /**
  * Returns the current commit, marked "-dirty" if the given folders have changes. The results folder
- * is excluded because every run changes it.
+ * is excluded because every run changes it. In a download without Git history, it is "unknown".
  */
 function commitOf(...folders: readonly string[]): string {
+  if (!existsSync(".git")) return "unknown";
   const git = (...args: readonly string[]): string =>
     execFileSync("git", args, { encoding: "utf8" }).trim();
   const isClean = git("status", "--porcelain", "--", ...folders) === "";

@@ -1,3 +1,4 @@
+"""The consumer that the README shows. Install it with: pip install -r requirements.txt"""
 import asyncio
 import os
 
