@@ -12,7 +12,8 @@ export async function follow(
   const inherited = Object.entries(userEnvironment()).filter(([name]) => !/^HOLDFAST_/.test(name));
   const variables = [...inherited, ...Object.entries(env)].map((pair) => pair.join("="));
   const script = `cd "$0" || exit\nexec 2>&1\n${scriptOf(blocks)}`;
-  const command = ["-i", ...variables, "bash", "-c", script, folder];
+  // Bash reads ~/.bashrc if its stdin is a socket, as Node's pipes are, and that file may change the PATH.
+  const command = ["-i", ...variables, "bash", "--norc", "-c", script, folder];
   const { exitCode, stdout } = await runProgram("env", command);
   if (exitCode !== 0) throw new Error(`The page's commands exited with ${exitCode}:\n${stdout}`);
   return stdout;

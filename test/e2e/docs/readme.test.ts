@@ -32,7 +32,15 @@ test("the FastStream consumer loses a record as shown, and passes with the fix",
   const folder = join(checkout, "examples/billing");
   const source = await readFile(join(folder, "billing.py"), "utf8");
   expect(source).toContain(textOf("python"));
-  await follow([{ ...demo!, text: "python3 -m venv software && software/bin/pip install -r requirements.txt" }], folder);
+  await follow(
+    [
+      {
+        ...demo!,
+        text: "python3 -m venv software && software/bin/pip install -r requirements.txt",
+      },
+    ],
+    folder,
+  );
   const env = {
     PATH: [resolve("bin"), join(folder, "software/bin"), process.env["PATH"]].join(":"),
   };
