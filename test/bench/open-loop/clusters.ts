@@ -22,11 +22,17 @@ export interface Cluster {
   stop(signal: NodeJS.Signals): Promise<void>;
 }
 
+interface HoldfastOptions {
+  /** Flags for Node.js. */
+  readonly nodeFlags?: readonly string[];
+  readonly configs?: Readonly<Record<string, string | number>>;
+}
+
 /** Starts three nodes of a built checkout. As in Kafka, only a topic's config turns fsync on. */
 export async function startHoldfast(
   folder: string,
   checkout: string,
-  nodeFlags: readonly string[] = [],
+  { nodeFlags = [], configs: extraConfigs = {} }: HoldfastOptions = {},
 ): Promise<Cluster> {
   const nodes = await planNodes(folder);
   const children = nodes.map(({ id, directory, configs }) => {
@@ -35,6 +41,7 @@ export async function startHoldfast(
       `log.dirs=${directory}/logs`,
       "holdfast.admin.address=127.0.0.1:0",
       `log.flush.interval.messages=${NEVER_FLUSH}`,
+      ...Object.entries(extraConfigs).map((entry) => entry.join("=")),
     ];
     return spawnClient(process.env["NODE"] ?? process.execPath, [
       ...nodeFlags,

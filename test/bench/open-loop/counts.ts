@@ -1,8 +1,4 @@
-import { once } from "node:events";
-import { connect } from "node:net";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import { Command } from "commander";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { registerProcess } from "../../support/child-processes.ts";
@@ -10,6 +6,7 @@ import { RunningProgram, spawnClient } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { type Cluster, startHoldfast, THIS_CHECKOUT } from "./clusters.ts";
 import { prepareTopic } from "./load.ts";
+import { probeFlags, startProbes } from "./probes.ts";
 import { buildClient, CLIENT, installIfMissing } from "./tools.ts";
 import { cpuMicroseconds, sum } from "./usage.ts";
 
@@ -31,9 +28,7 @@ const options = new Command("node --import tsx test/bench/open-loop/counts.ts")
 await installIfMissing("strace", "strace");
 await buildClient();
 await withTemporaryFolder(async (folder) => {
-  process.env["PROBE_FOLDER"] = folder;
-  const probe = join(import.meta.dirname, "probe.cjs");
-  const cluster = await startHoldfast(folder, options.checkout, ["--require", probe]);
+  const cluster = await startHoldfast(folder, options.checkout, { nodeFlags: probeFlags(folder) });
   await prepareTopic(cluster, TOPIC, options);
   const runSteps = startClient(folder, cluster);
   const count = async (steps: number, stop: StopCounter) => {
@@ -75,15 +70,11 @@ function countCpu({ pids }: Cluster): StopCounter {
 
 async function countWithProbe(
   folder: string,
-  { pids }: Cluster,
+  cluster: Cluster,
   name: string,
 ): Promise<StopCounter> {
-  const sockets = pids.map((pid) => connect(join(folder, `${name}-${pid}`)));
-  await Promise.all(sockets.map((socket) => once(socket, "data")));
-  return async () => {
-    const counts = await Promise.all(sockets.map((socket) => text(socket.end())));
-    return { [name]: sum(counts.map(Number)) };
-  };
+  const stop = await startProbes<number>(folder, cluster, name);
+  return async () => ({ [name]: sum(await stop()) });
 }
 
 async function countSystemCalls(folder: string, { pids }: Cluster): Promise<StopCounter> {

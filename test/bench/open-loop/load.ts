@@ -1,6 +1,8 @@
 import { once } from "node:events";
+import { readdirSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { outputOf, spawnClient } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
 import { type Cluster, NEVER_FLUSH } from "./clusters.ts";
 import { CLIENT } from "./tools.ts";
 import { cpuMicroseconds, peakRssMib, resetPeakRss } from "./usage.ts";
@@ -16,6 +18,8 @@ export interface Load {
   readonly minIsr?: number;
   /** If positive, the producer is transactional and the consumer is read_committed. */
   readonly commitIntervalMs?: number;
+  /** Whether the result includes `slowWaits`. */
+  readonly listsWaits?: boolean;
 }
 
 export interface Timing {
@@ -33,6 +37,8 @@ interface ClientResult {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly p9999Ms: number;
+  /** For the slowest 0.1% of the records, when each was due and when it arrived, in ms since the epoch. */
+  readonly slowWaits?: readonly (readonly [number, number])[];
   /** This count and the following ones run from the end of the warm-up to the last delivery. */
   readonly ackedRecords: number;
   readonly batches: number;
@@ -88,11 +94,19 @@ export async function prepareTopic(
   await outputOf(CLIENT, ["prepare", JSON.stringify({ brokers, topic, partitions, configs })]);
 }
 
-export async function deleteTopic({ brokers }: Cluster, topic: string): Promise<void> {
+/** Deletes a topic and waits for the disk, so that the next load does not pay for this one. */
+export async function removeTopic(
+  { brokers, logDirectories }: Cluster,
+  topic: string,
+): Promise<void> {
   await outputOf(CLIENT, ["delete", JSON.stringify({ brokers, topic })]);
+  const isClean = (path: string) => !readdirSync(path).some((name) => name.startsWith(`${topic}-`));
+  await until(() => logDirectories.every(isClean), `the files of ${topic} are deleted`);
+  await outputOf("sync", []);
 }
 
-async function* runClient(command: string, options: object): AsyncGenerator<string> {
+/** Runs a command of the Go client, and yields its lines of output. */
+export async function* runClient(command: string, options: object): AsyncGenerator<string> {
   const child = spawnClient(CLIENT, [command, JSON.stringify(options)]);
   const closed = once(child, "close");
   child.stderr.pipe(process.stderr);

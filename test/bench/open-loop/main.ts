@@ -1,13 +1,12 @@
 // The part `open-loop` of `npm run bench`. Usage: main.ts RESULTS_FILE. See README.md for the options.
-import { appendFileSync, existsSync, readdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { outputOf } from "../../support/programs.ts";
-import { until } from "../../support/until.ts";
 import { type Cluster, startFloor, startHoldfast, startKafka, THIS_CHECKOUT } from "./clusters.ts";
-import { deleteTopic, type Load, measure, type Timing } from "./load.ts";
+import { type Load, measure, removeTopic, type Timing } from "./load.ts";
 import { CURVE_LOADS, type Row, type System, TABLE_LOADS, titleOf, WARM_UP_LOADS } from "./plan.ts";
 import { buildClient } from "./tools.ts";
 
@@ -18,12 +17,15 @@ const seconds = Number(LOAD_SECONDS);
 const TIMING: Timing = { warmUpSeconds: seconds * 0.4, seconds, drainSeconds: 10 };
 /** V8 reaches its full speed sooner than the JVM. */
 const HOLDFAST_WARM_UP_SHARE = 0.4;
-const TOPIC_PREFIX = "load-";
 
 const isSelected = ({ partitions }: Load) => selectedPartitions?.includes(partitions) ?? true;
 const isInTable = (load: Load) => TABLE_LOADS.some((each) => isDeepStrictEqual(each, load));
 const tableLoads = TABLE_LOADS.filter(isSelected);
 const curveLoads = CURVE_LOADS.filter((load) => isSelected(load) && !isInTable(load));
+
+/** A run of some loads warms up with just those. */
+const warmUpLoads =
+  selectedPartitions !== undefined && tableLoads.length > 0 ? tableLoads : WARM_UP_LOADS;
 
 const clusters = new Map<System, Cluster>();
 let topicCount = 0;
@@ -43,8 +45,8 @@ await withTemporaryFolder(async (folder) => {
 
 async function warmUp(system: System, cluster: Cluster): Promise<void> {
   const total = Number(WARM_UP_SECONDS) * (system === "kafka" ? 1 : HOLDFAST_WARM_UP_SHARE);
-  const timing = { ...TIMING, warmUpSeconds: 0, seconds: total / WARM_UP_LOADS.length };
-  for (const load of WARM_UP_LOADS) {
+  const timing = { ...TIMING, warmUpSeconds: 0, seconds: total / warmUpLoads.length };
+  for (const load of warmUpLoads) {
     const topic = nextTopic();
     log(`${system} warm-up`, load, await measure(cluster, topic, load, timing));
     await removeTopic(cluster, topic);
@@ -101,15 +103,6 @@ async function record(system: System, cluster: Cluster, topic: string, load: Loa
   log(system, load, outcome);
 }
 
-/** Deletes a topic and waits for the disk, so that the next load does not pay for this one. */
-async function removeTopic(cluster: Cluster, topic: string): Promise<void> {
-  await deleteTopic(cluster, topic);
-  const isClean = (path: string) =>
-    !readdirSync(path).some((name) => name.startsWith(TOPIC_PREFIX));
-  await until(() => cluster.logDirectories.every(isClean), `the files of ${topic} are deleted`);
-  await outputOf("sync", []);
-}
-
 /**
  * Sets the CPU priority of the nodes' sessions. An idle cluster still sends heartbeats and compiles
  * code. It gets the lowest priority (19), because pausing it would expire its broker sessions.
@@ -124,7 +117,7 @@ async function setNice({ pids }: Cluster, nice: number): Promise<void> {
 
 function nextTopic(): string {
   topicCount += 1;
-  return `${TOPIC_PREFIX}${topicCount}`;
+  return `load-${topicCount}`;
 }
 
 function log(label: string, load: Load, outcome: object): void {

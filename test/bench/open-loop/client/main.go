@@ -31,6 +31,7 @@ type options struct {
 	Seconds          float64
 	DrainSeconds     float64
 	AckOnly          bool
+	ListsWaits       bool
 }
 
 var commands = map[string]func(options){
@@ -39,6 +40,7 @@ var commands = map[string]func(options){
 	"load":     runLoad,
 	"floor":    serveFloor,
 	"lockstep": runLockstep,
+	"churn":    runChurn,
 }
 
 func main() {

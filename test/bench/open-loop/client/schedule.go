@@ -16,6 +16,7 @@ type schedule struct {
 	count         int
 	firstMeasured int // Earlier records are the warm-up.
 	allDelivered  chan struct{}
+	listsWaits    bool
 
 	mutex       sync.Mutex
 	latencies   []time.Duration // One per measured record; zero until the record is delivered.
@@ -31,6 +32,7 @@ func newSchedule(o options) *schedule {
 		rate:          o.Rate,
 		count:         warmUp + measured,
 		firstMeasured: warmUp,
+		listsWaits:    o.ListsWaits,
 		allDelivered:  make(chan struct{}),
 		latencies:     make([]time.Duration, measured),
 		undelivered:   measured,
@@ -75,11 +77,26 @@ func (s *schedule) await(drain time.Duration) map[string]any {
 	quantileMs := func(q float64) float64 {
 		return float64(sorted[int(math.Ceil(q*float64(len(sorted))))-1].Microseconds()) / 1000
 	}
-	return map[string]any{
+	result := map[string]any{
 		"records":     len(sorted),
 		"undelivered": s.undelivered,
 		"p50Ms":       quantileMs(0.5),
 		"p99Ms":       quantileMs(0.99),
 		"p9999Ms":     quantileMs(0.9999),
 	}
+	if s.listsWaits {
+		result["slowWaits"] = s.waitsAbove(sorted[len(sorted)*999/1000])
+	}
+	return result
+}
+
+// waitsAbove returns when each record with at least this latency was due and delivered, in ms since the epoch.
+func (s *schedule) waitsAbove(threshold time.Duration) (waits [][2]float64) {
+	epochMs := func(t time.Time) float64 { return float64(t.UnixMicro()) / 1000 }
+	for i, latency := range s.latencies {
+		if due := s.due(s.firstMeasured + i); latency >= threshold {
+			waits = append(waits, [2]float64{epochMs(due), epochMs(due.Add(latency))})
+		}
+	}
+	return waits
 }
