@@ -100,6 +100,8 @@ export interface Broker {
   expireTransactionalId(transactionalId: string): void;
   /** Whether a client's connection from this port is open. */
   isConnected(clientPort: number): boolean;
+  /** The number of logs that `close` has flushed and closed so far. */
+  readonly closedLogCount: number;
   /** Finishes in-flight requests, flushes the logs and records a clean shutdown. Idempotent. */
   close(): Promise<void>;
 }
@@ -233,6 +235,10 @@ class NodeBroker implements Broker {
 
   get replicas(): ReplicaManager | null {
     return this.#replicas;
+  }
+
+  get closedLogCount(): number {
+    return this.#logs?.closedLogCount ?? 0;
   }
 
   health(): readonly HealthCheck[] {

@@ -18,15 +18,13 @@ import { AdminHttp, openAdminPort } from "../http/admin-http.ts";
 import { openFilesLimit, openFilesWarning } from "./limits.ts";
 import { createLogger } from "./logger.ts";
 import { notifyParent } from "./parent.ts";
+import { watchShutdown } from "./shutdown-watchdog.ts";
 import { enableLazySourceMaps } from "./stacks.ts";
 import { Supervision } from "./supervision.ts";
 import { ListenError } from "../network/listeners.ts";
 import { reachabilityWarning } from "../network/reachability.ts";
 import { type FileFaults, type NodePorts, nodePorts } from "./node-ports.ts";
 import { startWhenDiskHasSpace } from "./start-when-disk-has-space.ts";
-
-/** The time limit for a graceful shutdown. Docker sends SIGKILL after 10 seconds. */
-const STOP_TIMEOUT_MS = 9_500;
 
 /**
  * Signals within this interval count as one. Under `npm start`, Ctrl-C arrives twice: from the
@@ -253,10 +251,11 @@ class ProcessLifecycle {
     }
     this.#stoppingSinceMs = clock.nowMs();
     logger.info({}, `Received ${signal}; shutting down`);
-    clock.after(STOP_TIMEOUT_MS, () => {
-      logger.error({}, `Shutdown did not finish within ${STOP_TIMEOUT_MS} ms; exiting immediately`);
-      void this.#exit(EXIT_CODES.fatal);
-    });
+    watchShutdown(
+      this.#dependencies,
+      () => this.#broker?.closedLogCount ?? 0,
+      () => void this.#exit(EXIT_CODES.fatal),
+    );
     try {
       await this.#broker?.close();
     } catch (error) {

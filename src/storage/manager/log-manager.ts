@@ -108,6 +108,7 @@ export class LogManager {
   readonly #adopted = new Map<LogDirectory, DirectoryLog>();
   readonly #recoveryReport: RecoveryReport;
   #closing: Promise<void> | null = null;
+  #closedLogCount = 0;
 
   private constructor(
     dependencies: LogManagerDependencies,
@@ -444,11 +445,21 @@ export class LogManager {
     return this.#closing;
   }
 
+  /** The number of logs that `close` has closed so far. */
+  get closedLogCount(): number {
+    return this.#closedLogCount;
+  }
+
   async #close(brokerEpoch: number | null): Promise<void> {
     await this.#partitionLocks.settled();
     await Promise.all([this.#health.close(), this.#background.close(), this.#cleaner?.close()]);
     const logs = this.#directories.flatMap((directory) => [...directory.logs.values()]);
-    await Promise.all(logs.map((log) => this.#limiter.run(() => log.close())));
+    await Promise.all(
+      logs.map(async (log) => {
+        await this.#limiter.run(() => log.close());
+        this.#closedLogCount += 1;
+      }),
+    );
     for (const directory of this.#directories) {
       await this.#checkpoint(directory, true);
       const isHealthy = [...directory.logs.values()].every((log) => log.failure === null);
