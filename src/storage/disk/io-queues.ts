@@ -38,6 +38,8 @@ export class DirectoryQueues {
   readonly operations = new IoQueue(MAX_OPERATIONS);
   readonly syncs = new IoQueue(MAX_SYNCS);
   readonly writeStalls = new WriteStalls();
+  /** Whether a background fsync is in flight. One at a time leaves the queue to the fsyncs that clients wait for. */
+  isWritingBehind = false;
 
   async sync(
     operation: string,

@@ -27,6 +27,12 @@ const MAX_VECTORS = 1024;
  * Writing 2 MiB blocks the loop for about a millisecond.
  */
 const SYNCHRONOUS_WRITE_BYTES = 2 * 1024 * 1024;
+/**
+ * The amount of unsynced data at which a file is written back in the background, like RocksDB's
+ * `bytes_per_sync`. Left alone, the kernel writes back hundreds of megabytes at once, and blocks
+ * appends for up to half a second meanwhile.
+ */
+export const WRITE_BEHIND_BYTES = 2 * 1024 * 1024;
 
 export interface NodeDiskDependencies {
   /** Used to detect slow synchronous writes. */
@@ -193,6 +199,13 @@ class NodeFile implements DiskFile {
    */
   #inUseCount = 0;
   #whenUnused: (() => void) | null = null;
+  /** Bytes written since the last fsync began. */
+  #unsyncedBytes = 0;
+  /**
+   * The error of a background fsync. The kernel reports it only once, so every later `datasync` and
+   * `close` must report it instead (rule `fsync-failure-is-final`).
+   */
+  #writeBehindFailure: DiskError | null = null;
 
   constructor(clock: Clock, queues: DirectoryQueues, path: string, descriptor: number) {
     this.path = path;
@@ -239,6 +252,7 @@ class NodeFile implements DiskFile {
         // more queue up.
         if (first.length > 0 && rest.length > 0) await nextPoll(this.#clock);
       }
+      this.#maybeWriteBehind(at - position);
     } finally {
       this.#leave();
     }
@@ -249,7 +263,32 @@ class NodeFile implements DiskFile {
     for (const buffer of buffers) byteCount += buffer.length;
     const isSmall = buffers.length <= MAX_VECTORS && byteCount <= SYNCHRONOUS_WRITE_BYTES;
     if (!isSmall || this.#isClosed || !this.#canWriteSynchronously()) return false;
-    return this.#writeNow(buffers, position) === byteCount;
+    const writtenBytes = this.#writeNow(buffers, position);
+    this.#maybeWriteBehind(writtenBytes);
+    return writtenBytes === byteCount;
+  }
+
+  /**
+   * Counts a write, and starts a background fsync if the earlier ones add up (decision 0034). The
+   * write itself does not count yet, because its caller may be about to fsync it.
+   */
+  #maybeWriteBehind(writtenBytes: number): void {
+    const isDue = this.#unsyncedBytes >= WRITE_BEHIND_BYTES && !this.#queues.isWritingBehind;
+    if (isDue && !this.#isClosed) void this.#writeBehind();
+    this.#unsyncedBytes += writtenBytes;
+  }
+
+  async #writeBehind(): Promise<void> {
+    this.#queues.isWritingBehind = true;
+    this.#enter("datasync");
+    try {
+      await this.#datasync();
+    } catch (error) {
+      this.#writeBehindFailure = toDiskError(error, "datasync", this.path);
+    } finally {
+      this.#queues.isWritingBehind = false;
+      this.#leave();
+    }
   }
 
   /** Writes a prefix of the buffers on the thread pool, and returns the number of bytes written. */
@@ -262,6 +301,16 @@ class NodeFile implements DiskFile {
 
   async datasync(): Promise<void> {
     this.#enter("datasync");
+    try {
+      await this.#datasync();
+      this.#ensureWriteBehindSucceeded();
+    } finally {
+      this.#leave();
+    }
+  }
+
+  async #datasync(): Promise<void> {
+    this.#unsyncedBytes = 0;
     const descriptor = await this.#syncDescriptors.take();
     try {
       await this.#queues.sync("datasync", this.path, (done) =>
@@ -269,8 +318,11 @@ class NodeFile implements DiskFile {
       );
     } finally {
       this.#syncDescriptors.giveBack(descriptor);
-      this.#leave();
     }
+  }
+
+  #ensureWriteBehindSucceeded(): void {
+    if (this.#writeBehindFailure !== null) throw this.#writeBehindFailure;
   }
 
   /**
@@ -312,6 +364,7 @@ class NodeFile implements DiskFile {
     for (const descriptor of this.#syncDescriptors.all) {
       await closeDescriptor(this.#queues, this.path, descriptor);
     }
+    this.#ensureWriteBehindSucceeded();
   }
 
   #canWriteSynchronously(): boolean {

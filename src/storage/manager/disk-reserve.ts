@@ -111,9 +111,12 @@ export class DiskReserve {
       if (space.usableBytes < targetBytes - sizeBytes + targetBytes / 2) return false;
       // Zeros would take no space on a file system that compresses.
       const content = random.bytes(Math.min(WRITE_BYTES, targetBytes));
+      const chunks: Buffer[] = [];
       for (let position = sizeBytes; position < targetBytes; position += content.length) {
-        await file.writev([content.subarray(0, targetBytes - position)], position);
+        chunks.push(content.subarray(0, targetBytes - position));
       }
+      // Several writes would start a background fsync (decision 0034), for which startup would wait.
+      await file.writev(chunks, sizeBytes);
       return true;
     } finally {
       await file.close();
