@@ -1,4 +1,5 @@
 // The target "holdfast": each node is a `bin/broker` process, which hosts its own interceptor.
+import { addressText } from "../../base/address.ts";
 import { assert, must } from "../../base/assert.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { within } from "../../client/wait.ts";
@@ -21,7 +22,7 @@ import { checkConfigKeys, overridesOf, resolveOverrides } from "./node-config.ts
 import { exitReasonIn, parseLogLine } from "./node-log.ts";
 import { NodeProcess } from "./node-process.ts";
 import { type NodeListeners, type SupervisedNode, VIEW_TIMEOUT_MS } from "./node.ts";
-import { hostAndPort, LOOPBACK } from "./ports.ts";
+import { LOOPBACK } from "./ports.ts";
 import {
   type BrokerProgram,
   type NodePlan,
@@ -103,7 +104,7 @@ export class HoldfastNode extends ProcessNode<NodeProcess> {
 
   protected get locations(): Pick<NodeInfo, "adminUrl" | "dataDir"> {
     return {
-      adminUrl: `http://${hostAndPort(this.address.host, this.layout.ports.admin)}`,
+      adminUrl: `http://${addressText({ host: this.address.host, port: this.layout.ports.admin })}`,
       dataDir: must(this.#config["log.dirs"][0], "log.dirs must have been validated"),
     };
   }

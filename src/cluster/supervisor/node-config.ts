@@ -1,4 +1,5 @@
 import { join, resolve } from "node:path";
+import { addressText } from "../../base/address.ts";
 import { resolveConfig } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { allKeys, type BrokerConfig, specOf } from "../../server/config/keys.ts";
@@ -6,7 +7,7 @@ import { PROFILE_CONFIGS } from "../../server/config/profiles.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { Config } from "../api/types.ts";
 import type { ClusterLayout, NodeLayout } from "./layout.ts";
-import { hostAndPort, LOOPBACK } from "./ports.ts";
+import { LOOPBACK } from "./ports.ts";
 import type { NodeSettings } from "./process-node.ts";
 
 /** The configs that the supervisor sets, each with what to use instead. */
@@ -150,21 +151,21 @@ function addressesOf(
   { advertisedAddress }: NodeSettings,
 ): Config {
   const protocol = security?.info.protocol ?? "PLAINTEXT";
-  const peerAddress = hostAndPort(LOOPBACK, ports.controller);
+  const peerAddress = addressText({ host: LOOPBACK, port: ports.controller });
   const listeners = {
-    broker: `${protocol}://${hostAndPort(host, ports.client)}`,
+    broker: `${protocol}://${addressText({ host, port: ports.client })}`,
     controller: `CONTROLLER://${peerAddress}`,
   };
   const voters = nodes
     .filter((node) => node.roles.includes("controller"))
-    .map((node) => `${node.id}@${hostAndPort(LOOPBACK, node.ports.controller)}`);
+    .map((node) => `${node.id}@${addressText({ host: LOOPBACK, port: node.ports.controller })}`);
   return {
     listeners: roles.map((role) => listeners[role]).join(","),
     "controller.listener.names": "CONTROLLER",
     "listener.security.protocol.map": `${protocol}:${protocol},CONTROLLER:PLAINTEXT`,
     // Without a quorum config, a single node does not load gRPC and starts sooner.
     "controller.quorum.voters": nodes.length === 1 ? "" : voters.join(","),
-    "holdfast.admin.address": hostAndPort(host, ports.admin),
+    "holdfast.admin.address": addressText({ host, port: ports.admin }),
     ...(roles.includes("broker") && {
       "advertised.listeners": `${protocol}://${advertisedAddress}`,
     }),

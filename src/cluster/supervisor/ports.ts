@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type Server } from "node:net";
+import { addressText } from "../../base/address.ts";
 import { ClusterError } from "../../client/errors.ts";
 
 export const LOOPBACK = "127.0.0.1";
@@ -82,11 +83,6 @@ export class PortReservations {
   }
 }
 
-/** Returns `host:port`, with brackets around an IPv6 address. */
-export function hostAndPort(host: string, port: number): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
-}
-
 /** Returns the address at which this machine reaches a port that is bound to `host`. */
 export function reachableHostOf(host: string): string {
   return host === "0.0.0.0" || host === "::" ? LOOPBACK : host;
@@ -131,7 +127,7 @@ async function listen(host: string, port: number): Promise<Server | null> {
     if (code === "EADDRINUSE") return null;
     throw new ClusterError(
       "START_FAILED",
-      `Cannot listen on ${hostAndPort(host, port)} (${code}). Choose another host or base port.`,
+      `Cannot listen on ${addressText({ host, port })} (${code}). Choose another host or base port.`,
       { cause: error },
     );
   }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Address } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { assert, must } from "../../base/assert.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { within } from "../../client/wait.ts";
@@ -15,7 +15,7 @@ import type { ClusterSpec, Config, NodeInfo, NodeState } from "../api/types.ts";
 import type { ClusterLayout, NodeLayout } from "./layout.ts";
 import { NodeLog } from "./node-log.ts";
 import type { NodeListeners, NodeConfig, SupervisedNode } from "./node.ts";
-import { hostAndPort, LOOPBACK, reachableHostOf } from "./ports.ts";
+import { LOOPBACK, reachableHostOf } from "./ports.ts";
 
 type ExitState = Exclude<NodeState, "starting" | "running" | "paused">;
 
@@ -93,7 +93,7 @@ export abstract class ProcessNode<
     const { host, port } = this.address;
     this.settings = {
       config: { ...spec.config, ...(rack !== undefined && { "broker.rack": rack }), ...config },
-      advertisedAddress: spec.advertise?.[layout.id] ?? hostAndPort(host, port),
+      advertisedAddress: spec.advertise?.[layout.id] ?? addressText({ host, port }),
     };
   }
 
@@ -131,9 +131,9 @@ export abstract class ProcessNode<
       roles,
       state: this.state,
       pid: this.process?.pid ?? null,
-      address: this.isBroker ? hostAndPort(this.address.host, ports.client) : null,
+      address: this.isBroker ? addressText({ host: this.address.host, port: ports.client }) : null,
       advertisedAddress: this.isBroker ? this.settings.advertisedAddress : null,
-      controllerAddress: hostAndPort(LOOPBACK, ports.controller),
+      controllerAddress: addressText({ host: LOOPBACK, port: ports.controller }),
       ...this.locations,
     };
   }
@@ -191,7 +191,7 @@ export abstract class ProcessNode<
    */
   async changePort(reservePort: () => Promise<number>): Promise<void> {
     const { host, port } = this.address;
-    if (this.settings.advertisedAddress !== hostAndPort(host, port)) {
+    if (this.settings.advertisedAddress !== addressText({ host, port })) {
       throw new ClusterError(
         "INVALID_STATE",
         `Cannot change the address of node ${this.id}: clients reach it through ${this.settings.advertisedAddress}. Use advertise instead.`,
@@ -201,7 +201,7 @@ export abstract class ProcessNode<
     await this.stop();
     this.#sparePort = port;
     this.layout = { ...this.layout, ports: { ...this.layout.ports, client } };
-    this.configure({ advertisedAddress: hostAndPort(host, client) });
+    this.configure({ advertisedAddress: addressText({ host, port: client }) });
   }
 
   /** Sends SIGKILL, and resolves when the process has exited. */

@@ -1,12 +1,8 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import type { Address } from "../../base/address.ts";
 import { must } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 /**
  * Forwards the containers' TCP connections to the brokers, which listen only on the loopback interface.

@@ -4,6 +4,7 @@ import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Doubt } from "../../audit/api/types.ts";
+import { type Address, parseAddress } from "../../base/address.ts";
 import { must } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
@@ -25,7 +26,7 @@ import { docker, inspect, scheduleRemoval } from "./docker.ts";
 import { fixedPortsOf, type Project, projectSchema, replicasOf } from "./model.ts";
 import { KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
-import { type Address, Relay } from "./relay.ts";
+import { Relay } from "./relay.ts";
 import { Startup } from "./startup.ts";
 
 const MAX_REPLICATION_FACTOR = 3;
@@ -192,11 +193,7 @@ export class ComposeStack implements Deployment {
   async #listen({ route }: KafkaNetwork): Promise<Record<number, string>> {
     const ids = brokerIdsOf(this.#config.spec);
     const addressesOf = (nodeIds: readonly number[]) => (): Address[] =>
-      nodeIds.flatMap((id) => {
-        const [, host, port] =
-          /^\[?(.*?)]?:(\d+)$/.exec(this.#cluster?.node(id).address ?? "") ?? [];
-        return host === undefined ? [] : { host, port: Number(port) };
-      });
+      nodeIds.flatMap((id) => parseAddress(this.#cluster?.node(id).address ?? "") ?? []);
     // If another program has the port on all addresses, it may be the user's real Kafka.
     for (const port of this.#plan.kafka.ports) {
       await explaining(
