@@ -60,7 +60,7 @@ export type RunPhase =
 /** How far a run has come. A count is null if the run cannot know it. */
 export interface RunProgress {
   readonly phase: RunPhase;
-  /** What the baseline or the recovery waits for, such as "the application to fetch from orders". Null in other phases. */
+  /** The condition that the baseline or the recovery awaits, such as "the application to fetch from orders". Null in other phases. */
   readonly waitingFor: string | null;
   /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
   readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;

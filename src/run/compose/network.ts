@@ -13,7 +13,7 @@ const description = z.tuple([
   }),
 ]);
 
-/** Where the containers reach this machine. */
+/** The addresses at which containers reach the host. */
 export interface HostRoute {
   /** The address on which to listen. */
   readonly listenHost: string;

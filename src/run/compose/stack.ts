@@ -58,7 +58,7 @@ export class ComposeStack implements Deployment {
   #remove: (() => Promise<boolean>) | null = null;
   /** The start of the services that depend on the application. */
   #lateStart: Promise<void> | null = null;
-  /** What has failed since the application was started. */
+  /** The failures since the application was started. Each makes the run inconclusive. */
   readonly #failures: Doubt[] = [];
 
   private constructor(config: RunConfig, name: string, original: Project, plan: ComposePlan) {

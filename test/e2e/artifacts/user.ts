@@ -8,7 +8,7 @@ import { expect, inject } from "vitest";
 import type { ProgramResult } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-/** The user and group `nobody` if the tests run as root. Otherwise the current user will do. */
+/** An unprivileged uid and gid if the tests run as root. Otherwise commands run as the current user. */
 const IDENTITY = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined;
 const NODE_PROGRAMS = new Set(["node", "nodejs", "npm", "npx", "corepack"]);
 /** The variables that locate toolchains and package registries. */

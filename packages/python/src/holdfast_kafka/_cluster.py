@@ -311,5 +311,5 @@ class Cluster:
 
 
 def _list_of(names: Sequence[str]) -> list[str]:
-    """Takes a lone string as one name, and not as a sequence of letters."""
+    """Returns the names as a list. A string counts as one name, not as its characters."""
     return [names] if isinstance(names, str) else list(names)

@@ -39,7 +39,7 @@ test("knows the client behind the port that a broker sees, also after the connec
   const [name, socket] = [`at ${host}`, connect(port, host)];
   await until(() => relay.openPortsOf(name).length > 0, "the connection is open");
   const [clientPort = 0] = relay.openPortsOf(name);
-  expect(await text(socket.end("last words"))).toBe(`b ${clientPort} last words`);
+  expect(await text(socket.end("final bytes"))).toBe(`b ${clientPort} final bytes`);
   await until(() => relay.openPortsOf(name).length === 0, "the connection has closed");
   expect(relay.clientAt(clientPort)).toBe(name);
 });

@@ -1,6 +1,6 @@
 package dev.holdfast.junit;
 
-/** What the application promises. It decides whether duplicates and reordering fail an audit. */
+/** A delivery guarantee, which decides whether duplicates and reordering fail an audit. */
 public enum Guarantee {
   /** No record is lost. This is always checked. */
   AT_LEAST_ONCE,

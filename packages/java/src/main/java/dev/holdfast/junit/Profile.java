@@ -4,6 +4,6 @@ package dev.holdfast.junit;
 public enum Profile {
   /** Brokers fsync before they acknowledge, and fail over quickly. */
   DURABLE,
-  /** As in Apache Kafka: brokers do not fsync, and a failover takes as long as there. */
+  /** Apache Kafka's defaults: brokers do not fsync, and a failover waits for Kafka's timeouts. */
   KAFKA
 }
