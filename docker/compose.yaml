@@ -15,6 +15,8 @@ name: holdfast
 x-node: &node
   image: holdfast
   pull_policy: never
+  # A clean shutdown fsyncs every log, which can take longer than Docker's default of 10 seconds.
+  stop_grace_period: 2m
 
 x-config: &config
   CLUSTER_ID: SG9sZGZhc3QtZG9ja2VyMQ

@@ -49,6 +49,9 @@ podLabels: {}
 # How long a restarted node must be ready before an upgrade restarts the next one. Its replicas catch up in that time.
 minReadySeconds: 30
 
+# How long a node may take to shut down before it is killed. A clean shutdown fsyncs every log.
+terminationGracePeriodSeconds: 120
+
 # Only the nodes may reach the controller port, which has no authentication.
 networkPolicy:
   enabled: true

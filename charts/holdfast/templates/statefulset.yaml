@@ -37,6 +37,7 @@ spec:
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: false
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       # A service named `kafka` would add variables such as KAFKA_PORT, which the broker reads as configs.
       enableServiceLinks: false
       securityContext:
