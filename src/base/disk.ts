@@ -29,12 +29,19 @@ export function isOutOfSpace(error: DiskError): boolean {
 }
 
 /**
- * Whether the error is a temporary lack of disk space or file descriptors. A failed fsync never
- * qualifies.
+ * Whether the error is a temporary lack of disk space or file descriptors. A failed fsync or close
+ * never qualifies.
  */
-export function isResourceExhausted({ operation, code }: DiskError): boolean {
-  const isSync = operation === "datasync" || operation === "syncDir";
-  return !isSync && [...NO_SPACE, "EMFILE", "ENFILE"].includes(code);
+export function isResourceExhausted(error: DiskError): boolean {
+  return !mayHaveLostWrites(error) && [...NO_SPACE, "EMFILE", "ENFILE"].includes(error.code);
+}
+
+/**
+ * Whether the error is that of an fsync or close. Those report the failed writeback of earlier
+ * writes, whatever the code, and do so only once (rule `fsync-failure-is-final`).
+ */
+export function mayHaveLostWrites({ operation }: DiskError): boolean {
+  return operation === "datasync" || operation === "syncDir" || operation === "close";
 }
 
 /** Whether `error` is a DiskError for a missing file or directory. */

@@ -9,6 +9,7 @@ import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
 import { noRaftTraffic } from "../raft/transport/peer-transport.ts";
 import type { Partition } from "../replica/partition/partition.ts";
+import { MonitoredDisk, WRITE_BEHIND_BYTES } from "../storage/manager/monitored-disk.ts";
 import { LogManager } from "../storage/manager/log-manager.ts";
 import {
   groupOptionsOf,
@@ -100,8 +101,8 @@ export interface Broker {
   expireTransactionalId(transactionalId: string): void;
   /** Whether a client's connection from this port is open. */
   isConnected(clientPort: number): boolean;
-  /** The number of logs that `close` has flushed and closed so far. */
-  readonly closedLogCount: number;
+  /** The paths of the offline log directories, in which `close` cannot record a clean shutdown. */
+  readonly offlineDirectories: readonly string[];
   /** Finishes in-flight requests, flushes the logs and records a clean shutdown. Idempotent. */
   close(): Promise<void>;
 }
@@ -206,7 +207,13 @@ class NodeBroker implements Broker {
   #closing: Promise<void> | null = null;
 
   constructor(ports: Ports, config: BrokerConfig, host: BrokerHost) {
-    this.#ports = ports;
+    const disk = new MonitoredDisk(ports.disk, {
+      // Background fsyncs would make an emulated power loss take less than it takes from Kafka.
+      writeBehindBytes: config["holdfast.disk.page.cache"] === "os" ? WRITE_BEHIND_BYTES : Infinity,
+      // Until the log manager is open, it handles the errors of its own calls, and there are no others.
+      onFailure: (directory, error) => this.#logs?.onDiskFailure(directory, error),
+    });
+    this.#ports = { ...ports, disk };
     this.#live = new LiveConfig(config);
     this.#config = this.#live.view;
     this.#topicConfigs = topicConfigsOf(config);
@@ -237,8 +244,8 @@ class NodeBroker implements Broker {
     return this.#replicas;
   }
 
-  get closedLogCount(): number {
-    return this.#logs?.closedLogCount ?? 0;
+  get offlineDirectories(): readonly string[] {
+    return this.#logs?.offlinePaths ?? [];
   }
 
   health(): readonly HealthCheck[] {

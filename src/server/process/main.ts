@@ -32,7 +32,7 @@ import { startWhenDiskHasSpace } from "./start-when-disk-has-space.ts";
  */
 const SAME_SIGNAL_MS = 500;
 
-/** The time limit for writing back the emulated page cache before the process exits. */
+/** The time limit for writing back the emulated page cache after a fatal error. */
 const FLUSH_TIMEOUT_MS = 5_000;
 
 /** The standard file descriptors that were attached to a terminal at startup. */
@@ -44,7 +44,11 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   const { config, notices } = command.loaded;
   const { logger, levels } = await createLogger(config["holdfast.log.level"]);
   const supervision = await Supervision.maybeOpen(logger);
-  const { ports, volatileDisk } = await openPorts(config, logger, supervision);
+  const { ports, volatileDisk, completedDiskOperations } = await openPorts(
+    config,
+    logger,
+    supervision,
+  );
   // If fault files are configured, SIGHUP means "reload them", unless the terminal has really hung
   // up.
   const isHangUp = (): boolean =>
@@ -53,6 +57,7 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     clock: ports.clock,
     logger,
     volatileDisk,
+    completedDiskOperations,
     isPageCacheInFile: config["holdfast.disk.page.cache"] === "file",
     isHangUp,
   });
@@ -165,6 +170,7 @@ interface ProcessDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly volatileDisk: VolatileDisk | null;
+  readonly completedDiskOperations: () => number;
   /** Whether the emulated page cache survives the process without being written back. */
   readonly isPageCacheInFile: boolean;
   /** Whether a SIGHUP should shut the broker down, rather than only reload the fault files. */
@@ -251,15 +257,21 @@ class ProcessLifecycle {
     }
     this.#stoppingSinceMs = clock.nowMs();
     logger.info({}, `Received ${signal}; shutting down`);
-    watchShutdown(
-      this.#dependencies,
-      () => this.#broker?.closedLogCount ?? 0,
-      () => void this.#exit(EXIT_CODES.fatal),
-    );
+    watchShutdown(this.#dependencies, () => void this.#exit(EXIT_CODES.fatal));
     try {
       await this.#broker?.close();
     } catch (error) {
       logger.fatal({ error }, "Shutdown failed; the logs will be recovered at the next startup");
+      await this.#exit(EXIT_CODES.fatal);
+      return;
+    }
+    const directories = this.#broker?.offlineDirectories ?? [];
+    if (directories.length > 0) {
+      logger.fatal(
+        { directories },
+        `Shutdown is not clean, because these log directories are offline: ${directories.join(", ")}. ` +
+          "Their unsynced records may be lost. Check the disks before you restart the node.",
+      );
       await this.#exit(EXIT_CODES.fatal);
       return;
     }
@@ -278,7 +290,8 @@ class ProcessLifecycle {
   async #exit(code: number): Promise<void> {
     const { clock, logger, volatileDisk, isPageCacheInFile } = this.#dependencies;
     if (volatileDisk !== null && (code === EXIT_CODES.clean || !isPageCacheInFile)) {
-      clock.after(FLUSH_TIMEOUT_MS, () => process.exit(EXIT_CODES.fatal));
+      // A clean shutdown may take as long as the disk makes progress: `watchShutdown` still runs.
+      if (code !== EXIT_CODES.clean) clock.after(FLUSH_TIMEOUT_MS, () => process.exit(code));
       try {
         await volatileDisk.flushAll();
       } catch (error) {

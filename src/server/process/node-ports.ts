@@ -25,6 +25,8 @@ export interface NodePorts {
    * a clean shutdown.
    */
   readonly volatileDisk: VolatileDisk | null;
+  /** Returns the number of operations that the real disk has completed so far. */
+  readonly completedDiskOperations: () => number;
 }
 
 /** A set of injected faults that is defined by a file. */
@@ -66,7 +68,7 @@ export async function nodePorts(
     return peerFaults?.over(rpc, { nodeId: config["node.id"], nodes }) ?? rpc;
   };
   const ports = { clock, disk, net, random, offload, logger, openRpc };
-  return { ports, volatileDisk };
+  return { ports, volatileDisk, completedDiskOperations: () => nodeDisk.completedCount };
 }
 
 function loadFaultFiles(

@@ -1,25 +1,37 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 
-/** How long a shutdown may go without closing a log. Docker sends SIGKILL after 10 seconds. */
+/**
+ * How long a shutdown may go without a completed disk operation. It exceeds the sum of the timeouts
+ * with which a shutdown waits for the controller and for clients.
+ */
 export const SHUTDOWN_STALL_MS = 9_500;
 
+export interface ShutdownWatchdogDependencies {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Returns the number of disk operations that have completed since the process started. */
+  readonly completedDiskOperations: () => number;
+}
+
 /**
- * Calls `onStall` once a shutdown has closed no log for a whole interval, as on a disk that hangs.
+ * Calls `onStall` once no disk operation has completed for a whole interval, as on a disk that hangs.
  *
- * A limit on the total time would cut healthy shutdowns short: closing a log takes up to five fsyncs,
- * so thousands of logs can take a minute.
+ * A limit on the total time, or on the time per log, would cut healthy shutdowns short: on a slow
+ * disk, the fsyncs of the metadata log and the checkpoints alone can take longer than the interval.
  */
 export function watchShutdown(
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-  closedLogCount: () => number,
+  { clock, logger, completedDiskOperations }: ShutdownWatchdogDependencies,
   onStall: () => void,
 ): void {
   const checkLater = (previousCount: number): void => {
     clock.after(SHUTDOWN_STALL_MS, () => {
-      const count = closedLogCount();
+      const count = completedDiskOperations();
       if (count > previousCount) {
-        logger.info({ closedLogCount: count }, `Still shutting down; ${count} logs are closed`);
+        logger.info(
+          { diskOperations: count - previousCount },
+          "Still shutting down; the disk is making progress",
+        );
         checkLater(count);
       } else {
         logger.error(
@@ -30,5 +42,5 @@ export function watchShutdown(
       }
     });
   };
-  checkLater(0);
+  checkLater(completedDiskOperations());
 }

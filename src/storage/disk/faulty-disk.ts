@@ -319,8 +319,8 @@ export function callSite(stack: string | undefined = new Error("Disk call").stac
   for (const line of (stack ?? "").split("\n")) {
     const match = FRAME.exec(line);
     const file = match?.[2];
-    // Frames in this file belong to the fault injection itself.
-    if (file === undefined || file === "faulty-disk") continue;
+    // These two files only pass the call on.
+    if (file === undefined || file === "faulty-disk" || file === "monitored-disk") continue;
     return `${file}.ts ${functionName(match?.[1])}`;
   }
   return "unknown";

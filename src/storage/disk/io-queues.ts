@@ -11,10 +11,12 @@ export type Callback<T> = (error: NodeJS.ErrnoException | null, result: T) => vo
 class IoQueue {
   readonly #limit: number;
   readonly #waiting: (() => void)[] = [];
+  readonly #onCompleted: () => void;
   #inFlight = 0;
 
-  constructor(limit: number) {
+  constructor(limit: number, onCompleted: () => void) {
     this.#limit = limit;
+    this.#onCompleted = onCompleted;
   }
 
   enter(start: () => void): void {
@@ -27,6 +29,7 @@ class IoQueue {
   }
 
   leave(): void {
+    this.#onCompleted();
     const next = this.#waiting.shift();
     if (next === undefined) this.#inFlight -= 1;
     else next();
@@ -35,11 +38,15 @@ class IoQueue {
 
 /** The I/O queues of one log directory: one for fsyncs, and one for all other operations. */
 export class DirectoryQueues {
-  readonly operations = new IoQueue(MAX_OPERATIONS);
-  readonly syncs = new IoQueue(MAX_SYNCS);
+  readonly operations: IoQueue;
+  readonly syncs: IoQueue;
   readonly writeStalls = new WriteStalls();
-  /** Whether a background fsync is in flight. One at a time leaves the queue to the fsyncs that clients wait for. */
-  isWritingBehind = false;
+
+  /** `onCompleted` is called whenever a call of either queue has returned, with or without an error. */
+  constructor(onCompleted: () => void) {
+    this.operations = new IoQueue(MAX_OPERATIONS, onCompleted);
+    this.syncs = new IoQueue(MAX_SYNCS, onCompleted);
+  }
 
   async sync(
     operation: string,

@@ -27,12 +27,6 @@ const MAX_VECTORS = 1024;
  * Writing 2 MiB blocks the loop for about a millisecond.
  */
 const SYNCHRONOUS_WRITE_BYTES = 2 * 1024 * 1024;
-/**
- * The amount of unsynced data at which a file is written back in the background, like RocksDB's
- * `bytes_per_sync`. Left alone, the kernel writes back hundreds of megabytes at once, and blocks
- * appends for up to half a second meanwhile.
- */
-export const WRITE_BEHIND_BYTES = 2 * 1024 * 1024;
 
 export interface NodeDiskDependencies {
   /** Used to detect slow synchronous writes. */
@@ -46,9 +40,10 @@ export class NodeDisk implements Disk {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #queues = new Map<string, DirectoryQueues>();
-  readonly #defaultQueues = new DirectoryQueues();
+  readonly #defaultQueues = this.#createQueues();
   /** Real paths of the directories that this process has locked. */
   readonly #locked = new Set<string>();
+  #completedCount = 0;
 
   constructor({
     clock = new SystemClock(),
@@ -56,6 +51,11 @@ export class NodeDisk implements Disk {
   }: NodeDiskDependencies = {}) {
     this.#clock = clock;
     this.#random = random;
+  }
+
+  /** The number of asynchronous system calls that have returned. It stops growing if the disk hangs. */
+  get completedCount(): number {
+    return this.#completedCount;
   }
 
   async open(path: string, options: OpenOptions = {}): Promise<DiskFile> {
@@ -152,7 +152,7 @@ export class NodeDisk implements Disk {
       throw error;
     });
     const root = resolve(directory);
-    this.#queues.set(root, new DirectoryQueues());
+    this.#queues.set(root, this.#createQueues());
     this.#locked.add(realPath);
     return {
       // The lock's socket is named `.lock`.
@@ -165,6 +165,10 @@ export class NodeDisk implements Disk {
         await lock.release();
       },
     };
+  }
+
+  #createQueues(): DirectoryQueues {
+    return new DirectoryQueues(() => (this.#completedCount += 1));
   }
 
   #queuesFor(path: string): DirectoryQueues {
@@ -199,13 +203,6 @@ class NodeFile implements DiskFile {
    */
   #inUseCount = 0;
   #whenUnused: (() => void) | null = null;
-  /** Bytes written since the last fsync began. */
-  #unsyncedBytes = 0;
-  /**
-   * The error of a background fsync. The kernel reports it only once, so every later `datasync` and
-   * `close` must report it instead (rule `fsync-failure-is-final`).
-   */
-  #writeBehindFailure: DiskError | null = null;
 
   constructor(clock: Clock, queues: DirectoryQueues, path: string, descriptor: number) {
     this.path = path;
@@ -252,7 +249,6 @@ class NodeFile implements DiskFile {
         // more queue up.
         if (first.length > 0 && rest.length > 0) await nextPoll(this.#clock);
       }
-      this.#maybeWriteBehind(at - position);
     } finally {
       this.#leave();
     }
@@ -263,32 +259,7 @@ class NodeFile implements DiskFile {
     for (const buffer of buffers) byteCount += buffer.length;
     const isSmall = buffers.length <= MAX_VECTORS && byteCount <= SYNCHRONOUS_WRITE_BYTES;
     if (!isSmall || this.#isClosed || !this.#canWriteSynchronously()) return false;
-    const writtenBytes = this.#writeNow(buffers, position);
-    this.#maybeWriteBehind(writtenBytes);
-    return writtenBytes === byteCount;
-  }
-
-  /**
-   * Counts a write, and starts a background fsync if the earlier ones add up (decision 0034). The
-   * write itself does not count yet, because its caller may be about to fsync it.
-   */
-  #maybeWriteBehind(writtenBytes: number): void {
-    const isDue = this.#unsyncedBytes >= WRITE_BEHIND_BYTES && !this.#queues.isWritingBehind;
-    if (isDue && !this.#isClosed) void this.#writeBehind();
-    this.#unsyncedBytes += writtenBytes;
-  }
-
-  async #writeBehind(): Promise<void> {
-    this.#queues.isWritingBehind = true;
-    this.#enter("datasync");
-    try {
-      await this.#datasync();
-    } catch (error) {
-      this.#writeBehindFailure = toDiskError(error, "datasync", this.path);
-    } finally {
-      this.#queues.isWritingBehind = false;
-      this.#leave();
-    }
+    return this.#writeNow(buffers, position) === byteCount;
   }
 
   /** Writes a prefix of the buffers on the thread pool, and returns the number of bytes written. */
@@ -301,16 +272,6 @@ class NodeFile implements DiskFile {
 
   async datasync(): Promise<void> {
     this.#enter("datasync");
-    try {
-      await this.#datasync();
-      this.#ensureWriteBehindSucceeded();
-    } finally {
-      this.#leave();
-    }
-  }
-
-  async #datasync(): Promise<void> {
-    this.#unsyncedBytes = 0;
     const descriptor = await this.#syncDescriptors.take();
     try {
       await this.#queues.sync("datasync", this.path, (done) =>
@@ -318,11 +279,8 @@ class NodeFile implements DiskFile {
       );
     } finally {
       this.#syncDescriptors.giveBack(descriptor);
+      this.#leave();
     }
-  }
-
-  #ensureWriteBehindSucceeded(): void {
-    if (this.#writeBehindFailure !== null) throw this.#writeBehindFailure;
   }
 
   /**
@@ -364,7 +322,6 @@ class NodeFile implements DiskFile {
     for (const descriptor of this.#syncDescriptors.all) {
       await closeDescriptor(this.#queues, this.path, descriptor);
     }
-    this.#ensureWriteBehindSucceeded();
   }
 
   #canWriteSynchronously(): boolean {

@@ -5,7 +5,6 @@ import { CHUNK_BYTES } from "../segment/batch-source.ts";
 import type { RecoveryTruncation, ScannedSegment } from "./corruption.ts";
 import { parentDirectory } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
-import type { LogConfig } from "../segment/log-config.ts";
 import type { LogOptions } from "./types.ts";
 import type { StoredProducers } from "../format/log-files.ts";
 import type { SegmentDependencies } from "../segment/segment.ts";
@@ -82,8 +81,16 @@ export async function scanSegments(
   return { segments, truncation: null };
 }
 
-export function hasFlushPolicy({ flushMessages, flushMs }: LogConfig): boolean {
-  return flushMessages !== Infinity || flushMs !== Infinity;
+/**
+ * Whether the unflushed tail of a partition without a flush policy can stay unflushed, as it does
+ * in Kafka. A test of a power loss after a restart would otherwise pass here and fail on Kafka.
+ * That is safe only if the disk rules out a pending truncation, which only an emulated page cache
+ * can (decision 0013).
+ */
+export function mayStayUnflushed(options: LogOptions, file: DiskFile): boolean {
+  const { allowsUnflushedRecovery = false, config } = options;
+  const hasFlushPolicy = config.flushMessages !== Infinity || config.flushMs !== Infinity;
+  return allowsUnflushedRecovery && !hasFlushPolicy && file.hasUnsyncedTruncation?.() === false;
 }
 
 /**
@@ -190,6 +197,7 @@ async function scanSegment(
   const nowMs = clock.nowMs();
   const txns = new TxnIndex([]);
   const rewriter = new TailRewriter(file);
+  const staysUnflushed = mayStayUnflushed(options, file);
   const { indexes, scan } = await scanIndexes(
     { file, clock },
     {
@@ -217,7 +225,7 @@ async function scanSegment(
         const completed = producers.state.update(bytes, at, nowMs);
         if (completed?.isAborted === true) txns.add(completed);
       }
-      if (offset < durableOffset || !hasFlushPolicy(config)) return "continue";
+      if (offset < durableOffset || staysUnflushed) return "continue";
       return rewriter.add(bytes, at, position);
     },
   );

@@ -30,7 +30,7 @@ import {
 } from "../format/log-files.ts";
 import { markMissingSegments } from "./missing-segments.ts";
 import { ProducerState } from "../format/producer-state.ts";
-import { hasFlushPolicy, scanSegments } from "./recovery-scan.ts";
+import { mayStayUnflushed, scanSegments } from "./recovery-scan.ts";
 import { scanSkippingCorruption } from "../segment/resync.ts";
 import { Segment, type SegmentDependencies, type SegmentOptions } from "../segment/segment.ts";
 import type { CorruptRange } from "../segment/corruption.ts";
@@ -330,7 +330,8 @@ class Recovery {
     const logEndOffset = last.nextOffset;
     await this.#report(segments, truncation, logEndOffset);
     await this.#truncate(segments, truncation, logEndOffset);
-    const staysUnflushed = this.#mayStayUnflushed(last);
+    const staysUnflushed =
+      this.#recoveryPoint < logEndOffset && mayStayUnflushed(this.#options, last.file);
     await this.#syncRecovered(last, staysUnflushed);
     if (epochs.entries.length > 0) epochs.markDirty();
     return {
@@ -475,17 +476,6 @@ class Recovery {
     for (const { file, sizeBytes, fileBytes } of segments) {
       if (sizeBytes < fileBytes) await file.truncate(sizeBytes);
     }
-  }
-
-  /**
-   * Whether the unflushed tail of a partition without a flush policy can stay unflushed, as it does
-   * in Kafka. A test of a power loss after a restart would otherwise pass here and fail on Kafka.
-   * That is safe only if the disk rules out a pending truncation (decision 0013).
-   */
-  #mayStayUnflushed({ file, nextOffset }: ScannedSegment): boolean {
-    const { allowsUnflushedRecovery = false, config } = this.#options;
-    if (!allowsUnflushedRecovery || hasFlushPolicy(config)) return false;
-    return this.#recoveryPoint < nextOffset && file.hasUnsyncedTruncation?.() === false;
   }
 
   /**

@@ -1,5 +1,11 @@
 import type { Timer } from "../../base/clock.ts";
-import { type Disk, DiskError, isOutOfSpace, isResourceExhausted } from "../../base/disk.ts";
+import {
+  type Disk,
+  DiskError,
+  isOutOfSpace,
+  isResourceExhausted,
+  mayHaveLostWrites,
+} from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -10,7 +16,7 @@ import type { LogDirectory } from "./log-directory.ts";
 export const PROBE_INTERVAL_MS = 1_000;
 /** Min free space at which recovery is attempted. With less, the next write would fail again. */
 const MIN_USABLE_BYTES = 64 * 1024;
-/** Error codes that do not indicate a faulty disk. */
+/** Error codes that do not indicate a faulty disk, unless an fsync or close fails with them. */
 const HARMLESS_CODES: ReadonlySet<string> = new Set(["EUCLEAN", "EMFILE", "ENFILE"]);
 
 /** The part of a log that takes part in its log directory's failure and recovery. */
@@ -71,7 +77,9 @@ export class DirectoryHealth {
   failed(directory: LogDirectory, error: DiskError): void {
     if (directory.failure !== null) return;
     if (isResourceExhausted(error)) this.#becomeFull(directory, error);
-    else if (!HARMLESS_CODES.has(error.code)) this.#becomeOffline(directory, error);
+    else if (mayHaveLostWrites(error) || !HARMLESS_CODES.has(error.code)) {
+      this.#becomeOffline(directory, error);
+    }
   }
 
   /**

@@ -108,7 +108,6 @@ export class LogManager {
   readonly #adopted = new Map<LogDirectory, DirectoryLog>();
   readonly #recoveryReport: RecoveryReport;
   #closing: Promise<void> | null = null;
-  #closedLogCount = 0;
 
   private constructor(
     dependencies: LogManagerDependencies,
@@ -203,6 +202,12 @@ export class LogManager {
     }));
     const { paths } = this.#unusable;
     return [...usable, ...paths.map((path) => ({ path, directoryId: null, isOnline: false }))];
+  }
+
+  /** The paths of the offline directories, including that of the metadata log. */
+  get offlinePaths(): readonly string[] {
+    const failed = this.#allDirectories().filter(({ failure }) => failure !== null);
+    return [...failed.map(({ path }) => path), ...this.#unusable.paths];
   }
 
   /**
@@ -445,21 +450,11 @@ export class LogManager {
     return this.#closing;
   }
 
-  /** The number of logs that `close` has closed so far. */
-  get closedLogCount(): number {
-    return this.#closedLogCount;
-  }
-
   async #close(brokerEpoch: number | null): Promise<void> {
     await this.#partitionLocks.settled();
     await Promise.all([this.#health.close(), this.#background.close(), this.#cleaner?.close()]);
     const logs = this.#directories.flatMap((directory) => [...directory.logs.values()]);
-    await Promise.all(
-      logs.map(async (log) => {
-        await this.#limiter.run(() => log.close());
-        this.#closedLogCount += 1;
-      }),
-    );
+    await Promise.all(logs.map((log) => this.#limiter.run(() => log.close())));
     for (const directory of this.#directories) {
       await this.#checkpoint(directory, true);
       const isHealthy = [...directory.logs.values()].every((log) => log.failure === null);

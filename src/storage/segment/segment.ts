@@ -722,7 +722,7 @@ export class Segment implements Unloadable {
     try {
       await file?.close();
     } catch (error) {
-      // Harmless: everything that had to be durable was fsynced earlier.
+      // MonitoredDisk has reported the error, which takes the log directory offline.
       this.#dependencies.logger.warn(
         { segment: this.path(".log"), error },
         "Failed to close segment file",

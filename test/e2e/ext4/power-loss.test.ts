@@ -58,7 +58,7 @@ function run(scenario: Scenario) {
       for (const id of [1, 2, 3]) disks.push(await LoopDisk.create(join(folder, `disk-${id}`)));
       return await runOn(disks, scenario);
     } finally {
-      for (const disk of disks) await disk.unmount();
+      for (const disk of disks) await disk.close();
     }
   });
 }

@@ -38,6 +38,17 @@ describe("NodeDisk", () => {
     expect(tryWrite()).toBe(false);
   });
 
+  test("counts the operations that have completed, but not those in flight", async () => {
+    const disk = new NodeDisk();
+    const file = await disk.open(join(directory, "file"), { create: true });
+    const synced = file.datasync();
+    expect(disk.completedCount).toBe(1);
+    await synced;
+    expect(disk.completedCount).toBe(2);
+    await file.close();
+    expect(disk.completedCount).toBe(3);
+  });
+
   test("mkdir creates missing parents, accepts an existing directory and never hangs", async () => {
     const disk = new NodeDisk();
     await disk.mkdir(join(directory, "a/b/c"));

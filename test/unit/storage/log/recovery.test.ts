@@ -362,22 +362,25 @@ describe("an invalid tail in a rolled segment", () => {
   });
 });
 
-test("rewrites data that a failed fsync lost before counting it as durable", async () => {
-  const flushed = { flushMessages: 1 };
-  // Linux keeps the batches that it failed to write in the page cache, but never writes them again.
-  const cache = await killed(9, flushed);
-  const durable = cache.clone();
-  durable.put(file(0, ".log"), cache.content(file(0, ".log")).subarray(0, 6 * SIZE));
-  cache.onWrite = (path, buffers, position) => {
-    durable.memory.openNow(path, { create: true }).writeNow(buffers, position);
-  };
-  const log = await logWorld(cache).open(flushed, { recoveryPoint: 5 });
-  const { flushedEndOffset } = log;
-  expect(flushedEndOffset).toBe(9);
-  // Simulate a power loss.
-  const { log: left } = await recovered(durable, flushed, { recoveryPoint: flushedEndOffset });
-  expect([left.logEndOffset, left.corruptRanges]).toEqual([9, []]);
-});
+test.each([1, Infinity])(
+  "rewrites data that a failed fsync lost before counting it as durable (flush.messages=%d)",
+  async (flushMessages) => {
+    const flushed = { flushMessages };
+    // Linux keeps the batches that it failed to write in the page cache, but never writes them again.
+    const cache = await killed(9, flushed);
+    const durable = cache.clone();
+    durable.put(file(0, ".log"), cache.content(file(0, ".log")).subarray(0, 6 * SIZE));
+    cache.onWrite = (path, buffers, position) => {
+      durable.memory.openNow(path, { create: true }).writeNow(buffers, position);
+    };
+    const log = await logWorld(cache).open(flushed, { recoveryPoint: 5 });
+    const { flushedEndOffset } = log;
+    expect(flushedEndOffset).toBe(9);
+    // Simulate a power loss.
+    const { log: left } = await recovered(durable, flushed, { recoveryPoint: flushedEndOffset });
+    expect([left.logEndOffset, left.corruptRanges]).toEqual([9, []]);
+  },
+);
 
 test("recovery writes a producer snapshot at each segment boundary, as a roll does", async () => {
   const whole = await closed(17, SMALL);

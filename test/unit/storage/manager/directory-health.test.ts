@@ -248,6 +248,21 @@ test("opens a partition whose topic id was misread once at startup", async () =>
   }
 });
 
+test.each([
+  ["datasync", "EUCLEAN"],
+  ["syncDir", "EMFILE"],
+  ["close", "ENOSPC"],
+  ["close", "EDQUOT"],
+])("a failed %s takes its directory offline, even with %s", async (operation, code) => {
+  const { memory, open } = world();
+  const manager = await open();
+  manager.onDiskFailure("/b", new DiskError(code, "/b/file", operation));
+  await manager.close(5);
+  expect(manager.offlinePaths).toEqual(["/b"]);
+  expect(await memory.list("/a")).toContain(".kafka_cleanshutdown");
+  expect(await memory.list("/b")).not.toContain(".kafka_cleanshutdown");
+});
+
 describe("a log directory that cannot be opened at startup", () => {
   test.each<[string, NewFaultRule]>([
     ["unreadable", { operations: ["list"], path: "/b", times: Infinity, fault: EIO }],
