@@ -18,7 +18,10 @@ export interface Clock {
    * record timestamps and logging.
    */
   wallMs(): number;
-  /** Runs `callback` once, at least `delayMs` from now. */
+  /**
+   * Runs `callback` once, at least `delayMs` from now. A negative delay, as left by a deadline that
+   * has just passed, counts as 0.
+   */
   after(delayMs: number, callback: () => void): Timer;
   /**
    * Runs `callback` after the event loop has delivered pending disk and network events, like
@@ -136,7 +139,7 @@ export class SystemClock implements Clock {
   }
 
   after(delayMs: number, callback: () => void): Timer {
-    const timer = setTimeout(callback, Math.min(delayMs, MAX_DELAY_MS));
+    const timer = setTimeout(callback, Math.min(Math.max(0, delayMs), MAX_DELAY_MS));
     return { cancel: () => clearTimeout(timer) };
   }
 

@@ -1,11 +1,17 @@
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
 import type { Consumer, Kafka } from "kafkajs";
 import { expect, test } from "vitest";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { CliProcess, holdfast } from "../../support/cli.ts";
 import { startBroker, stopCleanly } from "../../support/clusters.ts";
 import { verified } from "../../support/compatibility/verified.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 
 const TOPIC = "smoke";
 const GROUP = "smokers";
+/** A warning of Node itself, such as "(node:12) TimeoutNegativeWarning: …". */
+const RUNTIME_WARNING = /\(node:\d+\) .*/g;
 
 /** Consumes `count` records as a member of the group, commits, and returns the values. */
 async function consume(kafka: Kafka, groupId: string, count: number): Promise<string[]> {
@@ -69,5 +75,27 @@ test("kafkajs creates a topic, produces and consumes in a group, across a kill -
   );
   await stopCleanly(broker);
   expect(await broker.logs()).not.toMatch(/"level":"(warn|error|fatal)"/);
+  expect((await broker.logs()).match(RUNTIME_WARNING)).toBeNull();
   await verified(cluster, "kafkajs", "groups");
+});
+
+test("holdfast cluster up serves a client and stops, without a warning from Node", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const up = new CliProcess("cluster up --base-port 0", { folder });
+    const [, bootstrap] = await up.waitFor(/^Bootstrap servers: (\S+)$[^]*is ready/m);
+    const results = [await holdfast(`cluster create-topic ${TOPIC}`, { folder })];
+    await produce(kafkaClient(...bootstrap!.split(",")), ["only"]);
+    results.push(await holdfast("cluster status", { folder }));
+    results.push(await holdfast("cluster down", { folder }), await up.exited);
+    expect(results).toMatchObject(results.map(() => ({ code: 0 })));
+
+    const data = join(folder, "data");
+    const logs = (await readdir(data)).filter((name) => name.endsWith(".log"));
+    expect(logs).toContain("node-1.log");
+    const outputs = [
+      ...results.flatMap(({ stdout, stderr }) => [stdout, stderr]),
+      ...(await Promise.all(logs.map((name) => readFile(join(data, name), "utf8")))),
+    ];
+    expect(outputs.join("\n").match(RUNTIME_WARNING)).toBeNull();
+  });
 });

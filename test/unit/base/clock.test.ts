@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { schedulePeerTimeout, delay, eventLoopTick, SystemClock } from "../../../src/base/clock.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -58,6 +58,12 @@ describe("SystemClock", () => {
     await delay(clock, 2);
     expect(hasFired).toBe(false);
     timer.cancel();
+  });
+
+  test("gives Node no negative delay, for which Node 24 prints a warning", async () => {
+    using spy = vi.spyOn(globalThis, "setTimeout");
+    await delay(new SystemClock(), -0.01);
+    expect(spy).toHaveBeenCalledWith(expect.any(Function), 0);
   });
 
   test("has monotonic time and a wall clock in whole milliseconds", () => {
