@@ -2,7 +2,7 @@
 # See docs/broker/docker.md for how to configure the image.
 
 # Install the runtime dependencies before copying the sources, so that a source change reuses this layer.
-FROM node:20-bookworm-slim AS dependencies
+FROM node:24-bookworm-slim AS dependencies
 WORKDIR /opt/holdfast
 COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --ignore-scripts
@@ -15,7 +15,7 @@ COPY scripts scripts
 COPY src src
 RUN npm run bundle
 
-FROM node:20-bookworm-slim
+FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \
       org.opencontainers.image.description="A replicated log broker that speaks the Kafka protocol, made for testing durability" \
       org.opencontainers.image.licenses="Apache-2.0"

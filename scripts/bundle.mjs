@@ -8,11 +8,11 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import { setFlagsFromString } from "node:v8";
 import { compileFunction } from "node:vm";
 import { build } from "esbuild";
-import { CODE_CACHE, compileProgram, SCRIPT } from "../bin/program.js";
+import { CODE_CACHE, SCRIPT } from "../bin/program.js";
 import { bundleConsole } from "./bundle-console.mjs";
+import { createCodeCache } from "./code-cache.mjs";
 import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 import {
   BUNDLED_PACKAGES_FILE,
@@ -77,12 +77,7 @@ async function bundleBroker() {
     define: { "import.meta.url": "importMetaUrl" },
     supported: { "dynamic-import": false },
   });
-  // Compile all functions eagerly so that the cache holds them all. The cache records the V8 flags,
-  // so restore the default before creating it.
-  setFlagsFromString("--no-lazy");
-  const script = compileProgram();
-  setFlagsFromString("--lazy");
-  writeFileSync(CODE_CACHE, script.createCachedData());
+  writeFileSync(CODE_CACHE, createCodeCache());
   return bundle;
 }
 

@@ -9,13 +9,13 @@ permissions:
   contents: read
 
 jobs:
-  # What a contributor runs, on the oldest supported Node and on the current LTS.
+  # What a contributor runs, on the oldest supported Node, the one that the image carries, and the current LTS.
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     strategy:
       matrix:
-        node: ["20.19", "lts/*"]
+        node: ["20.19", "24", "lts/*"]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

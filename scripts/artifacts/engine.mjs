@@ -8,6 +8,8 @@
 import { existsSync } from "node:fs";
 import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
+import { CODE_CACHE } from "../../bin/program.js";
+import { createCodeCache } from "../code-cache.mjs";
 import { packageFiles } from "./npm.mjs";
 
 /** Creates the engine directory. `runtime` is the result of `findRuntime`. */
@@ -30,6 +32,8 @@ export async function stageEngine(directory, runtime) {
     await copyFile(source, target);
     await chmod(target, mode);
   }
+  // dist may have been built by another Node, whose code cache the runtime would ignore.
+  await writeFile(join(directory, "package", relative(".", CODE_CACHE)), createCodeCache());
   process.umask(umask);
   const launcher = join(directory, "bin/holdfast");
   const template = await readFile(launcher, "utf8");

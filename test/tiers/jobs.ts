@@ -39,6 +39,7 @@ export const COMMIT_JOB: Job = {
   name: "commit",
   lanes: [
     [
+      onNode(24, "smoke"),
       INSTALL_KAFKA,
       suite("audit", { needs: ["kafka"] }),
       pitfalls(1),
@@ -148,12 +149,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
       env: "HOLDFAST_CYCLES=100",
     }),
   ),
-  job(
-    "integration",
-    suite("integration"),
-    program("newest-node", "bash test/e2e/newest-node.sh"),
-    suite("hostile"),
-  ),
+  job("integration", suite("integration"), onNode(26, "integration"), suite("hostile")),
   job(
     "console",
     suite("console-pages", { needs: ["chromium"] }),
@@ -240,6 +236,12 @@ function seeds(count: number): string {
 function npmTest(prefix: string): Check {
   const tests = { projects: ["unit", "golden", "smoke"], files: [] };
   return { ...program("test", `${prefix} npm test`), tests };
+}
+
+/** Returns a check that runs a suite, including its brokers, on a major version of Node. */
+function onNode(major: number, project: string): Check {
+  const check = suite(project, { name: `${project}-node-${major}` });
+  return { ...check, command: `bash scripts/with-node.sh ${major} ${check.command}` };
 }
 
 function pitfalls(seedCount: number): Check {

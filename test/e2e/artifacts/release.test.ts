@@ -57,6 +57,14 @@ test("the SBOM lists exactly the archive's bundled packages, installed packages 
   expect(listed).toHaveLength(shipped.size);
 });
 
+test("the archive carries Node 24, which accepts the broker's code cache", async () => {
+  const script = `
+    const { CODE_CACHE, compileProgram } = require(process.argv[1]);
+    [parseInt(process.versions.node), compileProgram(fs.readFileSync(CODE_CACHE)).cachedDataRejected].join()`;
+  const args = ["-p", script, join(engine, "package/bin/program.js")];
+  expect((await outputOf(join(engine, "runtime/node"), args)).trim()).toBe("24,false");
+});
+
 test("the source maps unpack beside the bundle, and contain their sources", async () => {
   const folder = join(engine, "package");
   await outputOf("tar", ["-xzf", artifact(/source-maps/), "-C", folder]);

@@ -200,7 +200,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
   });
 
   test("a second file adds a job, and a client that is not recognized", async ({ folder }) => {
-    const common = { image: "node:20-bookworm-slim", extra_hosts: ["other:127.0.0.1"] };
+    const common = { image: "node:24-bookworm-slim", extra_hosts: ["other:127.0.0.1"] };
     const connect = "net.connect(29092, 'events').on('connect', process.exit)";
     const services = {
       seed: {

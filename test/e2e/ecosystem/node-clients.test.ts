@@ -18,7 +18,8 @@ let newestNode: string;
 
 beforeAll(async () => {
   await outputOf("bash", [`${FOLDER}/install.sh`]);
-  newestNode = join((await outputOf("bash", ["test/e2e/install-newest-node.sh"])).trim(), "node");
+  const printPath = ["scripts/with-node.sh", "26", "node", "-p", "process.execPath"];
+  newestNode = (await outputOf("bash", printPath)).trim();
   // `storedCodecs` reads segment files, which lag behind under the emulated page cache.
   cluster = await startCluster({ ...WAIT, config: { "holdfast.disk.page.cache": "os" } });
 });
