@@ -59,8 +59,11 @@ export interface Overview {
   readonly topicCount: number;
   /** The number of partitions, including those of internal topics. */
   readonly partitionCount: number;
-  /** The number of partitions with each problem. */
-  readonly problemCounts: Readonly<Record<PartitionProblem, number>>;
+  /**
+   * The number of partitions with each problem. Null while the cluster is unreachable or has no active
+   * controller. The leaders, ISRs and problems in the other views are then only the last known.
+   */
+  readonly problemCounts: Readonly<Record<PartitionProblem, number>> | null;
   readonly groupCount: number;
   readonly openTransactionCount: number;
   /** Records per second, from the growth of the high watermarks of all topics that are not internal. */

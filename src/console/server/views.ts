@@ -16,7 +16,7 @@ import { nullIfFailed } from "./kafka/errors.ts";
 import { readReplicaOffsets } from "./kafka/offsets.ts";
 import { MAX_EVENTS } from "./monitor/history.ts";
 import { partitionLagsOf } from "./monitor/lag.ts";
-import { countProblems, type Sample } from "./monitor/sample.ts";
+import { countProblems, isMetadataStale, type Sample } from "./monitor/sample.ts";
 import { PATIENCE_MS } from "./monitor/waits.ts";
 
 const DEFAULT_PAGE_LIMIT = 100;
@@ -122,14 +122,21 @@ function bootstrapServersOf({ target }: Attachment): readonly string[] {
 }
 
 function overviewOf(cluster: Attachment, sample: Sample): Overview {
-  const { clusterId, quorum, topics, partitions, groups, transactions } = sample;
+  const { clusterId, topics, partitions, groups, transactions } = sample;
+  const isConnected = cluster.monitor.connection.problem === null;
+  const nodes = nodesOf(cluster, sample).map((node) => ({
+    ...node,
+    isOnline: node.isOnline && isConnected,
+  }));
+  const quorum = isConnected ? sample.quorum : null;
   return {
     clusterId,
-    nodes: nodesOf(cluster, sample),
+    nodes,
     quorum,
     topicCount: [...topics.values()].filter(({ summary }) => !summary.isInternal).length,
     partitionCount: partitions.length,
-    problemCounts: countProblems(partitions),
+    problemCounts:
+      isConnected && !isMetadataStale(quorum, nodes) ? countProblems(partitions) : null,
     groupCount: groups.size,
     openTransactionCount: transactions.length,
     throughput: cluster.monitor.history.throughput,

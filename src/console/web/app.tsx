@@ -21,6 +21,8 @@ export function App() {
     overview && {
       ...session.data,
       ...overview,
+      // While the server does not respond, its last overview says nothing about the present.
+      ...(error !== null && { quorum: null, problemCounts: null }),
       isDisconnected: error !== null || overview.connection.problem !== null,
     };
   const [section = ""] = segmentsOf(link);

@@ -204,6 +204,13 @@ describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
       user.page.locator(".lanes"),
       /Node 1 .*power-off Node 2 .*power-off Node 3 .*power-off/,
     );
+    await user.visit("Overview");
+    await user.sees(user.tile("Nodes online"), "0 of 3");
+    await user.sees(user.tile("Active controller"), "Unknown");
+    await user.sees(user.tile("Offline"), "Unknown");
+    await user.visit("Topics");
+    await user.sees(user.rows("Topics"), /clicks Unknown/);
+    await user.visit("Faults");
     await user.press("Restore the cluster");
     await user.sees(banner, /Live$/);
     await user.page.getByRole("button", { name: "Restore the cluster", disabled: false }).waitFor();

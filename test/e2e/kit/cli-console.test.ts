@@ -64,7 +64,7 @@ describe("holdfast console", () => {
     onTestFinished(() => cluster.heal());
     await api.until("overview", {}, ({ nodes, problemCounts }) => {
       expect(nodes.map(({ isOnline }) => isOnline)).toEqual([false, true, true]);
-      expect(problemCounts["under-replicated"]).toBeGreaterThan(0);
+      expect(problemCounts?.["under-replicated"]).toBeGreaterThan(0);
     });
   });
 

@@ -93,6 +93,18 @@ export function countProblems(
   return counts;
 }
 
+/**
+ * Whether the leaders and ISRs are only the last known ones, because no active controller updates them. A cluster
+ * may also not describe its quorum at all. Its metadata is then trusted unless it names a leader that is offline.
+ */
+export function isMetadataStale(quorum: Quorum | null, nodes: Sample["nodes"]): boolean {
+  if (quorum !== null) return false;
+  return nodes.some(
+    ({ roles, isOnline, leaderCount }) =>
+      roles.includes("controller") || (!isOnline && leaderCount > 0),
+  );
+}
+
 function sampleTopic(
   topic: TopicMetadata,
   reading: Reading,

@@ -1,6 +1,7 @@
 // The small indicators that several pages share.
 import type { NodeState } from "../../../cluster/api/types.ts";
 import type { NodeSummary, PartitionProblem, PartitionSummary } from "../../api/types.ts";
+import { useCluster, useIsHealthKnown } from "../data/cluster.ts";
 import { Badge, type Tone } from "./badge.tsx";
 
 export const PROBLEMS = {
@@ -24,6 +25,7 @@ const NODE_STATES: Readonly<Record<NodeState, readonly [string, Tone]>> = {
 
 /** A partition's most severe problem. */
 export function PartitionStatus({ problems: [problem] }: Pick<PartitionSummary, "problems">) {
+  if (!useIsHealthKnown()) return <Badge>Unknown</Badge>;
   if (problem === undefined) return <Badge tone="good">Healthy</Badge>;
   return <Badge tone={PROBLEMS[problem].tone}>{PROBLEMS[problem].label}</Badge>;
 }
@@ -40,6 +42,7 @@ export function NodeStatus({ state, isOnline }: Pick<NodeSummary, "state" | "isO
 }
 
 export function GroupState({ state }: { state: string }) {
+  if (useCluster().isDisconnected) return <Badge>Unknown</Badge>;
   if (state === "Stable") return <Badge tone="good">{state}</Badge>;
   return (
     <Badge tone={state === "Empty" || state === "Dead" ? "neutral" : "warning"}>{state}</Badge>

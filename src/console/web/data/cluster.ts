@@ -15,3 +15,8 @@ export function useCluster(): Cluster {
   if (cluster === null) throw new Error("A page was rendered outside the app");
   return cluster;
 }
+
+/** Whether the partitions' leaders, ISRs and problems are current, and not only the last known. */
+export function useIsHealthKnown(): boolean {
+  return useCluster().problemCounts !== null;
+}

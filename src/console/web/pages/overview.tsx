@@ -8,7 +8,7 @@ import { PartitionTable } from "../components/partition-table.tsx";
 import { NodeStatus, PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { Tile, Tiles } from "../components/tiles.tsx";
-import { useCluster } from "../data/cluster.ts";
+import { useCluster, useIsHealthKnown } from "../data/cluster.ts";
 import { capitalize, formatCompact, formatNumber, formatTime, UNKNOWN } from "../text/format.ts";
 
 const NODE_COLUMNS: readonly Column<NodeSummary>[] = [
@@ -20,7 +20,7 @@ const NODE_COLUMNS: readonly Column<NodeSummary>[] = [
     isSecondary: true,
     cell: ({ address, rack }) => `${address ?? UNKNOWN}${rack === null ? "" : ` (${rack})`}`,
   },
-  { title: "Leaders", layout: "number", cell: ({ leaderCount }) => formatNumber(leaderCount) },
+  { title: "Leaders", layout: "number", cell: (node) => <LeaderCount {...node} /> },
   { title: "Replicas", layout: "number", cell: ({ replicaCount }) => formatNumber(replicaCount) },
 ];
 
@@ -44,6 +44,7 @@ const QUORUM_COLUMNS: readonly Column<QuorumMember>[] = [
 
 export function OverviewPage() {
   const { clusterId, nodes, quorum, throughput, problemCounts, ...counts } = useCluster();
+  const isServerLost = counts.isDisconnected && counts.connection.problem === null;
   const onlineCount = nodes.filter(({ isOnline }) => isOnline).length;
   const summary = [
     `Topics: ${formatNumber(counts.topicCount)}`,
@@ -55,20 +56,14 @@ export function OverviewPage() {
     <Page title="Overview" actions={<span class="muted small">{summary.join(" · ")}</span>}>
       <Tiles>
         <Tile label="Nodes online" tone={onlineCount < nodes.length ? "warning" : "neutral"}>
-          {onlineCount} of {nodes.length}
+          {isServerLost ? "Unknown" : `${onlineCount} of ${nodes.length}`}
         </Tile>
         <Tile label="Active controller" tone={quorum === null ? "warning" : "neutral"}>
           {quorum === null ? "Unknown" : `Node ${quorum.leaderId}`}
         </Tile>
         <Tile label="Partitions">{formatNumber(counts.partitionCount)}</Tile>
         {PROBLEM_KINDS.toReversed().map((kind) => (
-          <Tile
-            key={kind}
-            label={PROBLEMS[kind].label}
-            tone={problemCounts[kind] > 0 ? PROBLEMS[kind].tone : "neutral"}
-          >
-            {formatNumber(problemCounts[kind])}
-          </Tile>
+          <ProblemTile key={kind} kind={kind} count={problemCounts?.[kind] ?? null} />
         ))}
       </Tiles>
       <Card
@@ -96,6 +91,25 @@ export function OverviewPage() {
   );
 }
 
+function LeaderCount({ leaderCount }: NodeSummary) {
+  return <>{useIsHealthKnown() ? formatNumber(leaderCount) : UNKNOWN}</>;
+}
+
+function ProblemTile({ kind, count }: { kind: PartitionProblem; count: number | null }) {
+  const { label, tone } = PROBLEMS[kind];
+  if (count === null)
+    return (
+      <Tile label={label} tone="warning">
+        Unknown
+      </Tile>
+    );
+  return (
+    <Tile label={label} tone={count > 0 ? tone : "neutral"}>
+      {formatNumber(count)}
+    </Tile>
+  );
+}
+
 function QuorumCard({ quorum }: { quorum: Quorum | null }) {
   const summary =
     quorum && `Epoch ${quorum.leaderEpoch} · High watermark ${formatNumber(quorum.highWatermark)}`;
@@ -113,6 +127,7 @@ function QuorumCard({ quorum }: { quorum: Quorum | null }) {
 }
 
 function ProblemsCard() {
+  const isHealthKnown = useIsHealthKnown();
   const [problem, setProblem] = useState<PartitionProblem | "any">("any");
   const buttons = (["any", ...PROBLEM_KINDS.toReversed()] as const).map((kind) => (
     <button key={kind} aria-pressed={kind === problem} onClick={() => setProblem(kind)}>
@@ -125,7 +140,13 @@ function ProblemsCard() {
       : "No partition has this problem.";
   return (
     <Card title="Partitions with problems" aside={buttons}>
-      <PartitionTable filter={{ problem }} empty={empty} />
+      {isHealthKnown ? (
+        <PartitionTable filter={{ problem }} empty={empty} />
+      ) : (
+        <p class="empty">
+          The state of the partitions is unknown until an active controller responds.
+        </p>
+      )}
     </Card>
   );
 }

@@ -6,6 +6,7 @@ import { Page } from "../components/page.tsx";
 import { Search } from "../components/search.tsx";
 import { PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
 import { type Column, ListTable } from "../components/table.tsx";
+import { useIsHealthKnown } from "../data/cluster.ts";
 import { useList } from "../data/use-list.ts";
 import { formatCompact, formatNumber } from "../text/format.ts";
 import { linkTo } from "../text/links.ts";
@@ -80,6 +81,7 @@ export function TopicsPage() {
 
 /** The number of partitions with the topic's most severe problem. */
 function TopicStatus({ problemCounts }: TopicSummary) {
+  if (!useIsHealthKnown()) return <Badge>Unknown</Badge>;
   const kind = PROBLEM_KINDS.find((each) => problemCounts[each] > 0);
   if (kind === undefined) return <Badge tone="good">Healthy</Badge>;
   const { label, tone } = PROBLEMS[kind];

@@ -6,7 +6,11 @@ import { changesBetween } from "../../../../src/console/server/monitor/events.ts
 import { MAX_POINTS } from "../../../../src/console/server/monitor/history.ts";
 import { IDLE_MS, Monitor } from "../../../../src/console/server/monitor/monitor.ts";
 import type { BrokerReading, Reading } from "../../../../src/console/server/monitor/reader.ts";
-import { EMPTY_SAMPLE, nextSample } from "../../../../src/console/server/monitor/sample.ts";
+import {
+  EMPTY_SAMPLE,
+  isMetadataStale,
+  nextSample,
+} from "../../../../src/console/server/monitor/sample.ts";
 import { PATIENCE_MS, Poll } from "../../../../src/console/server/monitor/waits.ts";
 import type { MetadataResponse } from "../../../../src/protocol/messages/03-metadata.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -65,6 +69,22 @@ function sampleOf(...states: State[]) {
     EMPTY_SAMPLE,
   );
 }
+
+describe("without a quorum, the metadata", () => {
+  test("is current if the cluster has no known controller and its leaders respond", () => {
+    expect(isMetadataStale(null, sampleOf({}).nodes)).toBe(false);
+    expect(isMetadataStale(null, sampleOf({ isr: [1, 2] }).nodes)).toBe(false);
+  });
+
+  test("is stale if it names a leader that does not respond", () => {
+    expect(isMetadataStale(null, sampleOf({ highWatermark: null }).nodes)).toBe(true);
+  });
+
+  test("is stale if the cluster has controllers", () => {
+    const nodes = sampleOf({}).nodes.map((node) => ({ ...node, roles: ["controller"] as const }));
+    expect(isMetadataStale(null, nodes)).toBe(true);
+  });
+});
 
 describe("a sample", () => {
   test.each([

@@ -5,6 +5,7 @@ import { Notice } from "../../components/notice.tsx";
 import { Page } from "../../components/page.tsx";
 import { PartitionStatus, PROBLEMS } from "../../components/status.tsx";
 import { Tile, Tiles } from "../../components/tiles.tsx";
+import { useIsHealthKnown } from "../../data/cluster.ts";
 import { useQuery } from "../../data/use-poll.ts";
 import { formatNumber } from "../../text/format.ts";
 import { linkTo } from "../../text/links.ts";
@@ -38,13 +39,17 @@ function Partition(partition: PartitionDetails) {
     logs.find(({ role }) => role === "leader")?.offsets ?? partition;
   const exposure = exposureOf(logs);
   const [problem] = problems;
+  const qualifier = useIsHealthKnown() ? "" : " (last known)";
   return (
     <>
       <Tiles>
-        <Tile label="Leader" tone={leader === null ? "error" : "neutral"}>
+        <Tile label={`Leader${qualifier}`} tone={leader === null ? "error" : "neutral"}>
           {leader === null ? "None" : `Node ${leader}`}
         </Tile>
-        <Tile label="ISR" tone={problem === undefined ? "neutral" : PROBLEMS[problem].tone}>
+        <Tile
+          label={`ISR${qualifier}`}
+          tone={problem === undefined ? "neutral" : PROBLEMS[problem].tone}
+        >
           {isr.toSorted((a, b) => a - b).join(", ") || "Empty"}
         </Tile>
         <Tile label="Min ISR">{formatNumber(minIsr)}</Tile>
