@@ -58,6 +58,22 @@ groups:
           summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} is offline"
           description: "The replicas in it are unavailable. The broker's log has the disk error."
 
+      - alert: HoldfastLogDirectoryFull
+        # Under a disk quota, a directory counts as full only for a moment after each write that fails.
+        expr: max_over_time(holdfast_log_directory_full[1m]) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Log directory {{ $labels.logDirectory }} on {{ $labels.instance }} is full"
+          description: "It rejects records. Lower the retention, delete topics or add disk space. If there is space, raise the open file limit."
+
+      - alert: HoldfastMetadataLogFailed
+        expr: holdfast_metadata_log_failed == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot write the metadata log"
+          description: "The node applies no metadata changes. Its log has the disk error."
+
       - alert: HoldfastIsrFlapping
         # Counts the scrapes that saw a shrink, so that one failure counts once however many partitions it affects.
         expr: max by (job) (changes(kafka_server_replicamanager_isrshrinks_total[15m])) >= 5

@@ -256,6 +256,7 @@ class NodeBroker implements Broker {
       image: this.#metadata?.image ?? null,
       controllerId: this.#metadata?.controllerId ?? null,
       isMetadataStale: this.#lifecycle?.isMetadataStale ?? false,
+      hasMetadataLogFailed: this.#metadata?.hasFailed ?? false,
       nodeId: this.#config["node.id"],
       isBroker: this.#isBroker,
     });
@@ -317,7 +318,7 @@ class NodeBroker implements Broker {
     const { metadata, lifecycle } = node;
     if (!this.#isBroker) {
       await metadata.publish(CONTROLLER_ONLY_TARGETS);
-      const metricsParts = this.#nodeMetricsParts(node, () => false);
+      const metricsParts = this.#nodeMetricsParts(logs, node, () => false);
       this.#metrics = { write: (text) => nodeMetrics(text, metricsParts) };
       this.#isServing = true;
       return;
@@ -458,7 +459,7 @@ class NodeBroker implements Broker {
       flushTimes: this.#flushTimes,
       maxTransactionTimeoutMs: this.#config["transaction.max.timeout.ms"],
       listeners: this.#listeners,
-      node: this.#nodeMetricsParts(parts, (id, index) => replicas.isServed(id, index)),
+      node: this.#nodeMetricsParts(logs, parts, (id, index) => replicas.isServed(id, index)),
     });
   }
 
@@ -502,10 +503,12 @@ class NodeBroker implements Broker {
   }
 
   #nodeMetricsParts(
+    logs: LogManager,
     { metadata, peers, raftStats }: NodeMetadata,
     isServed: NodeMetricsParts["isServed"],
   ): NodeMetricsParts {
     return {
+      logs,
       metadata,
       isServed,
       raftStats,

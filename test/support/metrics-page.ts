@@ -21,7 +21,11 @@ const SECTIONS: readonly (readonly [title: string, pattern: RegExp, text: string
     /^(kafka_cluster|holdfast)_partition_/,
     "Only a partition's leader reports these.",
   ],
-  ["Logs", /^kafka_log_/, "Each broker reports on its own logs, as the leader or as a follower."],
+  [
+    "Logs",
+    /^(kafka|holdfast)_log_/,
+    "Each broker reports on its own logs, as the leader or as a follower. Every node reports on its log directories.",
+  ],
   [
     "Controller",
     /^(kafka_controller_|holdfast_leader_elections_)/,
@@ -29,7 +33,7 @@ const SECTIONS: readonly (readonly [title: string, pattern: RegExp, text: string
   ],
   [
     "Metadata quorum",
-    /^kafka_server_(raft|brokermetadata)/,
+    /^(kafka_server_(raft|brokermetadata)|holdfast_metadata_log_)/,
     "Every node has a replica of the metadata log. A node with only the broker role is an observer.",
   ],
   [

@@ -16,13 +16,18 @@ const MAX_PROBLEMS = 5;
 
 /** Formats the output of `status`. */
 export function statusText(status: ClusterStatus): string {
+  // The metadata lists a node that is down until the active controller, if there is one, has fenced it.
+  const downIds = status.nodes.filter(({ state }) => state !== "running").map(({ id }) => id);
   const topics = [...byTopic(status.partitions)];
   const small = topics.filter(([, partitions]) => partitions.length <= MAX_ROWS_PER_TOPIC);
   const large = topics.filter(([, partitions]) => partitions.length > MAX_ROWS_PER_TOPIC);
   return sections(
     nodesTable(status),
-    partitionsTable(small.flatMap(([, partitions]) => partitions)),
-    large.map(([topic, partitions]) => summaryText(topic, partitions)).join("\n"),
+    partitionsTable(
+      small.flatMap(([, partitions]) => partitions),
+      downIds,
+    ),
+    large.map(([topic, partitions]) => summaryText(topic, partitions, downIds)).join("\n"),
     linksTable(status.links),
     faultsTable(status.faults),
     `Profile: ${status.profile}`,
@@ -80,11 +85,15 @@ function nodesTable({ nodes, controller }: ClusterStatus): string {
   return table(["NODE", "STATE", "PID", "ADDRESS", "ADMIN URL"], rows);
 }
 
-function partitionsTable(partitions: readonly PartitionStatus[]): string {
+function partitionsTable(
+  partitions: readonly PartitionStatus[],
+  downIds: readonly number[],
+): string {
+  const nodeText = (id: number): string => (downIds.includes(id) ? `${id} (down)` : String(id));
   const rows = partitions.map(({ topic, partition, leader, isr, elr, ...log }) => [
     `${topic}/${partition}`,
-    leader ?? "none",
-    isr.join(",") || "none",
+    leader === null ? "none" : nodeText(leader),
+    isr.map(nodeText).join(",") || "none",
     elr.join(",") || "-",
     log.highWatermark ?? "?",
     log.unsyncedBytes === null ? "?" : `${log.unsyncedBytes} bytes`,
@@ -92,13 +101,22 @@ function partitionsTable(partitions: readonly PartitionStatus[]): string {
   return table(["PARTITION", "LEADER", "ISR", "ELR", "HIGH WATERMARK", "UNSYNCED ON LEADER"], rows);
 }
 
-function summaryText(topic: string, partitions: readonly PartitionStatus[]): string {
-  const offline = partitions.filter(({ leader }) => leader === null);
-  const underReplicated = partitions.filter(({ isr, replicas }) => isr.length < replicas.length);
-  const unsynced = partitions.reduce((sum, { unsyncedBytes }) => sum + (unsyncedBytes ?? 0), 0);
+function summaryText(
+  topic: string,
+  partitions: readonly PartitionStatus[],
+  downIds: readonly number[],
+): string {
+  const offline = partitions.filter(({ leader }) => leader === null || downIds.includes(leader));
+  const underReplicated = partitions.filter(({ isr, replicas }) =>
+    replicas.some((id) => !isr.includes(id) || downIds.includes(id)),
+  );
+  const known = partitions.flatMap(({ unsyncedBytes }) => unsyncedBytes ?? []);
+  const unsynced = known.reduce((sum, bytes) => sum + bytes, 0);
+  const unknownCount = partitions.length - known.length;
   return (
     `${topic}: ${partitions.length} partitions, ${offline.length} offline, ` +
-    `${underReplicated.length} under-replicated, ${unsynced} committed bytes not yet fsynced`
+    `${underReplicated.length} under-replicated, ${unsynced} committed bytes not yet fsynced` +
+    (unknownCount === 0 ? "" : ` (unknown for ${unknownCount} partitions)`)
   );
 }
 

@@ -200,6 +200,14 @@ export class Snapshot {
 
   /** Returns one sentence for each reason why the cluster is not healthy. */
   problems(): readonly string[] {
+    const degradations = [...this.#views].flatMap(([{ id }, { degradedChecks = [] }]) =>
+      degradedChecks.map((detail) => `Node ${id} is degraded. ${detail}`),
+    );
+    return [...degradations, ...this.startProblems()];
+  }
+
+  /** Returns the problems that a start waits out. A full disk is not one: only a started cluster can free it. */
+  startProblems(): readonly string[] {
     if (this.isExternal) return this.#externalProblems();
     const disagreement = this.#disagreement(({ brokers, partitions }) => ({ brokers, partitions }));
     return [

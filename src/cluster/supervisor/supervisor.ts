@@ -195,7 +195,7 @@ export class Supervisor implements Operations {
         .map(([name, options]) => admin.createTopic(name, options)),
     ]);
     await deadline.until("a healthy cluster", async () =>
-      ifHealthy(await this.#snapshotWhileUp(this.nodes)),
+      pendingOn((await this.#snapshotWhileUp(this.nodes)).startProblems()),
     );
   }
 
@@ -218,7 +218,10 @@ export class Supervisor implements Operations {
   }
 
   async waitUntilHealthy(options: WaitOptions): Promise<ClusterStatus> {
-    const attempt = async () => ifHealthy(await this.#snapshot());
+    const attempt = async () => {
+      const snapshot = await this.#snapshot();
+      return pendingOn(snapshot.problems()) ?? snapshot;
+    };
     const deadline = this.#deadline(options);
     const snapshot = await deadline.until("a healthy cluster", attempt);
     await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
@@ -784,7 +787,6 @@ function infoOf(nodes: NodeList): AffectedNodes {
   return { nodes: nodes.map(({ info }) => info) };
 }
 
-function ifHealthy(snapshot: Snapshot): Snapshot | Pending {
-  const problems = snapshot.problems();
-  return problems.length === 0 ? snapshot : new Pending(problems.join(" "));
+function pendingOn(problems: readonly string[]): Pending | null {
+  return problems.length === 0 ? null : new Pending(problems.join(" "));
 }

@@ -57,11 +57,12 @@ export class AdminHttp {
     server.get("/livez", () => ({ status: "alive" }));
     server.get("/readyz", (_request, reply) => {
       const checks = broker().health();
-      const isReady = checks.every(({ isHealthy }) => isHealthy);
+      const isReady = checks.every(({ status }) => status !== "failed");
+      const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
       void reply.code(isReady ? 200 : 503);
       return {
-        status: isReady ? "ready" : "not ready",
-        checks: checks.map(({ name, isHealthy, detail }) => ({ name, ok: isHealthy, detail })),
+        status: isReady ? readiness : "not ready",
+        checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
       };
     });
     server.get<{ Querystring: { prefix?: string | string[] } }>("/metrics", (request, reply) => {

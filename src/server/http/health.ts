@@ -1,17 +1,18 @@
 import type { LogDirectoryState } from "../../storage/manager/log-manager.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 
-/** The result of one readiness check. The node is ready when all of them pass. */
+/** The result of one readiness check. The node is ready unless one of them has failed. */
 export interface HealthCheck {
   readonly name: string;
-  readonly isHealthy: boolean;
+  /** `degraded` means that the node needs an operator's attention, but clients must still reach it. */
+  readonly status: "ok" | "degraded" | "failed";
   /** A sentence that explains the result. */
   readonly detail: string;
 }
 
 /**
  * Evaluates the node's readiness checks: listeners, registration (or quorum, on a controller-only
- * node) and log directories.
+ * node), log directories and the metadata log.
  */
 export function healthChecks(parts: {
   readonly isServing: boolean;
@@ -22,15 +23,15 @@ export function healthChecks(parts: {
   readonly controllerId: number | null;
   /** Whether the broker is too far behind the metadata log to trust `image`. */
   readonly isMetadataStale: boolean;
+  readonly hasMetadataLogFailed: boolean;
   readonly nodeId: number;
   readonly isBroker: boolean;
 }): readonly HealthCheck[] {
-  const { isServing, isStopping, directories } = parts;
-  const offline = directories.filter(({ isOnline }) => !isOnline).map(({ path }) => path);
+  const { isServing, isStopping } = parts;
   return [
     {
       name: "listeners",
-      isHealthy: isServing && !isStopping,
+      status: isServing && !isStopping ? "ok" : "failed",
       detail: isStopping
         ? "The broker is shutting down."
         : isServing
@@ -38,16 +39,38 @@ export function healthChecks(parts: {
           : "The broker is starting.",
     },
     parts.isBroker ? registrationCheck(parts) : quorumCheck(parts.controllerId),
-    {
-      // The node can keep serving as long as one directory is online.
-      name: "log-directories",
-      isHealthy: offline.length < directories.length,
-      detail:
-        offline.length === 0
-          ? "All log directories are online."
-          : `Offline log directories: ${offline.join(", ")}.`,
-    },
+    directoriesCheck(parts.directories),
+    metadataLogCheck(parts.hasMetadataLogFailed),
   ];
+}
+
+/**
+ * The node can serve as long as one directory is online, even a full one. Kubernetes removes a pod
+ * that is not ready from its Service. If all disks filled up, as replicas tend to do together, no
+ * client could then bootstrap, neither to read nor to send the deletions that free the space.
+ */
+function directoriesCheck(directories: readonly LogDirectoryState[]): HealthCheck {
+  const name = "log-directories";
+  const problems = directories.flatMap(({ path, isOnline, isFull }) => {
+    if (!isOnline) return `Log directory ${path} is ${isFull ? "full and offline" : "offline"}.`;
+    return isFull ? `Log directory ${path} is full, and rejects records.` : [];
+  });
+  const status = directories.some(({ isOnline }) => isOnline) ? "degraded" : "failed";
+  if (problems.length > 0) return { name, status, detail: problems.join(" ") };
+  return directories.length === 0
+    ? { name, status: "failed", detail: "The log directories are not open yet." }
+    : { name, status: "ok", detail: "All log directories are online." };
+}
+
+/** A broker serves its topics without the metadata log until its metadata is stale, which is another check. */
+function metadataLogCheck(hasFailed: boolean): HealthCheck {
+  return {
+    name: "metadata-log",
+    status: hasFailed ? "degraded" : "ok",
+    detail: hasFailed
+      ? "The metadata log cannot be written, so this node applies no metadata changes."
+      : "The metadata log has not failed.",
+  };
 }
 
 function registrationCheck({
@@ -58,12 +81,12 @@ function registrationCheck({
   if (isMetadataStale) {
     const detail =
       "The broker has fallen behind the metadata log, and its leader lease has expired.";
-    return { name: "registration", isHealthy: false, detail };
+    return { name: "registration", status: "failed", detail };
   }
   const registration = image?.brokers.get(nodeId);
   return {
     name: "registration",
-    isHealthy: registration?.isFenced === false,
+    status: registration?.isFenced === false ? "ok" : "failed",
     detail:
       registration === undefined
         ? "The broker has not registered with the controller yet."
@@ -77,7 +100,7 @@ function registrationCheck({
 function quorumCheck(controllerId: number | null): HealthCheck {
   return {
     name: "quorum",
-    isHealthy: controllerId !== null,
+    status: controllerId === null ? "failed" : "ok",
     detail:
       controllerId === null
         ? "No active controller is known."

@@ -10,6 +10,7 @@ import type { Listeners } from "../network/listeners.ts";
 import type { TransactionCoordinator } from "../transaction/coordinator.ts";
 import type { VerificationStats } from "../transaction/verifier.ts";
 import { consumerGroupMetrics, type ConsumerGroupMetricsParts } from "./consumer-groups.ts";
+import { diskMetrics, type DiskMetricsParts } from "./disks.ts";
 import { metadataMetrics, type MetadataMetricsParts } from "./metadata.ts";
 import { quorumMetrics, type QuorumMetricsParts } from "./quorum.ts";
 import { replicaMetrics, type ReplicaMetricsParts } from "./replicas.ts";
@@ -25,7 +26,7 @@ import { authenticationMetrics } from "./authentication.ts";
 // start with `holdfast_`. All values are gathered at scrape time.
 
 /** The sources of the metrics that every node reports, whatever its roles. */
-export type NodeMetricsParts = MetadataMetricsParts & QuorumMetricsParts;
+export type NodeMetricsParts = DiskMetricsParts & MetadataMetricsParts & QuorumMetricsParts;
 
 export interface BrokerMetricsParts extends ReplicaMetricsParts {
   readonly clock: Clock;
@@ -75,6 +76,7 @@ const TOPIC_METRICS: readonly (readonly [string, keyof Traffic, string])[] = [
 export function nodeMetrics(text: MetricsText, parts: NodeMetricsParts): void {
   metadataMetrics(text, parts);
   quorumMetrics(text, parts);
+  diskMetrics(text, parts);
 }
 
 /** Gathers the metrics of one broker. */
@@ -191,22 +193,7 @@ export class BrokerMetrics {
   }
 
   #node(text: MetricsText): void {
-    const { logs, replicas, fetchSessions, listeners } = this.#parts;
-    text.single(
-      "kafka_log_logmanager_offlinelogdirectorycount",
-      "gauge",
-      "Number of offline log directories.",
-      logs.directories.filter(({ isOnline }) => !isOnline).length,
-    );
-    text.family(
-      "kafka_log_logmanager_logdirectoryoffline",
-      "gauge",
-      "1 if the log directory is offline, otherwise 0.",
-    );
-    for (const { path, isOnline } of logs.directories) {
-      const labels = { logDirectory: path };
-      text.sample("kafka_log_logmanager_logdirectoryoffline", isOnline ? 0 : 1, labels);
-    }
+    const { replicas, fetchSessions, listeners } = this.#parts;
     const purgatory = "kafka_server_delayedoperationpurgatory_purgatorysize";
     text.family(purgatory, "gauge", "Number of delayed requests waiting to complete.");
     text.sample(purgatory, replicas.parkedCounts.produce, { delayedOperation: "Produce" });

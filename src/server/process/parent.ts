@@ -43,6 +43,8 @@ export interface NodeView {
   readonly coordinators?: readonly CoordinatorView[];
   /** One sentence for each readiness check that fails. */
   readonly failedChecks: readonly string[];
+  /** One sentence for each problem that leaves the node ready, such as a full disk. Only Holdfast reports them. */
+  readonly degradedChecks?: readonly string[];
 }
 
 /** The offsets of a local replica's log. */

@@ -166,6 +166,7 @@ function viewOf(broker: Broker): NodeView | null {
   if (broker.metadata === null) return null;
   const { image, controllerId, isVoter } = broker.metadata;
   const { config } = broker;
+  const checks = broker.health();
   const autoJoins =
     config["process.roles"].includes("controller") && config["controller.quorum.auto.join.enable"];
   return {
@@ -188,6 +189,7 @@ function viewOf(broker: Broker): NodeView | null {
           elr: eligibleLeaderReplicas,
         })),
       ),
-    failedChecks: broker.health().flatMap(({ isHealthy, detail }) => (isHealthy ? [] : detail)),
+    failedChecks: checks.flatMap(({ status, detail }) => (status === "failed" ? detail : [])),
+    degradedChecks: checks.flatMap(({ status, detail }) => (status === "degraded" ? detail : [])),
   };
 }

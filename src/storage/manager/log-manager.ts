@@ -195,13 +195,13 @@ export class LogManager {
   }
 
   get directories(): readonly LogDirectoryState[] {
-    const usable = this.#directories.map(({ path, directoryId, failure }) => ({
+    const usable = this.#directories.map(({ path, directoryId, failure, shortage }) => ({
       path,
       directoryId,
       isOnline: failure === null,
+      isFull: failure === null && shortage !== null,
     }));
-    const { paths } = this.#unusable;
-    return [...usable, ...paths.map((path) => ({ path, directoryId: null, isOnline: false }))];
+    return [...usable, ...this.#unusable.states];
   }
 
   /** The paths of the offline directories, including that of the metadata log. */

@@ -89,6 +89,8 @@ export interface LogDirectoryState {
   readonly directoryId: Uuid | null;
   /** Whether the directory's partitions are served. A full directory counts as online. */
   readonly isOnline: boolean;
+  /** Whether it rejects records until there is disk space again, or, rarely, a free file descriptor. */
+  readonly isFull: boolean;
 }
 
 /** The size and status of a log in a log directory, as reported by DescribeLogDirs. */

@@ -5,6 +5,7 @@ import { DirectoryError } from "../format/directory-error.ts";
 import { hasFreeSpace, PROBE_INTERVAL_MS } from "./directory-health.ts";
 import type { UnusableDirectory } from "./directory-opening.ts";
 import type { LogDirectory } from "./log-directory.ts";
+import type { LogDirectoryState } from "./options.ts";
 
 export interface UnusableDirectoriesDependencies {
   readonly disk: Pick<Disk, "statfs">;
@@ -30,6 +31,15 @@ export class UnusableDirectories {
 
   get paths(): readonly string[] {
     return this.#list.map(({ path }) => path);
+  }
+
+  get states(): readonly LogDirectoryState[] {
+    return this.#list.map((each) => ({
+      path: each.path,
+      directoryId: null,
+      isOnline: false,
+      isFull: isFull(each),
+    }));
   }
 
   start(): void {

@@ -139,6 +139,39 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastLogDirectoryOffline", alertstate="firing", job="holdfast", instance="node-1", logDirectory="/data", severity="critical"}'
             value: 1
 
+  - name: a log directory is full for a moment
+    interval: 15s
+    input_series:
+      - series: 'holdfast_log_directory_full{job="holdfast", instance="node-1", logDirectory="/data"}'
+        values: 0 1 0x8
+    promql_expr_test:
+      - eval_time: 0s
+        expr: ALERTS{alertname="HoldfastLogDirectoryFull", alertstate="firing"}
+        exp_samples: []
+      - eval_time: 45s
+        expr: ALERTS{alertname="HoldfastLogDirectoryFull", alertstate="firing"}
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastLogDirectoryFull", alertstate="firing", job="holdfast", instance="node-1", logDirectory="/data", severity="critical"}'
+            value: 1
+      - eval_time: 2m
+        expr: ALERTS{alertname="HoldfastLogDirectoryFull", alertstate="firing"}
+        exp_samples: []
+
+  - name: the metadata log stays failed
+    interval: 15s
+    input_series:
+      - series: 'holdfast_metadata_log_failed{job="holdfast", instance="node-1"}'
+        values: 0 1x4
+    promql_expr_test:
+      - eval_time: 30s
+        expr: ALERTS{alertname="HoldfastMetadataLogFailed", alertstate="firing"}
+        exp_samples: []
+      - eval_time: 45s
+        expr: ALERTS{alertname="HoldfastMetadataLogFailed", alertstate="firing"}
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastMetadataLogFailed", alertstate="firing", job="holdfast", instance="node-1", severity="critical"}'
+            value: 1
+
   - name: repeated shrinks fire, and one shrink of many partitions does not
     interval: 15s
     input_series:

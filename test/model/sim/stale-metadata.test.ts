@@ -25,7 +25,7 @@ test(
     await runScript(world, random, async () => {
       const node = world.node(1);
       const { faults, broker } = node.process!;
-      const isReady = (): boolean => broker!.health().every(({ isHealthy }) => isHealthy);
+      const isReady = (): boolean => broker!.health().every(({ status }) => status !== "failed");
       const deposed = world.replica(node, PARTITION);
       if (!(deposed instanceof Partition)) throw new Error("Broker 1 is not the leader");
       const fault = { kind: "delay", ms: 60_000 } as const;

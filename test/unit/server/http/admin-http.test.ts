@@ -150,6 +150,7 @@ describe("the admin HTTP server", () => {
       ["listeners", true],
       ["registration", true],
       ["log-directories", true],
+      ["metadata-log", true],
     ]);
     expect((await get("/else")).status).toBe(404);
   });

@@ -7,10 +7,14 @@ import {
 import { EMPTY_IMAGE } from "../../../../src/server/metadata/image.ts";
 import { clusterOf, runOperations, registration } from "../controller/cluster-image.ts";
 
-const ONLINE = { path: "/data/a", directoryId: null, isOnline: true };
-const OFFLINE = { path: "/data/b", directoryId: null, isOnline: false };
+const ONLINE = { path: "/data/a", directoryId: null, isOnline: true, isFull: false };
+const OFFLINE = { path: "/data/b", directoryId: null, isOnline: false, isFull: false };
+const FULL = { ...ONLINE, isFull: true };
 
-function unhealthy(parts: Partial<Parameters<typeof healthChecks>[0]>): string[] {
+function unhealthy(
+  parts: Partial<Parameters<typeof healthChecks>[0]>,
+  wanted = "failed",
+): string[] {
   const checks = healthChecks({
     isServing: true,
     isStopping: false,
@@ -18,12 +22,13 @@ function unhealthy(parts: Partial<Parameters<typeof healthChecks>[0]>): string[]
     image: null,
     controllerId: 2,
     isMetadataStale: false,
+    hasMetadataLogFailed: false,
     nodeId: 1,
     isBroker: true,
     ...parts,
   });
   return checks
-    .filter(({ isHealthy }) => !isHealthy)
+    .filter(({ status }) => status === wanted)
     .map(({ name, detail }) => `${name}: ${detail}`);
 }
 
@@ -58,9 +63,21 @@ test("a controller-only node is ready while it knows the active controller", () 
   expect(quorum(null)).toEqual(["quorum: No active controller is known."]);
 });
 
-test("a broker is ready while at least one log directory is online", () => {
-  const names = (directories: readonly (typeof ONLINE)[]) =>
-    unhealthy({ directories }).filter((text) => text.startsWith("log-directories"));
-  expect(names([ONLINE, OFFLINE])).toEqual([]);
-  expect(names([OFFLINE])).toEqual(["log-directories: Offline log directories: /data/b."]);
+test("a broker without an online log directory is not ready", () => {
+  expect(unhealthy({ image: clusterOf(1), directories: [OFFLINE] })).toEqual([
+    "log-directories: Log directory /data/b is offline.",
+  ]);
+});
+
+test.each([
+  [{ directories: [ONLINE, OFFLINE] }, "log-directories: Log directory /data/b is offline."],
+  [{ directories: [FULL] }, "log-directories: Log directory /data/a is full, and rejects records."],
+  [
+    { hasMetadataLogFailed: true },
+    "metadata-log: The metadata log cannot be written, so this node applies no metadata changes.",
+  ],
+])("a broker that can still serve is ready but degraded: %j", (problem, detail) => {
+  const parts = { image: clusterOf(1), ...problem };
+  expect(unhealthy(parts)).toEqual([]);
+  expect(unhealthy(parts, "degraded")).toEqual([detail]);
 });

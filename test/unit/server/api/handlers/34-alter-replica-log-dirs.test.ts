@@ -15,6 +15,7 @@ test.each([1, 2])(
           path,
           directoryId: uuid(),
           isOnline: true,
+          isFull: false,
         })),
       },
       moves: {

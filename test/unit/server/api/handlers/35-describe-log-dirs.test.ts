@@ -22,10 +22,10 @@ async function send(topics: DescribeLogDirsRequest["topics"], version = 5) {
   const handler = describeLogDirsHandler({
     logs: {
       directories: [
-        { path: "/a", directoryId: uuid(), isOnline: true },
-        { path: "/b", directoryId: uuid(), isOnline: true },
-        { path: "/c", directoryId: uuid(), isOnline: false },
-        { path: "/d", directoryId: uuid(), isOnline: true },
+        { path: "/a", directoryId: uuid(), isOnline: true, isFull: false },
+        { path: "/b", directoryId: uuid(), isOnline: true, isFull: false },
+        { path: "/c", directoryId: uuid(), isOnline: false, isFull: false },
+        { path: "/d", directoryId: uuid(), isOnline: true, isFull: false },
       ],
       storedLogs: (path) => LOGS[path] ?? [],
     },
