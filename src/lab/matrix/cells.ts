@@ -34,7 +34,8 @@ export type StartIsr = 1 | 2 | 3;
 
 /**
  * The faults of the matrix by name, each with a short description for reports. One that a built-in
- * scenario also injects has that scenario's name.
+ * scenario also injects has that scenario's name. The last two are planned handovers: nothing fails,
+ * but the leader changes.
  */
 export const FAULTS = {
   "leader-crash": "the leader's process crashes",
@@ -47,6 +48,8 @@ export const FAULTS = {
   "fsync-error": "an fsync on the leader fails with EIO",
   "bit-flip": "a batch on the leader's disk is corrupted",
   "slow-disk": "the leader's disk stalls",
+  "leader-move": "a preferred election moves the leadership",
+  "leader-shutdown": "the leader shuts down cleanly",
 } as const;
 export type CellFaultKind = keyof typeof FAULTS;
 export const FAULT_KINDS = Object.keys(FAULTS) as readonly CellFaultKind[];
@@ -73,6 +76,8 @@ export const VARIANTS = {
   "bit-flip": ["replicated", "not replicated"],
   /** Whether the stall is long enough for the leader to resign (rule `resign-on-disk-failure`). */
   "slow-disk": ["short", "long"],
+  "leader-move": ["default"],
+  "leader-shutdown": ["default"],
 } as const satisfies Record<CellFaultKind, readonly string[]>;
 export type Variant = (typeof VARIANTS)[CellFaultKind][number];
 

@@ -99,6 +99,9 @@ const OUTCOMES: Readonly<Record<CellFaultKind, (state: State, fault: CellFault) 
     // its followers have had seconds to replicate everything that it wrote.
     return noLoss(state.profile === "kafka" ? "stops" : afterResignation(state).availability);
   },
+  "leader-move": afterPreferredElection,
+  // A controlled shutdown does not wait for the followers, or for a successor that is in sync.
+  "leader-shutdown": (state) => withoutLeader(state, CLEAN_STOP),
 };
 
 function stateOf(config: DurabilityConfig, startIsr: StartIsr, profile: Profile): State {
@@ -137,6 +140,18 @@ function afterResignation(state: State): Expectation {
   if (!acceptsWrites(state)) return noLoss("stops");
   const config = { ...state.config, isUncleanElectionEnabled: false };
   return withoutLeader({ ...state, config }, CLEAN_STOP);
+}
+
+/**
+ * Predicts the outcome of a preferred election, which succeeds only for a follower in the ISR. The
+ * controller does not wait for that follower to catch up (KAFKA-20554). All replicas stay in service.
+ */
+function afterPreferredElection(state: State): Expectation {
+  return {
+    allowed: state.startIsr > 1 ? lossIfElected(state, "F1") : [],
+    bound: null,
+    availability: acceptsWrites(state) ? "continues" : "stops",
+  };
 }
 
 /**

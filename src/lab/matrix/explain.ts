@@ -40,7 +40,7 @@ export interface FaultExplanation {
   readonly changes: readonly string[];
 }
 
-/** The effects of the ten faults on a topic's acknowledged records. */
+/** The effects of the matrix's faults on a topic's acknowledged records. */
 export interface Explanation {
   readonly faults: readonly FaultExplanation[];
   /** The fewest changes that together prevent every loss under every fault. */

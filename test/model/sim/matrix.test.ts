@@ -86,6 +86,17 @@ test(
   },
 );
 
+test.each(["leader-move", "leader-shutdown"])(
+  "a planned handover (%s) loses records with acks=1 despite fsync, and none with acks=all",
+  TIMEOUT,
+  async (fault) => {
+    const runs = await runUntilLoss("acks=1,flush.messages=1", fault);
+    const rows = runs.flatMap(({ cells }) => cells.map(({ cell }) => rowOf(cell)));
+    expect(rows).toContain("acks=all,min-isr=1,flush=never");
+    expect(losing(runs).filter((row) => row.startsWith("acks=all"))).toEqual([]);
+  },
+);
+
 test("repeats a run exactly", TIMEOUT, async () => {
   const cell = "acks=all,min-isr=2,flush.messages=1/power-loss-all";
   const [[first], [again]] = [await run(cell, 1), await run(cell, 1)];

@@ -1,10 +1,11 @@
 import { type Random, randomBelow } from "../../../base/random.ts";
 import { batchSizeBytes, completeBatchesBytes } from "../../../protocol/records/batch.ts";
 import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
-import type { CellFault } from "../../../lab/matrix/cells.ts";
+import type { CellFault, CellFaultKind } from "../../../lab/matrix/cells.ts";
 import type { Profile } from "../../../server/config/profiles.ts";
 import { FSYNC_FAILS, DISK_FULL } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
+import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 
 /** The node ids of the initial leader (L) and the two followers (F1, F2), in that order. */
@@ -33,6 +34,8 @@ const SLOW_DISK_MS = 6_500;
 const SHORT_STALL_MS = 150;
 /** Duration of a process crash, which is detected immediately (rule `fast-failure-detection`). */
 const DEAD_MS = 2_000;
+/** Time to write to the new leader after a planned handover. */
+const HANDOVER_MS = 2_000;
 /** With the kafka profile, the controller detects a crash only when the session expires. */
 const CRASH_MS = { durable: DEAD_MS, kafka: SILENT_MS };
 /**
@@ -74,42 +77,41 @@ export function inject(
   fault: CellFault,
 ): Promise<void> {
   const [leader] = replicasOf(world);
-  switch (fault.kind) {
-    case "leader-crash":
-      return stopAndRestart(world, leader, () => leader.kill(), CRASH_MS[profile]);
-    case "leader-power-loss":
-      return stopAndRestart(world, leader, () => leader.powerOff(), SILENT_MS);
-    case "crash-all":
-      return stopAndRestartAll(world, fault, random, (node) => node.kill());
-    case "power-loss-all":
-      return stopAndRestartAll(world, fault, random, (node) => node.powerOff());
-    case "zombie-leader":
-      return partition(world, leader);
-    case "leader-pause":
-      return pause(world, leader);
-    case "full-disk":
-      return applyDiskFaults(world, leader, DISK_FULL, DEAD_MS);
-    case "fsync-error":
-      return failSyncs(world, leader, FSYNC_ERROR_MS[profile]);
-    case "slow-disk":
-      return applyDiskFaults(
-        world,
-        leader,
-        slow(fault.variant === "long" ? 20_000 : SHORT_STALL_MS),
-        SLOW_DISK_MS,
-      );
-    case "bit-flip":
-      return flipBits(world, fault, topics);
-  }
+  const stallMs = fault.variant === "long" ? 20_000 : SHORT_STALL_MS;
+  const injectors: Record<CellFaultKind, () => Promise<void>> = {
+    "leader-crash": () => stopAndRestart(world, leader, () => leader.kill(), CRASH_MS[profile]),
+    "leader-power-loss": () => stopAndRestart(world, leader, () => leader.powerOff(), SILENT_MS),
+    "crash-all": () => stopAndRestartAll(world, fault, random, (node) => node.kill()),
+    "power-loss-all": () => stopAndRestartAll(world, fault, random, (node) => node.powerOff()),
+    "zombie-leader": () => partition(world, leader),
+    "leader-pause": () => pause(world, leader),
+    "full-disk": () => applyDiskFaults(world, leader, DISK_FULL, DEAD_MS),
+    "fsync-error": () => failSyncs(world, leader, FSYNC_ERROR_MS[profile]),
+    "slow-disk": () => applyDiskFaults(world, leader, slow(stallMs), SLOW_DISK_MS),
+    "bit-flip": () => flipBits(world, fault, topics),
+    "leader-move": () => moveLeadership(world, topics),
+    "leader-shutdown": () => stopAndRestart(world, leader, () => leader.stop(), HANDOVER_MS),
+  };
+  return injectors[fault.kind]();
+}
+
+/** Makes F1 the preferred leader of every topic, and requests its election. */
+async function moveLeadership(world: ClusterWorld, topics: readonly string[]): Promise<void> {
+  const [, first] = replicasOf(world);
+  const admin = new TopicAdmin(world, "operator");
+  await Promise.all(
+    topics.map((topic) => admin.makeLeader({ topic, partitionIndex: 0 }, first.id)),
+  );
+  await world.sleep(HANDOVER_MS);
 }
 
 async function stopAndRestart(
   world: ClusterWorld,
   node: ClusterNode,
-  end: () => void,
+  end: () => Promise<void> | void,
   ms: number,
 ): Promise<void> {
-  end();
+  await end();
   await world.sleep(ms);
   void node.start();
 }

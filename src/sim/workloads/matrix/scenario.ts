@@ -371,6 +371,8 @@ const SHOWS_AVAILABILITY: ReadonlySet<CellFaultKind> = new Set([
   "full-disk",
   "fsync-error",
   "slow-disk",
+  "leader-move",
+  "leader-shutdown",
 ]);
 
 function replicaOf(brokerId: number): Replica {

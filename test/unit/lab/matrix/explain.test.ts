@@ -30,7 +30,7 @@ describe.each(PROFILES)("with the %s profile", (profile) => {
       const faults = explain(topicWith(config), profile).faults.filter(
         (each) => each.inSync === inSync,
       );
-      expect(faults).toHaveLength(10);
+      expect(faults).toHaveLength(12);
       for (const { fault: kind, losses, changes } of faults) {
         const allowed = VARIANTS[kind].flatMap(
           (variant) => expectationOf(config, startIsr, { kind, variant }, profile).allowed,
@@ -54,6 +54,18 @@ describe.each(PROFILES)("with the %s profile", (profile) => {
     [{ replicationFactor: 1 }, ["replication factor 3"]],
   ])("closes the gaps of %j with %j", (changes, expected) => {
     expect(explain({ ...DURABLE, ...changes }, profile).changes).toEqual(expected);
+  });
+
+  test.each(["leader-move", "leader-shutdown"])("advises acks=all for a %s", (kind) => {
+    const outcomeWith = (acks: TopicDurability["acks"]) =>
+      explain({ ...DURABLE, acks }, profile).faults.find(
+        ({ fault, inSync }) => fault === kind && inSync === "all",
+      );
+    expect(outcomeWith(1)).toMatchObject({
+      expected: "loses unreplicated records",
+      changes: ["acks=all"],
+    });
+    expect(outcomeWith("all")).toMatchObject({ expected: "no loss", changes: [] });
   });
 
   test("never elects another leader for a sole replica", () => {

@@ -8,10 +8,10 @@ describe("selectCells", () => {
   });
 
   test.each([
-    [["acks=all,min-isr=2,flush.messages=1"], 10],
+    [["acks=all,min-isr=2,flush.messages=1"], 12],
     [["power-loss-all"], 26],
-    [["power-loss-all", "acks=0"], 35],
-    [[], 260],
+    [["power-loss-all", "acks=0"], 37],
+    [[], 312],
   ])("selects every cell that matches %j", (names, count) => {
     expect(selectCells(names)).toHaveLength(count);
   });
