@@ -18,6 +18,8 @@ export interface AppendOptions {
    * `transaction.version=2`. Default: false.
    */
   readonly restartsSequence?: boolean;
+  /** For a client's batch, the connection on which it arrived (rule `first-batch-first`). */
+  readonly connectionId?: string;
 }
 
 /** The partition offsets that acks wait for. */

@@ -608,7 +608,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /** Rejects a batch that may have overtaken its producer's first one (rule `first-batch-first`). */
-  #checkFirstSequence(batch: Buffer, { restartsSequence = false }: AppendOptions): void {
+  #checkFirstSequence(batch: Buffer, options: AppendOptions): void {
+    const { restartsSequence = false, connectionId } = options;
     const producerId = batchExactProducerId(batch);
     const sequence = batchBaseSequence(batch);
     if (producerId < 0) return;
@@ -621,7 +622,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       : this.log.hasSeenProducer(producerId) || this.#context.acceptsAnyFirstSequence === true;
     if (isKnown) return;
     // Without a lease, the earlier batches may be on a newer leader.
-    if (!this.mayAck) throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+    if (!this.mayAck) {
+      // The next batch must not pass for the first retry.
+      this.#unknownProducers = null;
+      throw new KafkaError("NOT_LEADER_OR_FOLLOWER");
+    }
     const problem = `Producer ${producerId} is new to this partition but sent sequence number ${sequence}`;
     // If sequences restart, the missing batches belong to this transaction, which must not commit
     // without them.
@@ -629,7 +634,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       throw new KafkaError("OUT_OF_ORDER_SEQUENCE_NUMBER", `${problem}, expected 0.`);
     }
     this.#unknownProducers ??= new UnknownProducers();
-    if (this.#unknownProducers.admit(batch, this.#context.nowMs())) return;
+    if (this.#unknownProducers.admit(batch, connectionId)) return;
     // Every client retries this error, which Kafka also uses to make a producer retry (KIP-890). A
     // sequence error is fatal for librdkafka, or makes it bump its epoch and duplicate other batches.
     throw new KafkaError(

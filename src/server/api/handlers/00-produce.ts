@@ -307,7 +307,11 @@ class ProduceAppend {
     validateClientBatch(records, partition);
     this.#checkBatch(records);
     if (isTransactional(records)) return this.#appendVerified(partition, records, requiredAcks);
-    return partition.appendPrepared(records, this.#prepare, { requiredAcks, origin: "client" });
+    return partition.appendPrepared(records, this.#prepare, {
+      requiredAcks,
+      origin: "client",
+      connectionId: this.#context.connectionId,
+    });
   }
 
   #appendVerified(
@@ -321,6 +325,7 @@ class ProduceAppend {
       partition.appendPrepared(records, this.#prepare, {
         requiredAcks,
         origin: "client",
+        connectionId: this.#context.connectionId,
         guard,
         restartsSequence,
       }),

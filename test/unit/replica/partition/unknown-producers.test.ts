@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { SINGLE_NODE } from "../../../../src/replica/manager.ts";
 import type { LeaderAssignment } from "../../../../src/replica/partition/assignments.ts";
 import {
-  ABANDONED_AFTER_MS,
   MAX_WAITING_PRODUCERS,
   UnknownProducers,
 } from "../../../../src/replica/partition/unknown-producers.ts";
@@ -18,41 +18,44 @@ function batchAt(baseSequence: number, producerId = 9, producerEpoch = 0): Buffe
   return batch(1, { producerId, producerEpoch, baseSequence });
 }
 
-/** Sends a batch three times, and returns whether each attempt was admitted. */
-function threeAttempts(producers: UnknownProducers, sent: Buffer, nowMs = 0): boolean[] {
-  return [1, 2, 3].map(() => producers.admit(sent, nowMs));
-}
-
-test("admits only the lowest batch of a producer, and only its third attempt", () => {
+test.each([
+  ["the retry of a single batch", [5, 5]],
+  ["the oldest of several batches in flight", [5, 6, 7, 5]],
+  ["an older batch that first went to another broker", [6, 7, 5]],
+  ["the next batch once the client has abandoned the oldest", [5, 6, 7, 6]],
+])("admits %s, and nothing before it", (_what, sequences) => {
   const producers = new UnknownProducers();
-  expect(producers.admit(batchAt(5), 0)).toBe(false);
-  expect(producers.admit(batchAt(5), ABANDONED_AFTER_MS)).toBe(false);
-  expect(threeAttempts(producers, batchAt(6), ABANDONED_AFTER_MS)).not.toContain(true);
-  expect(producers.admit(batchAt(5, 10), ABANDONED_AFTER_MS)).toBe(false);
-  expect(producers.admit(batchAt(5), 2 * ABANDONED_AFTER_MS)).toBe(true);
+  const admitted = sequences.map((sequence) => producers.admit(batchAt(sequence), "a"));
+  expect(admitted.indexOf(true)).toBe(sequences.length - 1);
 });
 
 test.each([
-  ["a lower sequence number", () => batchAt(4), 0],
-  ["a new epoch", () => batchAt(5, 9, 1), 0],
-  ["a later batch once the lowest was abandoned", () => batchAt(6), ABANDONED_AFTER_MS + 1],
-])("restarts the count for %s", (_what, next, afterMs) => {
+  ["another producer", batchAt(5, 10), "a"],
+  ["another epoch", batchAt(5, 9, 1), "a"],
+  ["another connection", batchAt(5), "b"],
+])("does not take a batch of %s for a retry", (_what, next, connectionId) => {
   const producers = new UnknownProducers();
-  producers.admit(batchAt(5), 0);
-  expect(threeAttempts(producers, next(), afterMs)).toEqual([false, false, true]);
+  producers.admit(batchAt(5), "a");
+  expect(producers.admit(next, connectionId)).toBe(false);
+  expect(producers.admit(next, connectionId)).toBe(true);
 });
 
-test("tracks a limited number of producers, and rejects others until an entry is free", () => {
+test("tracks a limited number of producers, and evicts the oldest", () => {
   const producers = new UnknownProducers();
   const reused = batchAt(1);
-  for (let id = 0; id < MAX_WAITING_PRODUCERS; id += 1) {
+  for (let id = 0; id <= MAX_WAITING_PRODUCERS; id += 1) {
     reused.writeBigInt64BE(BigInt(id), PRODUCER_ID_POSITION);
-    producers.admit(reused, 0);
+    producers.admit(reused, "a");
   }
-  const further = batchAt(1, MAX_WAITING_PRODUCERS);
-  expect(threeAttempts(producers, further)).not.toContain(true);
-  producers.forget(0);
-  expect(threeAttempts(producers, further)).toEqual([false, false, true]);
+  expect([1, 0, 0].map((id) => producers.admit(batchAt(1, id), "a"))).toEqual([true, false, true]);
+});
+
+test("a late copy of a second batch does not overtake the first", async () => {
+  const partition = await new Node().lead();
+  for (const connectionId of ["a", "b", "c"]) {
+    expect(() => partition.append(batchAt(1), { ...ALL, connectionId })).toThrow(RETRIABLE);
+  }
+  expect(partition.append(batchAt(0), ALL).baseOffset).toBe(0);
 });
 
 test("the kafka profile accepts any first sequence number, unless sequence numbers restart", async () => {
@@ -70,7 +73,7 @@ describe.each<[string, Partial<LeaderAssignment>]>([
 ])("a leader %s", (_when, assignment) => {
   test("lets a producer continue whose earlier batches never arrive", async () => {
     const partition = await new Node().lead(assignment);
-    for (const sequence of [7, 8, 7, 8]) {
+    for (const sequence of [7, 8]) {
       expect(() => partition.append(batchAt(sequence), ALL)).toThrow(RETRIABLE);
     }
     expect(partition.append(batchAt(7), ALL).baseOffset).toBe(0);
@@ -100,4 +103,20 @@ test("a second batch does not overtake a first one that is always rejected below
     expect(() => partition.append(batchAt(1), ALL)).toThrow(RETRIABLE);
   }
   expect(partition.append(batchAt(0), ALL).baseOffset).toBe(0);
+});
+
+test("a later batch does not overtake the oldest one whose retry is rejected without a lease", async () => {
+  let holdsLease = true;
+  const node = new Node({ ...SINGLE_NODE, holdsLease: () => holdsLease });
+  const partition = await node.lead({ replicas: [1, 2], isr: [1, 2], isElectableElsewhere: true });
+  for (const sequence of [7, 8]) {
+    expect(() => partition.append(batchAt(sequence), ALL)).toThrow(RETRIABLE);
+  }
+  holdsLease = false;
+  expect(() => partition.append(batchAt(7), ALL)).toThrow(
+    expect.objectContaining({ errorName: "NOT_LEADER_OR_FOLLOWER" }) as Error,
+  );
+  holdsLease = true;
+  expect(() => partition.append(batchAt(8), ALL)).toThrow(RETRIABLE);
+  expect(partition.append(batchAt(7), ALL).baseOffset).toBe(0);
 });

@@ -7,7 +7,6 @@ import {
 } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { AddPartitionsToTxnRequest } from "../../../../src/protocol/messages/24-add-partitions-to-txn.ts";
 import { readWithAborted } from "../../../../src/replica/fetch/read-records.ts";
-import { REJECTION_COUNT } from "../../../../src/replica/partition/unknown-producers.ts";
 import { produceHandler } from "../../../../src/server/api/handlers/00-produce.ts";
 import { fetchHandler } from "../../../../src/server/api/handlers/01-fetch.ts";
 import { listOffsetsHandler } from "../../../../src/server/api/handlers/02-list-offsets.ts";
@@ -58,6 +57,7 @@ class Leader {
   readonly offsetMarkers: [partitionIndex: number, marker: TransactionMarker][] = [];
   coordinatorId: number | null = 2;
   isVerificationEnabled = true;
+  connectionId = "1";
 
   constructor(running: Running) {
     this.running = running;
@@ -87,7 +87,9 @@ class Leader {
       verifier: this.verifier,
       leaderOf: () => null,
     });
-    const response = await call(handler, new FakeContext(version), {
+    const context = new FakeContext(version);
+    context.connectionId = this.connectionId;
+    const response = await call(handler, context, {
       transactionalId: "id",
       acks: -1,
       timeoutMs: 30_000,
@@ -357,14 +359,27 @@ describe("sequence numbers", () => {
   test("of an unknown producer never start above 0 under transaction.version=2", async () => {
     const leader = await lead();
     const write = { version: EPOCH_BUMP, baseSequence: 1 };
-    for (let count = 0; count <= REJECTION_COUNT; count += 1) {
+    for (let count = 0; count < 3; count += 1) {
       expect(await leader.produceVerified(write)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
     }
   });
 
+  test.each([true, false])(
+    "of an unknown producer start above 0 only in a retry on one connection (transactional: %s)",
+    async (isTransactional) => {
+      const leader = await lead();
+      leader.isVerificationEnabled = false;
+      const write = { isTransactional, baseSequence: 1 };
+      expect(await leader.produce(write)).toBe("NOT_ENOUGH_REPLICAS");
+      leader.connectionId = "2";
+      expect(await leader.produce(write)).toBe("NOT_ENOUGH_REPLICAS");
+      expect(await leader.produce(write)).toBe("0");
+    },
+  );
+
   test("do not let a second batch overtake a first one that keeps failing verification", async () => {
     const leader = await lead();
-    for (let count = 0; count <= REJECTION_COUNT; count += 1) {
+    for (let count = 0; count < 3; count += 1) {
       await leader.produceVerified({}, "NOT_COORDINATOR");
       expect(await leader.produceVerified({ baseSequence: 1 })).toBe("NOT_ENOUGH_REPLICAS");
     }

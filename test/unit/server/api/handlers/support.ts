@@ -16,7 +16,7 @@ export class FakeContext implements RequestContext {
   readonly correlationId = 1;
   readonly clientId: string | null;
   readonly clientHost = "127.0.0.1";
-  readonly connectionId = "1";
+  connectionId = "1";
   readonly listenerName = "PLAINTEXT";
   readonly #callbacks: (() => void)[] = [];
   readonly #sentCallbacks: (() => void)[] = [];
