@@ -14,12 +14,14 @@ export interface RpcAddress {
  * - `refused`: the connection was refused, so the peer process is down (rule
  *   `fast-failure-detection`).
  * - `rejected`: the peer rejected the handshake; `message` gives the reason.
+ * - `reset`: the connection was closed abruptly from the peer's side, as the kernel does when a
+ *   process exits. Only the accepting side can tell this from `lost`.
  * - `lost`: the connection broke, or failed for another reason. Sent messages may or may not have
  *   arrived.
  * - `timedOut`: the peer did not respond to the handshake in time.
  */
 export interface RpcEnd {
-  readonly kind: "ended" | "refused" | "rejected" | "lost" | "timedOut";
+  readonly kind: "ended" | "refused" | "rejected" | "reset" | "lost" | "timedOut";
   /** Human-readable detail for logs. */
   readonly message: string;
 }
@@ -34,10 +36,16 @@ export const PING_MS = 2_000;
 
 export const ENDED: RpcEnd = { kind: "ended", message: "ended" };
 export const LOST: RpcEnd = { kind: "lost", message: "connection lost" };
+export const RESET: RpcEnd = { kind: "reset", message: "connection closed by the peer" };
 export const OPEN_TIMED_OUT: RpcEnd = {
   kind: "timedOut",
   message: `no response within ${OPEN_TIMEOUT_MS} ms`,
 };
+
+/** Whether the accepting side may have seen `reset`, given how the stream ended for the opener. */
+export function mayLookLikeReset({ kind }: RpcEnd): boolean {
+  return kind !== "ended" && kind !== "refused";
+}
 
 /**
  * Receives the events of a stream. It is never called synchronously from a method of the stream.
@@ -117,7 +125,8 @@ export type RpcService = (opening: RpcOpening) => RpcAdmission;
 export interface Rpc {
   /**
    * Serves the given services, keyed by `package.Service/Method`. Closing the listener aborts the
-   * streams that it accepted. Rejects with an Error whose `code` is EADDRINUSE, EACCES, ….
+   * streams that it accepted and has not ended. Rejects with an Error whose `code` is EADDRINUSE,
+   * EACCES, ….
    */
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener>;
   /** Connects and sends the `opening` handshake. The outcome is reported to `listener`. */

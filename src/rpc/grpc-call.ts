@@ -44,6 +44,11 @@ export class GrpcCall implements RpcStream {
     return this.#state === "open";
   }
 
+  /** Whether this side has ended the call, and the peer may not know yet. */
+  get isEnding(): boolean {
+    return this.#state === "ending";
+  }
+
   /** Starts reading messages and delivers them, and later the end of the call, to the listener. */
   listen(listener: RpcStreamListener): void {
     if (this.isOpen) this.#listener = listener;

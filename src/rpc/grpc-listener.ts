@@ -8,11 +8,13 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { assert } from "../base/assert.ts";
-import type { Clock, Timer } from "../base/clock.ts";
+import { type Clock, schedulePeerTimeout, type Timer } from "../base/clock.ts";
 import { bindHostOf, type Listener } from "../base/net.ts";
 import {
   ENDED,
   LOST,
+  PING_MS,
+  RESET,
   type RpcAddress,
   type RpcAdmission,
   type RpcService,
@@ -27,7 +29,13 @@ const UNVERIFIED_TIMEOUT_MS = 10_000;
 const MAX_UNVERIFIED_CONNECTIONS = 64;
 /** Incomplete messages may use the memory of this many messages of the max size, in total. */
 const MAX_INCOMPLETE_MESSAGES = 2;
-const MEMORY_CHECK_INTERVAL_MS = 250;
+const CHECK_INTERVAL_MS = 250;
+/** A stream is dropped if nothing arrives for this long, not even the ack of a ping. */
+const SILENCE_TIMEOUT_MS = 2 * PING_MS;
+/** The ping timeout of grpc-js, which must never expire: its effect looks like a reset by the peer. */
+const NO_PING_TIMEOUT_MS = 2 ** 31 - 1;
+/** How long `close` waits for the peers of ended streams to disconnect. */
+const CLOSE_TIMEOUT_MS = 500;
 /** A node opens one connection per stream. */
 const MAX_STREAMS_PER_CONNECTION = 1;
 const BACKLOG = 511;
@@ -56,6 +64,12 @@ interface PeerConnection {
   lastMessageMs: number;
   /** The socket's `bytesRead` at that time. */
   bytesReadAtLastMessage: number;
+  /** The socket's `bytesRead` when a check last found that it had grown, and the time of that check. */
+  lastRead: { readonly bytes: number; readonly atMs: number };
+  /** Whether this listener closed the connection. Otherwise its end is a reset by the peer. */
+  isDropped: boolean;
+  /** The last accepted stream. */
+  stream: GrpcCall | null;
 }
 
 /**
@@ -74,8 +88,8 @@ export class GrpcListener implements Listener {
   readonly #maxConnections: number;
   readonly #maxIncompleteBytes: number;
   /** Runs while any stream is open. */
-  #memoryCheck: Timer | null = null;
-  #isClosed = false;
+  #check: Timer | null = null;
+  #closing: Promise<void> | null = null;
 
   /** Starts listening. Rejects with the system's error, whose `code` is for example EADDRINUSE. */
   static async open(
@@ -107,6 +121,7 @@ export class GrpcListener implements Listener {
     this.#maxIncompleteBytes = MAX_INCOMPLETE_MESSAGES * options.maxMessageBytes;
     this.#server = new Server({
       ...COMMON_OPTIONS,
+      "grpc.keepalive_timeout_ms": NO_PING_TIMEOUT_MS,
       "grpc.max_receive_message_length": options.maxMessageBytes,
       "grpc.max_concurrent_streams": MAX_STREAMS_PER_CONNECTION,
     });
@@ -120,14 +135,23 @@ export class GrpcListener implements Listener {
   }
 
   close(): Promise<void> {
-    if (!this.#isClosed) {
-      this.#isClosed = true;
-      this.#memoryCheck?.cancel();
-      this.#netServer.close();
-      for (const { socket } of this.#connections.values()) socket.destroy();
-      this.#server.forceShutdown();
-    }
-    return Promise.resolve();
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.#check?.cancel();
+    this.#netServer.close();
+    const connections = this.#openConnections();
+    const closed = connections.map(
+      ({ socket }) => new Promise((resolve) => socket.once("close", resolve)),
+    );
+    // The end of a stream must reach the peer, which gives up its leader lease if the stream breaks.
+    for (const connection of connections)
+      if (connection.stream?.isEnding !== true) drop(connection);
+    const timer = this.#clock.after(CLOSE_TIMEOUT_MS, () => connections.forEach(drop));
+    await Promise.all(closed);
+    timer.cancel();
+    this.#server.forceShutdown();
   }
 
   #onConnection(socket: Socket): void {
@@ -138,6 +162,9 @@ export class GrpcListener implements Listener {
       timer: null,
       lastMessageMs: this.#clock.nowMs(),
       bytesReadAtLastMessage: 0,
+      lastRead: { bytes: 0, atMs: this.#clock.nowMs() },
+      isDropped: false,
+      stream: null,
     };
     this.#connections.set(remote, connection);
     socket.on("error", () => undefined);
@@ -151,7 +178,7 @@ export class GrpcListener implements Listener {
   }
 
   #startUnverifiedTimer(connection: PeerConnection): void {
-    connection.timer = this.#clock.after(UNVERIFIED_TIMEOUT_MS, () => connection.socket.destroy());
+    connection.timer = this.#clock.after(UNVERIFIED_TIMEOUT_MS, () => drop(connection));
   }
 
   #openConnections(): PeerConnection[] {
@@ -161,34 +188,46 @@ export class GrpcListener implements Listener {
   #limitConnections(): void {
     const open = this.#openConnections();
     const unverified = open.filter(({ streamCount }) => streamCount === 0);
-    if (unverified.length > MAX_UNVERIFIED_CONNECTIONS) {
-      unverified[0]?.socket.destroy();
+    const [oldest] = unverified;
+    if (oldest !== undefined && unverified.length > MAX_UNVERIFIED_CONNECTIONS) {
+      drop(oldest);
     } else if (open.length > this.#maxConnections) {
-      open.reduce((a, b) => (b.lastMessageMs < a.lastMessageMs ? b : a)).socket.destroy();
+      drop(open.reduce((a, b) => (b.lastMessageMs < a.lastMessageMs ? b : a)));
     }
   }
 
-  #scheduleMemoryCheck(): void {
-    this.#memoryCheck ??= this.#clock.after(MEMORY_CHECK_INTERVAL_MS, () => {
-      this.#memoryCheck = null;
+  #scheduleCheck(): void {
+    this.#check ??= schedulePeerTimeout(this.#clock, CHECK_INTERVAL_MS, () => {
+      this.#check = null;
       const open = this.#openConnections();
       this.#limitIncompleteMessages(open);
-      if (open.some(({ streamCount }) => streamCount > 0)) this.#scheduleMemoryCheck();
+      for (const connection of open) this.#dropIfSilent(connection);
+      if (open.some(({ streamCount }) => streamCount > 0)) this.#scheduleCheck();
     });
+  }
+
+  #dropIfSilent(connection: PeerConnection): void {
+    const { socket, lastRead, streamCount } = connection;
+    const nowMs = this.#clock.nowMs();
+    if (socket.bytesRead > lastRead.bytes) {
+      connection.lastRead = { bytes: socket.bytesRead, atMs: nowMs };
+    } else if (streamCount > 0 && nowMs - lastRead.atMs >= SILENCE_TIMEOUT_MS) {
+      drop(connection);
+    }
   }
 
   /** Closes the connections with the largest incomplete messages until the rest fit into the limit. */
   #limitIncompleteMessages(open: readonly PeerConnection[]): void {
     const incomplete = open
-      .map(({ socket, bytesReadAtLastMessage }) => ({
-        socket,
-        sizeBytes: socket.bytesRead - bytesReadAtLastMessage,
+      .map((connection) => ({
+        connection,
+        sizeBytes: connection.socket.bytesRead - connection.bytesReadAtLastMessage,
       }))
       .sort((a, b) => a.sizeBytes - b.sizeBytes);
     let totalBytes = 0;
-    for (const { socket, sizeBytes } of incomplete) {
+    for (const { connection, sizeBytes } of incomplete) {
       totalBytes += sizeBytes;
-      if (totalBytes > this.#maxIncompleteBytes) socket.destroy();
+      if (totalBytes > this.#maxIncompleteBytes) drop(connection);
     }
   }
 
@@ -218,7 +257,7 @@ export class GrpcListener implements Listener {
     const stream = new GrpcCall(call, {
       remote: call.getPeer(),
       // A node opens one connection per stream, so this affects no other stream.
-      abort: () => socket.destroy(),
+      abort: () => drop(connection),
       onFinished: () => {
         connection.streamCount -= 1;
         if (connection.streamCount === 0 && !socket.destroyed) {
@@ -226,20 +265,32 @@ export class GrpcListener implements Listener {
         }
       },
     });
+    connection.stream = stream;
     stream.listen(onStream(stream));
     call.on("data", () => {
       connection.lastMessageMs = this.#clock.nowMs();
       connection.bytesReadAtLastMessage = socket.bytesRead;
     });
-    this.#scheduleMemoryCheck();
-    call.on("close", () => stream.finish(LOST));
+    this.#scheduleCheck();
+    const isBroken = (): boolean =>
+      socket.destroyed || socket.readableEnded || socket.writableEnded;
+    const abort = (): void => stream.finish(isBroken() && !connection.isDropped ? RESET : LOST);
+    call.on("close", abort);
     call.on("end", () => {
       // A broken connection also ends the request stream, so "end" alone does not mean a half-close.
-      const isBroken = socket.destroyed || socket.readableEnded || socket.writableEnded;
-      if (stream.isOpen && !isBroken) call.end();
-      stream.finish(isBroken ? LOST : ENDED);
+      if (isBroken()) {
+        abort();
+        return;
+      }
+      if (stream.isOpen) call.end();
+      stream.finish(ENDED);
     });
   }
+}
+
+function drop(connection: PeerConnection): void {
+  connection.isDropped = true;
+  connection.socket.destroy();
 }
 
 function streamingMethod(name: string): MethodDefinition<Buffer, Buffer> {

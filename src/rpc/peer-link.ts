@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../base/clock.ts";
+import { type Clock, schedulePeerTimeout, type Timer } from "../base/clock.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Random } from "../base/random.ts";
 import { addressText } from "../base/address.ts";
@@ -27,11 +27,18 @@ export interface PeerLinkListener {
   onMessage(peer: Hello, message: Buffer): void;
   /** Called when a stream has ended or failed to open. Sent messages may be lost. The link then reconnects. */
   onEnd(end: RpcEnd): void;
+  /**
+   * Called repeatedly while the peer seems to be down: it refuses connections, or an open stream has ended and no new
+   * one opens. The address of a killed container does not refuse connections, because it no longer exists.
+   */
+  onDown?(): void;
 }
 
 /** The reconnect backoff starts low, so that a restarted node is found quickly, and then doubles. */
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
+/** How long a stream may take to reopen before the peer seems to be down. */
+const REOPEN_TIMEOUT_MS = 200;
 /** How long attempts must fail before the peer is logged as unreachable. A quick restart is not. */
 const UNREACHABLE_AFTER_MS = 5_000;
 const UNREACHABLE_REPEAT_MS = 60_000;
@@ -50,6 +57,7 @@ export class PeerLink {
   #openedAtMs = -Infinity;
   #backoffMs = 0;
   #retry: Timer | null = null;
+  #downTimer: Timer | null = null;
   /** The last rejection that was logged, so that retries do not repeat it. */
   #lastWarning = "";
   /** When to log the peer as unreachable next. Null until a stream has ended or failed to open. */
@@ -108,6 +116,7 @@ export class PeerLink {
   close(): void {
     this.#isClosed = true;
     this.#retry?.cancel();
+    this.#downTimer?.cancel();
     this.#stream?.end();
     this.#stream = null;
     this.#peer = null;
@@ -132,6 +141,7 @@ export class PeerLink {
       return;
     }
     this.#peer = peer;
+    this.#downTimer?.cancel();
     this.#openedAtMs = this.#dependencies.clock.nowMs();
     this.#lastWarning = "";
     this.#unreachableWarningMs = null;
@@ -143,6 +153,7 @@ export class PeerLink {
     // Keep backing off after a short-lived stream: the peer may close the next one just as quickly.
     const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
     if (wasStable) this.#backoffMs = 0;
+    if (this.#peer !== null) this.#reportDownAfter(REOPEN_TIMEOUT_MS);
     this.#stream = null;
     this.#peer = null;
     const hasReachedItself = end.kind === "rejected" && end.message === REACHED_ITSELF;
@@ -155,7 +166,16 @@ export class PeerLink {
     if (end.kind === "rejected") this.#warnOnce(end.message);
     else this.#maybeWarnUnreachable(end.message);
     this.#listener.onEnd(end);
+    if (end.kind === "refused") this.#listener.onDown?.();
     if (!this.#isClosed) this.#retryLater(end);
+  }
+
+  #reportDownAfter(delayMs: number): void {
+    if (this.#listener.onDown === undefined) return;
+    this.#downTimer = schedulePeerTimeout(this.#dependencies.clock, delayMs, () => {
+      this.#reportDownAfter(Math.min(MAX_BACKOFF_MS, 2 * delayMs));
+      this.#listener.onDown?.();
+    });
   }
 
   #retryLater({ kind }: RpcEnd): void {

@@ -14,6 +14,7 @@ import type { RaftStats } from "../raft/stats.ts";
 import type { SnapshotConfig } from "../raft/log/snapshot-manager.ts";
 import type { LogManager } from "../storage/manager/log-manager.ts";
 import type { EndPoint } from "./config/listeners.ts";
+import type { Profile } from "./config/profiles.ts";
 import { autoJoinQuorum } from "./lifecycle/auto-join.ts";
 import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import { registerAsController } from "./lifecycle/controller-registration.ts";
@@ -87,8 +88,9 @@ export async function openNodeMetadata(
   const { clock, random, logger } = ports;
   const bootstrapRecords = await bootstrapCredentialRecords(options.bootstrapCredentials, random);
   const node: LateComponents = { raft: null, metadata: null, lifecycle: null };
+  const { profile } = options.metadata.defaults.topicConfigs;
   const peers =
-    options.quorum === null ? null : await openPeers(dependencies, options.quorum, node);
+    options.quorum === null ? null : await openPeers(dependencies, options.quorum, node, profile);
   const raft = await openRaft(dependencies, options, peers, node);
   node.raft = raft;
   logs.adopt(raft.log);
@@ -163,6 +165,7 @@ async function openPeers(
   { ports, logs, timers, onClose }: NodeMetadataDependencies,
   options: QuorumOptions,
   node: LateComponents,
+  profile: Profile,
 ): Promise<NodePeers> {
   const { clock, random, logger, openRpc } = ports;
   const { clusterId } = logs;
@@ -185,6 +188,9 @@ async function openPeers(
           node.metadata?.serve(request) ??
           Promise.reject(new KafkaError("NOT_CONTROLLER", "The node is starting")),
         brokerGone: (session) => node.metadata?.brokerGone(session),
+      },
+      giveUpLease: () => {
+        if (profile !== "kafka") node.lifecycle?.giveUpLease();
       },
     },
   );

@@ -145,7 +145,7 @@ export function onVoteResponse(state: RaftState, from: ReplicaKey, response: Vot
 }
 
 /**
- * Counts a voter that refused the connection as having rejected the vote (rule
+ * Counts a voter that seems to be down as having rejected the vote (rule
  * `fast-failure-detection`).
  */
 export function onVoterUnreachable(
@@ -160,7 +160,7 @@ export function onVoterUnreachable(
 }
 
 /**
- * Handles a refused connection to the leader, which means that its process is down (rule
+ * Handles a report that the leader seems to be down (rule
  * `fast-failure-detection`). All followers notice at the same moment, so each waits a short random
  * time to avoid a split vote.
  */

@@ -36,7 +36,7 @@ export type RaftEvent =
   /** The node must step down as leader, because it is shutting down or its disk has failed. */
   | { readonly kind: "resign" }
   /**
-   * A connection to the given node was refused, so its process is down (rule
+   * The given node seems to be down: it refuses connections, or has not reconnected (rule
    * `fast-failure-detection`).
    */
   | { readonly kind: "unreachable"; readonly nodeId: number }

@@ -20,7 +20,7 @@ export interface RaftTiming {
    */
   readonly diskStallTimeoutMs: number;
   /**
-   * Whether a follower waits for the fetch timeout even if the leader refuses its connection, as in
+   * Whether a follower waits for the fetch timeout even if the leader seems to be down, as in
    * Kafka. This turns off rule `fast-failure-detection`.
    */
   readonly alwaysAwaitsFetchTimeout: boolean;

@@ -1,11 +1,13 @@
 import type { Uuid } from "../../base/ids.ts";
 import { addressText } from "../../base/address.ts";
-import type {
-  RpcAddress,
-  RpcOpening,
-  RpcAdmission,
-  RpcService,
-  RpcStream,
+import {
+  mayLookLikeReset,
+  type RpcAddress,
+  type RpcOpening,
+  type RpcAdmission,
+  type RpcEnd,
+  type RpcService,
+  type RpcStream,
 } from "../../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
@@ -28,6 +30,21 @@ export interface PeerTransportOptions {
    * Addresses of nodes whose ids are not known in advance (controller.quorum.bootstrap.servers).
    */
   readonly bootstrap: readonly RpcAddress[];
+  /**
+   * Called when an outgoing stream has broken on which this node sent fetch responses as the leader.
+   * The follower may have seen a reset (see `takeResetLeaderId`).
+   */
+  readonly onFollowerLost?: () => void;
+}
+
+type Sender = Pick<RpcStream, "send" | "queuedBytes">;
+
+/** A leader, and the stream on which it sends records to this node. */
+interface RecordSource {
+  readonly leaderId: number;
+  readonly epoch: number;
+  readonly stream: Sender;
+  isReset: boolean;
 }
 
 /** Counters of the Raft messages that a node has exchanged since it started. */
@@ -77,8 +94,12 @@ export class PeerTransport implements RaftTransport {
    * another node's id therefore cannot replace that node's stream.
    */
   readonly #incomingStreams = new Map<number, Map<Uuid, RpcStream>>();
-  /** Nodes whose last connection attempt was refused (rule `fast-failure-detection`). */
+  /** Nodes that seem to be down (rule `fast-failure-detection`). */
   readonly #unreachableIds = new Set<number>();
+  /** The outgoing links whose current stream has carried a fetch response. */
+  readonly #followerLinks = new WeakSet<Sender>();
+  /** Where the last fetch response of the newest epoch came from. */
+  #recordSource: RecordSource | null = null;
   #listener: RaftTransportListener | null = null;
   #lastRejectionMessage = "";
   #isClosed = false;
@@ -109,6 +130,7 @@ export class PeerTransport implements RaftTransport {
       const bytes = encodeRaftMessage(message);
       this.traffic.outgoingBytes += bytes.length;
       if (REQUESTS.has(message.kind)) this.traffic.sentRequests += 1;
+      if (message.kind === "fetchResponse") this.#followerLinks.add(stream);
       stream.send(bytes);
     }
   }
@@ -123,9 +145,18 @@ export class PeerTransport implements RaftTransport {
   }
 
   /**
-   * Whether the last connection attempt to the node was refused, which means that its process is
-   * down.
+   * Returns the last leader that this node fetched from, if the stream with its last fetch response
+   * was reset. This node then has no record that the leader appended after losing that stream (rule
+   * `fast-failure-detection`). Returns each reset only once.
    */
+  takeResetLeaderId(): number | null {
+    const source = this.#recordSource;
+    if (source?.isReset !== true) return null;
+    source.isReset = false;
+    return source.leaderId;
+  }
+
+  /** Whether the node seems to be down. See `PeerLinkListener.onDown`. */
   isUnreachable(nodeId: number): boolean {
     return this.#unreachableIds.has(nodeId);
   }
@@ -151,7 +182,7 @@ export class PeerTransport implements RaftTransport {
    * Returns the streams that lead to a node. If several processes claim its id, all of them get the
    * message, and each ignores the responses that do not match its own request.
    */
-  #streamsTo(nodeId: number): Pick<RpcStream, "send" | "queuedBytes">[] {
+  #streamsTo(nodeId: number): Sender[] {
     const link = this.#links.get(nodeId);
     const links = [link, ...this.#bootstrapLinks.keys()];
     const open = links.find((candidate) => candidate?.peer?.nodeId === nodeId);
@@ -188,7 +219,7 @@ export class PeerTransport implements RaftTransport {
 
   #link(address: RpcAddress, nodeId: number | null, idOf: () => number | null): PeerLink {
     const { hello } = this.#options;
-    const link = new PeerLink(
+    const link: PeerLink = new PeerLink(
       this.#dependencies,
       { service: RAFT_SERVICE, address, nodeId, hello },
       {
@@ -196,10 +227,15 @@ export class PeerTransport implements RaftTransport {
           this.#unreachableIds.delete(peer.nodeId);
           if (nodeId === null) this.#onBootstrapFound(link, peer.nodeId);
         },
-        onMessage: (peer, bytes) => this.#onMessage(peer, bytes, (message) => link.reject(message)),
-        onEnd: ({ kind }) => {
+        onMessage: (peer, bytes) =>
+          this.#onMessage(peer, link, bytes, (message) => link.reject(message)),
+        onEnd: (end) => {
+          if (this.#followerLinks.delete(link) && mayLookLikeReset(end))
+            this.#options.onFollowerLost?.();
+        },
+        onDown: () => {
           const id = idOf();
-          if (kind !== "refused" || id === null) return;
+          if (id === null || this.#incomingStreams.has(id)) return;
           this.#unreachableIds.add(id);
           this.#listener?.onUnreachable(id);
         },
@@ -253,13 +289,17 @@ export class PeerTransport implements RaftTransport {
     };
     const onMessage = (bytes: Buffer): void => {
       if (!this.#isDuplicate(hello)) {
-        this.#onMessage(hello, bytes, abort);
+        this.#onMessage(hello, stream, bytes, abort);
         return;
       }
       this.#logRejection(remote, `two nodes have node.id=${nodeId}; give each node a unique id`);
       abort();
     };
-    return { onMessage, onEnd: forget };
+    const onEnd = ({ kind }: RpcEnd): void => {
+      if (this.#recordSource?.stream === stream) this.#recordSource.isReset = kind === "reset";
+      forget();
+    };
+    return { onMessage, onEnd };
   }
 
   /** Whether a different process with the same node id is running at that voter's address. */
@@ -268,7 +308,7 @@ export class PeerTransport implements RaftTransport {
     return voter !== null && voter.directoryId !== directoryId;
   }
 
-  #onMessage(peer: Hello, bytes: Buffer, reject: (message: string) => void): void {
+  #onMessage(peer: Hello, stream: Sender, bytes: Buffer, reject: (message: string) => void): void {
     const { nodeId, directoryId } = peer;
     let message: RaftMessage;
     try {
@@ -285,6 +325,9 @@ export class PeerTransport implements RaftTransport {
     }
     this.traffic.incomingBytes += bytes.length;
     if (!REQUESTS.has(message.kind)) this.traffic.receivedResponses += 1;
+    if (message.kind === "fetchResponse" && message.epoch >= (this.#recordSource?.epoch ?? 0)) {
+      this.#recordSource = { leaderId: nodeId, epoch: message.epoch, stream, isReset: false };
+    }
     this.#listener?.onMessage({ nodeId, directoryId }, message);
   }
 }

@@ -50,7 +50,7 @@ export interface RaftTransportListener {
   /** Receives a message. `from` holds the node id and directory id from the sender's handshake. */
   onMessage(from: ReplicaKey, message: RaftMessage): void;
   /**
-   * Reports that a connection to the node was refused, so its process is down (rule
+   * Reports that the node seems to be down: it refuses connections, or has not reconnected (rule
    * `fast-failure-detection`).
    */
   onUnreachable(nodeId: number): void;

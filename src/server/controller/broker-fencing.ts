@@ -68,7 +68,7 @@ export function fenceBroker(
 }
 
 /**
- * Fences a broker whose process has exited (rule `fast-failure-detection`) or whose session has
+ * Fences a broker that is gone (rule `fast-failure-detection`) or whose session has
  * expired. The response says whether anything changed.
  *
  * Other brokers may have failed at the same moment without being detected yet, so the dead broker

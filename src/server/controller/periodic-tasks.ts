@@ -116,12 +116,12 @@ export class PeriodicTasks {
   }
 
   /**
-   * Fences a broker whose process is known to have exited, without waiting for its session to
+   * Fences a broker that has exited or has given up its lease, without waiting for its session to
    * expire (rule `fast-failure-detection`). Does nothing with the kafka profile.
    */
   brokerGone(incarnation: BrokerIncarnation): void {
     if (this.#dependencies.topicConfigs.profile === "kafka") return;
-    this.#fence(incarnation, "its process has exited");
+    this.#fence(incarnation, "it is disconnected and cannot be reached");
   }
 
   /** See `BestLogElections.bestAvailable`. */

@@ -67,6 +67,7 @@ export interface BrokerRegistration extends Omit<
 /** A heartbeat that the controller acknowledged as "not fenced". */
 interface Confirmation {
   readonly sentMs: number;
+  readonly generation: number;
   /** The last committed metadata offset when the controller handled the heartbeat. */
   readonly offset: number;
 }
@@ -110,8 +111,13 @@ export class BrokerLifecycle {
   #confirmedMs = -Infinity;
   /** The confirmations whose offsets this broker has not applied yet, oldest first. */
   #unapplied: Confirmation[] = [];
+  /** Incremented when the lease is given up. A heartbeat counts only in the generation of its request. */
+  #leaseGeneration = 0;
+  /** The generation of the last heartbeat that counted. */
+  #confirmedGeneration = 0;
   /** The latest round of `catchUp`, and whether it is still waiting for the round before it. */
   #catchUp = { round: Promise.resolve(true), isQueued: false };
+  /** The timer of the next heartbeat. Null before the first one, and while one is in flight. */
   #timer: Timer | null = null;
   #wantsShutDown = false;
   #isClosed = false;
@@ -182,6 +188,16 @@ export class BrokerLifecycle {
     });
     await isUnfenced;
     return brokerEpoch;
+  }
+
+  /**
+   * Ends the leader lease until a new heartbeat succeeds. Called when this broker has lost a stream
+   * whose reset lets the controller fence it at once (rule `fast-failure-detection`).
+   */
+  giveUpLease(): void {
+    this.#confirmedMs = -Infinity;
+    this.#leaseGeneration += 1;
+    if (this.#timer !== null && !this.#isClosed && !this.#wantsShutDown) this.#scheduleHeartbeat(0);
   }
 
   /**
@@ -370,18 +386,18 @@ export class BrokerLifecycle {
   }
 
   async #runHeartbeat(): Promise<void> {
-    const { logger, timers } = this.#dependencies;
+    const { logger } = this.#dependencies;
     const { nodeId, heartbeatIntervalMs, sessionTimeoutMs } = this.#options;
     let nextMs = heartbeatIntervalMs;
     const sentMs = this.#dependencies.clock.nowMs();
+    const generation = this.#leaseGeneration;
+    this.#timer?.cancel();
+    this.#timer = null;
     try {
       const { response, lastOffset } = await this.#sendHeartbeat(sessionTimeoutMs);
       throwIfError(response);
-      if (!response.isFenced && !this.#dependencies.metadata.hasFailed) {
-        // A controller of an older version returns no offset.
-        this.#unapplied.push({ sentMs, offset: lastOffset ?? -1 });
-        this.#maybeRenewLease();
-      }
+      // A controller of an older version returns no offset.
+      if (!response.isFenced) await this.#confirm({ sentMs, generation, offset: lastOffset ?? -1 });
       // Retry quickly, so that the broker is unfenced as soon as it has caught up.
       if (response.isFenced) nextMs = Math.min(nextMs, RETRY_MS);
     } catch (error) {
@@ -395,15 +411,35 @@ export class BrokerLifecycle {
       }
     }
     if (this.#isClosed || this.#wantsShutDown) return;
+    this.#scheduleHeartbeat(generation === this.#leaseGeneration ? nextMs : 0);
+  }
+
+  /** Counts a successful heartbeat toward the lease. Rejects with KafkaError. */
+  async #confirm(confirmation: Confirmation): Promise<void> {
+    const { metadata } = this.#dependencies;
+    // A follower that saw this controller's stream reset would fence this broker if it were
+    // elected. A new committed record rules that out, because the follower must fetch again first.
+    if (confirmation.generation !== this.#confirmedGeneration) {
+      await metadata.commitNoOpIfActive(this.#options.sessionTimeoutMs);
+    }
+    if (metadata.hasFailed) return;
+    this.#confirmedGeneration = confirmation.generation;
+    this.#unapplied.push(confirmation);
+    this.#maybeRenewLease();
+  }
+
+  #scheduleHeartbeat(delayMs: number): void {
     // A concurrent heartbeat may have set a timer already.
     this.#timer?.cancel();
-    this.#timer = timers.after(nextMs, () => void this.#runHeartbeat());
+    this.#timer = this.#dependencies.timers.after(delayMs, () => void this.#runHeartbeat());
   }
 
   /** Renews the leader lease from the confirmations whose offsets this broker has applied. */
   #maybeRenewLease(): void {
     const appliedOffset = this.#dependencies.metadata.image.offset;
-    const applied = this.#unapplied.filter(({ offset }) => offset <= appliedOffset);
+    const applied = this.#unapplied.filter(
+      ({ offset, generation }) => offset <= appliedOffset && generation === this.#leaseGeneration,
+    );
     this.#unapplied = this.#unapplied.filter(({ offset }) => offset > appliedOffset);
     // Expired confirmations cannot renew the lease. Keep only the last, for `isMetadataStale`.
     while (this.#isExpired(this.#unapplied[1])) this.#unapplied.shift();

@@ -15,7 +15,7 @@ import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
 import { ActiveController, type AppendedResult } from "../controller/active-controller.ts";
 import { BrokerSessions } from "../controller/broker-sessions.ts";
 import type { ConfigValidationContext } from "../controller/alter-configs.ts";
-import { type ApiError, apiError } from "../controller/controller.ts";
+import { type ApiError, apiError, metadataRecord } from "../controller/controller.ts";
 import {
   ControllerApis,
   type ControllerRequest,
@@ -240,11 +240,22 @@ export class MetadataManager {
   }
 
   /**
-   * Reports that a broker's process has exited, so that it is fenced immediately (rule
+   * Reports that a broker is gone, so that it is fenced immediately (rule
    * `fast-failure-detection`).
    */
   brokerGone(incarnation: BrokerIncarnation): void {
     this.#periodicTasks.brokerGone(incarnation);
+  }
+
+  /**
+   * If this node is the active controller, appends a NoOpRecord and resolves once it is committed. A
+   * voter that lacks the record can then no longer be elected. Rejects with KafkaError.
+   */
+  async commitNoOpIfActive(timeoutMs: number): Promise<void> {
+    if (this.#controller.image === null) return;
+    const records = [metadataRecord("noOp", {})];
+    const { committed } = this.#controller.run(() => ({ records, response: null }));
+    await this.#withTimeout(timeoutMs, committed);
   }
 
   /**

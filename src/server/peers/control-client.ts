@@ -1,5 +1,5 @@
 import { addressText } from "../../base/address.ts";
-import type { RpcAddress, RpcEnd } from "../../base/rpc.ts";
+import { mayLookLikeReset, type RpcAddress, type RpcEnd } from "../../base/rpc.ts";
 import type { Timer } from "../../base/clock.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -30,6 +30,8 @@ export interface ControlClientOptions {
   readonly leader: () => LeaderAndEpoch;
   /** Returns a controller's address, or null if it is unknown. */
   readonly addressOf: (nodeId: number) => RpcAddress | null;
+  /** Called when a stream has broken or failed to open, so that the controller may have seen a reset. */
+  readonly onBroken?: () => void;
 }
 
 /** A request that has been sent and is waiting for its response. */
@@ -178,7 +180,9 @@ export class ControlClient implements ControllerChannel {
     pending?.reject(new KafkaError(outcome.error, outcome.message));
   }
 
-  #onEnd({ kind, message }: RpcEnd): void {
+  #onEnd(end: RpcEnd): void {
+    const { kind, message } = end;
+    if (mayLookLikeReset(end)) this.#options.onBroken?.();
     // If the stream was never accepted, the requests cannot have been executed and are safe to
     // retry.
     const wasNotExecuted = kind === "refused" || kind === "rejected";

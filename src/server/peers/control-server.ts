@@ -1,12 +1,14 @@
-import type { Clock, Timer } from "../../base/clock.ts";
+import { type Clock, schedulePeerTimeout, type Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
-import type {
-  Rpc,
-  RpcAddress,
-  RpcAdmission,
-  RpcOpening,
-  RpcService,
-  RpcStream,
+import {
+  PING_MS,
+  type Rpc,
+  type RpcAddress,
+  type RpcAdmission,
+  type RpcEnd,
+  type RpcOpening,
+  type RpcService,
+  type RpcStream,
 } from "../../base/rpc.ts";
 import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
@@ -21,18 +23,17 @@ import {
 } from "./control-codec.ts";
 
 /**
- * Describes a broker whose process has exited: it has no control stream and its address refuses
- * connections (rule `fast-failure-detection`).
+ * Describes a broker that is gone: it has no control stream and has failed a probe (rule `fast-failure-detection`).
  */
 export interface LostSession {
   readonly brokerId: number;
   /** The broker epoch from its last request, or from its registration. */
   readonly brokerEpoch: number;
   /**
-   * Whether the stream broke (`lost`), was closed cleanly (`ended`), or was never opened to this
-   * controller (`absent`).
+   * Whether the stream was closed abruptly from the broker's side (`reset`), broke in another way
+   * (`lost`), was closed cleanly (`ended`), or was never opened to this controller (`absent`).
    */
-  readonly how: "lost" | "ended" | "absent";
+  readonly how: "reset" | "lost" | "ended" | "absent";
 }
 
 /** A broker that is registered and unfenced when this node becomes the active controller. */
@@ -70,6 +71,12 @@ interface Session {
   brokerEpoch: number | null;
   /** The number of requests in flight. */
   requestCount: number;
+  /**
+   * The time from which a reset shows that the broker has no lease. A stream that replaces another
+   * may be a delayed, abandoned attempt, and the broker may still rely on the replaced one until its
+   * ping times out.
+   */
+  readonly resetCountsFromMs: number;
 }
 
 /** Max in-flight requests per stream; more than a well-behaved client ever sends. */
@@ -84,6 +91,11 @@ const EXPECTED_WITHIN_MS = 200;
  */
 const SECOND_PROBE_MS = 100;
 /**
+ * How long a broker whose stream was reset has to reconnect or to reply to the probe. Safety does
+ * not depend on it: it only spares a live broker the loss of its leaderships.
+ */
+const REPLY_TIMEOUT_MS = 500;
+/**
  * A method that no node implements. Any reply to it, even an error, proves that the process is
  * alive.
  */
@@ -91,7 +103,7 @@ const PROBE_SERVICE = "holdfast.Nothing/Probe";
 
 /**
  * The controller's side of the control streams. It serves broker requests, and reports a broker
- * whose stream has ended and whose port refuses connections.
+ * whose stream has ended and which fails a probe.
  */
 export class ControlServer {
   /** The stream handler to register under CONTROL_SERVICE. */
@@ -113,13 +125,18 @@ export class ControlServer {
   /**
    * Called when this node becomes the active controller. Probes the given brokers unless they
    * connect shortly, because one may have crashed together with the previous controller.
+   * `resetLeaderId` is that controller, if its Raft stream to this node was reset.
    */
-  expect(brokers: readonly ExpectedBroker[]): void {
+  expect(brokers: readonly ExpectedBroker[], resetLeaderId: number | null = null): void {
     this.#expecting?.cancel();
+    // Since these probes began, another controller may have renewed the brokers' leases.
+    for (const probe of this.#probes.values()) probe.cancel();
+    this.#probes.clear();
     this.#expecting = this.#dependencies.clock.after(EXPECTED_WITHIN_MS, () => {
       for (const { brokerId, brokerEpoch, address } of brokers) {
         if (this.#sessions.has(brokerId) || this.#probes.has(brokerId)) continue;
-        this.#probe(address, { brokerId, brokerEpoch, how: "absent" });
+        const how = brokerId === resetLeaderId ? "reset" : "absent";
+        this.#probe(address, { brokerId, brokerEpoch, how });
       }
     });
   }
@@ -156,7 +173,9 @@ export class ControlServer {
 
   #openSession(hello: Hello, stream: RpcStream) {
     const { nodeId, brokerEpoch } = hello;
-    const session: Session = { hello, stream, brokerEpoch, requestCount: 0 };
+    const resetCountsFromMs =
+      this.#dependencies.clock.nowMs() + (this.#sessions.has(nodeId) ? 2 * PING_MS : 0);
+    const session: Session = { hello, stream, brokerEpoch, requestCount: 0, resetCountsFromMs };
     // The node is evidently alive, so cancel any probe and replace its old stream.
     this.#probes.get(nodeId)?.cancel();
     this.#probes.delete(nodeId);
@@ -164,8 +183,7 @@ export class ControlServer {
     this.#sessions.set(nodeId, session);
     return {
       onMessage: (bytes: Buffer) => this.#onMessage(session, bytes),
-      onEnd: ({ kind }: { readonly kind: string }) =>
-        this.#onEnd(session, kind === "ended" ? "ended" : "lost"),
+      onEnd: (end: RpcEnd) => this.#onEnd(session, end),
     };
   }
 
@@ -229,19 +247,23 @@ export class ControlServer {
     if (this.#sessions.get(nodeId) === session) this.#sessions.delete(nodeId);
   }
 
-  #onEnd(session: Session, how: LostSession["how"]): void {
+  #onEnd(session: Session, { kind }: RpcEnd): void {
     const { hello, brokerEpoch } = session;
     const { nodeId, address } = hello;
     if (this.#sessions.get(nodeId) !== session) return;
     this.#sessions.delete(nodeId);
     if (this.#isClosed || brokerEpoch === null || address === null) return;
+    const isReset =
+      kind === "reset" && this.#dependencies.clock.nowMs() >= session.resetCountsFromMs;
+    const how = isReset || kind === "ended" ? kind : "lost";
     this.#probe(address, { brokerId: nodeId, brokerEpoch, how });
   }
 
   #probe(advertised: RpcAddress, session: LostSession): void {
     const address = this.#options.addressOf?.(session.brokerId, advertised) ?? advertised;
     const opening = encodeHello(this.#options.hello());
-    const probe = new Probe(this.#dependencies, { address, opening }, (isGone) => {
+    const target = { address, opening, isReset: session.how === "reset" };
+    const probe = new Probe(this.#dependencies, target, (isGone) => {
       this.#probes.delete(session.brokerId);
       if (isGone) this.#options.onSessionLost(session);
     });
@@ -249,44 +271,61 @@ export class ControlServer {
   }
 }
 
+interface ProbeTarget {
+  readonly address: RpcAddress;
+  readonly opening: Buffer;
+  /** Whether the broker's stream was reset. */
+  readonly isReset: boolean;
+}
+
 /**
- * Checks whether a process has exited by connecting to its address twice. It reports the process
- * gone only if both connections are refused.
+ * Checks whether a broker is gone by connecting to its address twice. It is gone if both connections
+ * are refused. After a reset it is also gone if it does not reply, because a container's address
+ * vanishes with its process. That is safe, since a live broker gives up its lease with its stream.
  */
 class Probe {
   readonly #dependencies: ControlServerDependencies;
-  readonly #target: { readonly address: NonNullable<Hello["address"]>; readonly opening: Buffer };
+  readonly #target: ProbeTarget;
   readonly #onResult: (isGone: boolean) => void;
+  readonly #deadline: Timer | null = null;
   #stream: RpcStream | null = null;
   #timer: Timer | null = null;
 
   constructor(
     dependencies: ControlServerDependencies,
-    target: { readonly address: NonNullable<Hello["address"]>; readonly opening: Buffer },
+    target: ProbeTarget,
     onResult: (isGone: boolean) => void,
   ) {
+    const { clock } = dependencies;
     this.#dependencies = dependencies;
     this.#target = target;
     this.#onResult = onResult;
+    if (target.isReset) {
+      this.#deadline = schedulePeerTimeout(clock, REPLY_TIMEOUT_MS, () => this.#finish(true));
+    }
     this.#attempt(() => {
-      this.#timer = dependencies.clock.after(SECOND_PROBE_MS, () => {
-        this.#attempt(() => this.#onResult(true));
-      });
+      this.#timer = clock.after(SECOND_PROBE_MS, () => this.#attempt(() => this.#finish(true)));
     });
   }
 
   cancel(): void {
     this.#stream?.destroy();
     this.#timer?.cancel();
+    this.#deadline?.cancel();
   }
 
-  #attempt(onRefused: () => void): void {
-    const { address, opening } = this.#target;
+  #finish(isGone: boolean): void {
+    this.cancel();
+    this.#onResult(isGone);
+  }
+
+  #attempt(onFailed: () => void): void {
+    const { address, opening, isReset } = this.#target;
     this.#stream = this.#dependencies.rpc.open(address, PROBE_SERVICE, opening, {
       onMessage: () => undefined,
       onEnd: ({ kind }) => {
-        if (kind === "refused") onRefused();
-        else this.#onResult(false);
+        if (kind === "refused" || (isReset && kind === "lost")) onFailed();
+        else this.#finish(false);
       },
     });
   }

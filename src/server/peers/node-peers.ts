@@ -95,6 +95,17 @@ export interface ControllerService {
   brokerGone(session: LostSession): void;
 }
 
+/** The parts of the node that the peer streams call into. */
+export interface NodeParts {
+  readonly state: () => NodeState;
+  readonly service: ControllerService;
+  /**
+   * Called when this node has lost a stream whose reset lets another node fence it (rule
+   * `fast-failure-detection`).
+   */
+  readonly giveUpLease: () => void;
+}
+
 const STARTING = { kind: "rejected", message: "The node is starting" } as const;
 
 /**
@@ -123,9 +134,9 @@ export class NodePeers {
     dependencies: NodePeersDependencies,
     options: NodePeersOptions,
     rpc: Rpc,
-    parts: { readonly state: () => NodeState; readonly service: ControllerService },
+    parts: NodeParts,
   ) {
-    const { state, service } = parts;
+    const { state, service, giveUpLease } = parts;
     this.rpc = rpc;
     this.#options = options;
     this.#port = options.advertised.port;
@@ -150,11 +161,17 @@ export class NodePeers {
       port,
       source: "controller.quorum.bootstrap.servers",
     }));
-    this.transport = new PeerTransport(link, { hello, addresses, bootstrap });
+    this.transport = new PeerTransport(link, {
+      hello,
+      addresses,
+      bootstrap,
+      onFollowerLost: giveUpLease,
+    });
     const leader = (): LeaderAndEpoch => state().leader;
     this.channel = new ControlClient(link, {
       hello,
       leader,
+      onBroken: giveUpLease,
       // Never connect to ourselves. A hint may name this node before it learns that it is the
       // leader.
       addressOf: (nodeId) => {
@@ -178,7 +195,7 @@ export class NodePeers {
   static async open(
     dependencies: NodePeersDependencies,
     options: NodePeersOptions,
-    parts: { readonly state: () => NodeState; readonly service: ControllerService },
+    parts: NodeParts,
   ): Promise<NodePeers> {
     const rpc = await dependencies.openRpc({ tls: options.tls });
     return new NodePeers(dependencies, options, rpc, parts);
@@ -342,7 +359,8 @@ export class NodePeers {
    */
   expect(brokers: readonly ExpectedBroker[]): void {
     const { nodeId } = this.#options;
-    this.#server.expect(brokers.filter(({ brokerId }) => brokerId !== nodeId));
+    const others = brokers.filter(({ brokerId }) => brokerId !== nodeId);
+    this.#server.expect(others, this.transport.takeResetLeaderId());
   }
 
   /** Closes all streams and the peer listener. Idempotent. */

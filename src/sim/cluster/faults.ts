@@ -13,6 +13,8 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "kill -9": (schedule) => schedule.reboot(schedule.anyNode(), (node) => node.kill()),
   "kill -9 of the quorum leader": (schedule) =>
     schedule.reboot(schedule.leader(), (node) => node.kill()),
+  "container killed": (schedule) =>
+    schedule.reboot(schedule.anyNode(), (node) => node.killContainer()),
   "power loss of one node": (schedule) =>
     schedule.reboot(schedule.anyNode(), (node) => node.powerOff()),
   "power loss of a majority": (schedule) => schedule.rebootSeveral(schedule.majority()),

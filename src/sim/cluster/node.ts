@@ -217,6 +217,13 @@ export class ClusterNode {
     this.#end("kill");
   }
 
+  /** Simulates `docker kill`: like `kill`, but the node's address vanishes until it starts again. */
+  killContainer(): void {
+    if (this.process === null) return;
+    this.#dependencies.trace.add("kill container", this.machine);
+    this.#end("container");
+  }
+
   /**
    * Simulates a power loss. Unsynced writes may be lost, and peers get no connection reset: they
    * notice only when the node is back or a timeout expires.
@@ -271,7 +278,7 @@ export class ClusterNode {
     this.durableLog = new DurableLog(this.disk.durable, this.options.logDirectory);
   }
 
-  #end(how: "kill" | "power"): void {
+  #end(how: "kill" | "container" | "power"): void {
     const { process } = this;
     this.process = null;
     if (process === null) return;
@@ -281,6 +288,7 @@ export class ClusterNode {
     process.disk.kill();
     process.host.kill();
     if (how === "power") process.rpc.powerOff();
+    else if (how === "container") process.rpc.killContainer();
     else process.rpc.kill();
   }
 

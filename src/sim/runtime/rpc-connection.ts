@@ -6,6 +6,7 @@ import {
   LOST,
   OPEN_TIMEOUT_MS,
   PING_MS,
+  RESET,
   type RpcAddress,
   type RpcEnd,
   type RpcService,
@@ -77,11 +78,13 @@ export class SimRpcConnection {
       ...shared,
       maxSentBytes: options.maxMessageBytes,
       remote: addressText(address),
+      abortEnd: RESET,
     });
     this.#accepting = new StreamEnd(back, {
       ...shared,
       maxSentBytes: Infinity,
       remote: owner.machine,
+      abortEnd: LOST,
     });
     this.opener.join(this.#accepting);
     this.#accepting.join(this.opener);
@@ -197,6 +200,8 @@ export class SimRpcConnection {
 
 interface EndOptions {
   readonly remote: string;
+  /** What the peer sees if this end closes abruptly. */
+  readonly abortEnd: RpcEnd;
   /** The peer ends the stream if this end sends a larger message. */
   readonly maxSentBytes: number;
   readonly onOver: () => void;
@@ -308,7 +313,7 @@ class StreamEnd implements RpcStream {
     if (wasOpen && isSilent) this.#out.clear();
     if (wasOpen && !isSilent) {
       this.#out.dropSome();
-      this.pushEnd(LOST);
+      this.pushEnd(this.#options.abortEnd);
     }
     this.#close(isSilent ? "silentlyDead" : "dead");
   }
@@ -316,7 +321,7 @@ class StreamEnd implements RpcStream {
   /** Resets the peer and drops the messages in flight to it. */
   resetPeer(): void {
     this.#out.clear();
-    this.pushEnd(LOST);
+    this.pushEnd(this.#options.abortEnd);
   }
 
   /** Closes this end after a timeout and resets the peer. */
@@ -329,7 +334,8 @@ class StreamEnd implements RpcStream {
   #receive(message: Buffer): void {
     if (this.#state === "open") this.#listener?.onMessage(message);
     // A rebooted machine does not know the connection and resets it.
-    else if (this.isSilentlyDead && this.#options.hasPower(this.machine)) this.pushEnd(LOST);
+    else if (this.isSilentlyDead && this.#options.hasPower(this.machine))
+      this.pushEnd(this.#options.abortEnd);
   }
 
   /** Rejects a message that exceeds the size limit, and closes the stream. */

@@ -64,6 +64,7 @@ export class SimRpcNet {
       onListenerClosed: () => this.#each((connection) => connection.onListenerClosed(host)),
       open: (...call) => this.#open(host, ...call),
       kill: () => this.#each((connection) => connection.onProcessDeath(host)),
+      removeAddress: () => this.#machinesWithoutPower.add(machine),
       powerOff: () => {
         this.#machinesWithoutPower.add(machine);
         this.#each((connection) => connection.onPowerLoss(host));
@@ -129,6 +130,7 @@ interface HostPorts {
   onListenerClosed(): void;
   open: Rpc["open"];
   kill(): void;
+  removeAddress(): void;
   powerOff(): void;
 }
 
@@ -181,6 +183,15 @@ export class SimRpcHost implements Rpc {
   kill(): void {
     this.#die();
     this.#ports.kill();
+  }
+
+  /**
+   * Simulates `docker kill`: peers see the connections close, and then the address neither accepts
+   * nor refuses connections until the next process starts.
+   */
+  killContainer(): void {
+    this.kill();
+    this.#ports.removeAddress();
   }
 
   /** Simulates a power loss: peers notice nothing until a ping times out or the machine reboots. */

@@ -1,7 +1,9 @@
 import { describe, expect, inject, test } from "vitest";
+import { activeControllerOf } from "../kill/active-controller.ts";
 import { expectNothingLost, PLAN, printReport } from "../kill/cluster-report.ts";
 import { killClusterRounds, type Round } from "../kill/cluster-rounds.ts";
 import { outputOf } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
 import { Containers, docker } from "./containers.ts";
 
 const EXAMPLE = ["examples/orders.mjs", "--orders", "20"];
@@ -45,6 +47,22 @@ describe.skipIf(inject("dockerProblem") !== "")("docker/compose.yaml", () => {
       printReport("containers", report);
       expectNothingLost(report, rounds.length);
       expect(await containers.exitCodes()).toEqual([0, 0, 0]);
+    });
+  });
+
+  test("fences the broker of a killed active controller without waiting for its session to expire", async () => {
+    await Containers.with({}, async (containers) => {
+      await containers.start();
+      // The example's writes show that the cluster has formed.
+      await expectOrders(
+        outputOf(process.execPath, [...EXAMPLE, "--bootstrap", containers.bootstrap]),
+      );
+      const controllerId = await activeControllerOf(containers);
+      await containers.kill9([controllerId]);
+      const fencing = new RegExp(`"brokerId":${controllerId},.*Fenced a broker because ([^"]*)`);
+      const reason = async () => fencing.exec(await containers.logs())?.[1];
+      await until(async () => (await reason()) !== undefined, "the broker is fenced");
+      expect(await reason()).toBe("it is disconnected and cannot be reached");
     });
   });
 

@@ -113,6 +113,11 @@ export class Containers implements Servers {
     await docker("stop", ...this.#namesOf(NODE_IDS));
   }
 
+  /** Returns what all nodes have logged so far. */
+  logs(): Promise<string> {
+    return docker(...this.#compose, "logs", "--no-color");
+  }
+
   /** Returns the exit code of each container's last run. */
   async exitCodes(): Promise<readonly number[]> {
     const text = await docker(

@@ -83,12 +83,12 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
     name: "leader-lease: the lease never expires",
     file: "server/peers/replication.ts",
     from: "clock.nowMs() - lifecycle.confirmedMs < leaseMs",
-    to: "clock.nowMs() - lifecycle.confirmedMs < Infinity * leaseMs",
+    to: "leaseMs > 0",
   },
   {
     name: "fast-failure-detection: a broker is not fenced when its process exits",
     file: "server/controller/periodic-tasks.ts",
-    from: 'this.#fence(incarnation, "its process has exited");',
+    from: 'this.#fence(incarnation, "it is disconnected and cannot be reached");',
     to: "void incarnation;",
   },
   {

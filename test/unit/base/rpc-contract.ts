@@ -226,7 +226,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
         breaker.stream!.end();
         breaker.say("into nothing");
         await world.until(() => other.ends.length === 1);
-        expect(["ended", "lost"]).toContain(other.ends[0]!.kind);
+        expect(["ended", who === "near" ? "reset" : "lost"]).toContain(other.ends[0]!.kind);
         expect(breaker.ends).toEqual([]);
         other.say("into nothing, too");
         await connected();
@@ -234,7 +234,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       },
     );
 
-    test("reports a broken connection as lost on both sides, never as ended", async () => {
+    test("reports a broken connection as lost to the opener and reset to the listener, never as ended", async () => {
       await start();
       const way = await world.breakable(port.port);
       for (let round = 1; round <= 30; round += 1) {
@@ -246,7 +246,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
         if (round % 3 === 2) far.say("a", "b".repeat(100_000));
         way.break();
         await world.until(() => near.ends.length === 1 && far.ends.length === 1);
-        expect([near.ends[0]!.kind, far.ends[0]!.kind]).toEqual(["lost", "lost"]);
+        expect([near.ends[0]!.kind, far.ends[0]!.kind]).toEqual(["lost", "reset"]);
       }
     });
 
@@ -262,6 +262,15 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
         new Map([[SERVICE, admitAll]]),
       );
       await connected();
+    });
+
+    test("delivers the end of a stream whose listener closes right afterwards", async () => {
+      await start();
+      const { near, far } = await connected();
+      far.stream!.end();
+      await port.close();
+      await world.until(() => near.ends.length === 1);
+      expect(near.ends[0]!.kind).toBe("ended");
     });
 
     test("rejects with EADDRINUSE when the port is taken", async () => {

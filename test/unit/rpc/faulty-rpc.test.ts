@@ -141,7 +141,9 @@ test.each([[[1, 2]], [[1]], [[2]]])(
     await run(3_900);
     expect([...client.ends, ...accepted[0]!.ends]).toEqual([]);
     await run(200);
-    expect([client.ends, accepted[0]!.ends]).toEqual([["lost"], ["lost"]]);
+    // A node that does not enforce the partition sees the other node close the connection.
+    const end = enforcing.includes(2) ? "lost" : "reset";
+    expect([client.ends, accepted[0]!.ends]).toEqual([["lost"], [end]]);
     const next = open();
     next.send("never delivered");
     await run(3_100);

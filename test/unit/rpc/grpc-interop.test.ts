@@ -192,7 +192,8 @@ describe("keepalive", () => {
   async function openThroughProxy() {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
-    const server = await echo(new ManualClock());
+    const clock = new ManualClock();
+    const server = await echo(clock);
     const network = { isDown: false };
     const proxy = createServer((socket) => {
       const upstream = connect(server.port, "127.0.0.1");
@@ -213,29 +214,33 @@ describe("keepalive", () => {
         await spinUntil(() => client.received.at(-1) === text || client.ends.length > 0);
       }
     };
-    return { client, server, network, roundTrips };
+    const advance = async (ms: number): Promise<void> => {
+      vi.advanceTimersByTime(ms);
+      await clock.advance(ms);
+    };
+    return { client, server, network, roundTrips, advance };
   }
 
   test("keeps a stream open while the peer acknowledges pings", async () => {
-    const { client, server, roundTrips } = await openThroughProxy();
+    const { client, server, roundTrips, advance } = await openThroughProxy();
     for (let round = 0; round < 5; round += 1) {
-      vi.advanceTimersByTime(PING_MS);
+      await advance(PING_MS);
       await roundTrips();
     }
     expect([client.ends, server.ends]).toEqual([[], []]);
   });
 
   test("tolerates an ack that arrives just before the timeout", async () => {
-    const { client, server, roundTrips } = await openThroughProxy();
-    vi.advanceTimersByTime(2 * PING_MS - 1);
+    const { client, server, roundTrips, advance } = await openThroughProxy();
+    await advance(2 * PING_MS - 1);
     await roundTrips();
     expect([client.ends, server.ends]).toEqual([[], []]);
   });
 
-  test("ends the stream on both sides when the network drops all traffic", async () => {
-    const { client, server, network } = await openThroughProxy();
+  test("ends the stream on both sides as lost, not reset, when the network drops all traffic", async () => {
+    const { client, server, network, advance } = await openThroughProxy();
     network.isDown = true;
-    vi.advanceTimersByTime(2 * PING_MS);
+    await advance(3 * PING_MS);
     await spinUntil(() => client.ends.length > 0 && server.ends.length > 0);
     expect([...client.ends, ...server.ends].map(({ kind }) => kind)).toEqual(["lost", "lost"]);
   });

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { SystemClock } from "../../../src/base/clock.ts";
 import type { Listener } from "../../../src/base/net.ts";
-import type { RpcEnd } from "../../../src/base/rpc.ts";
-import type { RpcTls } from "../../../src/base/rpc.ts";
+import { PING_MS, type RpcEnd, type RpcTls } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../base/rpc-contract.ts";
 import { proxies } from "./proxies.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { spinUntil } from "../../support/until.ts";
 
 function pem(name: string): string {
@@ -98,6 +98,37 @@ describe("streams with mutual TLS", () => {
     await spinUntil(() => isClosed);
     expect(acceptedCount).toBe(0);
   });
+});
+
+test("the listener drops a TLS connection only once nothing arrives on it", async () => {
+  const tls = tlsOf("cluster", "cluster");
+  const clock = new ManualClock();
+  const events: string[] = [];
+  const listener = {
+    onMessage: () => void events.push("message"),
+    onEnd: ({ kind }: RpcEnd) => void events.push(kind),
+  };
+  const admission = {
+    kind: "admitted",
+    response: Buffer.from("welcome"),
+    onStream: () => listener,
+  } as const;
+  const services = new Map([["test.Any/Exchange", () => admission]]);
+  const server = await new GrpcRpc({ clock }, { tls }).listen(
+    { host: "127.0.0.1", port: 0 },
+    services,
+  );
+  onTestFinished(() => server.close());
+  const ignored = { onMessage: () => undefined, onEnd: () => undefined };
+  const stream = rpcWith(tls).open(server, "test.Any/Exchange", Buffer.from("me"), ignored);
+  for (let count = 1; count <= 4; count += 1) {
+    stream.send(Buffer.from("x"));
+    await spinUntil(() => events.length >= count);
+    await clock.advance(PING_MS);
+  }
+  await clock.advance(3 * PING_MS);
+  await spinUntil(() => events.at(-1) !== "message");
+  expect(events).toEqual(["message", "message", "message", "message", "lost"]);
 });
 
 describeRpcContract("GrpcRpc with TLS", () => {

@@ -191,20 +191,26 @@ describe("PeerTransport", () => {
     expect(one.received).toEqual([]);
   });
 
-  test("reports refused connections promptly and repeatedly, but not silence (fast-failure-detection)", async () => {
+  test("reports refused connections promptly and repeatedly (fast-failure-detection)", async () => {
     const [one, two] = [await start(1), await start(2)];
     await nodes.runFor(1_000);
     one.unreachable.length = 0;
     two.kill();
     await nodes.runFor(300);
     expect(one.unreachable.filter((id) => id === 2).length).toBeGreaterThanOrEqual(2);
+  });
 
-    const again = await start(2);
-    await nodes.runFor(1_500);
+  test("reports a node whose address has vanished, but not one that reconnects (fast-failure-detection)", async () => {
+    const [one, two] = [await start(1), await start(2)];
+    await nodes.runFor(2_000);
     one.unreachable.length = 0;
-    again.rpc.powerOff();
-    await nodes.runFor(10_000);
+    nodes.net.breakConnections("node-1", "node-2");
+    await nodes.runFor(2_000);
     expect(one.unreachable.filter((id) => id === 2)).toEqual([]);
+
+    two.rpc.killContainer();
+    await nodes.runFor(700);
+    expect(one.unreachable.filter((id) => id === 2)).toEqual([2, 2]);
   });
 
   test("reaches a restarted node within two seconds and uses its new directory id", async () => {

@@ -271,7 +271,7 @@ describe("the control stream", () => {
       await outcomeOf(nine.client.request(request("heartbeat"), 5_000));
       nine.kill();
       await nodes.runFor(300);
-      expect(one.lost).toEqual([{ brokerId: 9, brokerEpoch: 41, how: "lost" }]);
+      expect(one.lost).toEqual([{ brokerId: 9, brokerEpoch: 41, how: "reset" }]);
     });
 
     test("reports a broker that closed its stream and its port", async () => {
@@ -332,6 +332,21 @@ describe("the control stream", () => {
       await outcomeOf(nine.client.request(request("x"), 5_000));
       await nodes.runFor(600);
       expect(one.lost).toEqual([{ brokerId: 8, brokerEpoch: 30, how: "absent" }]);
+    });
+
+    test("takes no reset for a crash on a stream that has just replaced another", async () => {
+      const one = await controller(1);
+      const nine = await broker(9);
+      await outcomeOf(nine.client.request(request("x"), 5_000));
+      // An attempt that the broker has abandoned arrives late, just before a network partition.
+      const listener = { onMessage: () => undefined, onEnd: () => undefined };
+      const late = nodes.process("elsewhere").rpc;
+      nodes.net.links.partition([["node-1"], ["node-9"]]);
+      late.open(addressOf(1), CONTROL_SERVICE, encodeHello(helloOf(9, 40)), listener);
+      await nodes.runFor(50);
+      late.kill();
+      await nodes.runFor(10_000);
+      expect(one.lost).toEqual([]);
     });
 
     test("does not report a node that never registered", async () => {

@@ -108,7 +108,7 @@ describe("SimRpcNet faults", () => {
     const near = await connect();
     a.kill();
     await nodes.runFor(50);
-    expect(far.ends).toEqual(["lost"]);
+    expect(far.ends).toEqual(["reset"]);
     expect(near.ends).toEqual([]);
   });
 
@@ -123,7 +123,7 @@ describe("SimRpcNet faults", () => {
       a.kill();
       await nodes.runFor(50);
       expect(far.messages).toEqual(Array.from(far.messages, (_, index) => String(index)));
-      expect(far.ends).toEqual(["lost"]);
+      expect(far.ends).toEqual(["reset"]);
       counts.add(far.messages.length);
     }
     expect(counts.size).toBeGreaterThan(3);
