@@ -1,4 +1,5 @@
 import { eventLoopTick } from "../../../src/base/clock.ts";
+import type { DiskSpace } from "../../../src/base/disk.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
@@ -43,12 +44,23 @@ export class StuckError extends Error {
   override readonly name = "StuckError";
 }
 
+/** A device whose free space another process can take. */
+class SharedDevice extends MemoryDisk {
+  /** Whether statfs reports no free space. Writes still succeed. */
+  isFull = false;
+
+  override async statfs(): Promise<DiskSpace> {
+    const space = await super.statfs();
+    return this.isFull ? { ...space, usableBytes: 0 } : space;
+  }
+}
+
 /**
  * A simulated machine with a durable device, a page cache on top of it, and a fault-injecting disk
  * on top of that. It outlives its processes.
  */
 export class Machine {
-  readonly device = new MemoryDisk();
+  readonly device = new SharedDevice();
   readonly clock = new ManualClock({ startMs: 1_000 });
   /** Injects faults between the page cache and the device. */
   readonly faultyDevice = new FaultyDisk({ disk: this.device, clock: this.clock });
@@ -56,6 +68,8 @@ export class Machine {
   disk: FaultyDisk;
   /** Called with the new disk after each power loss. */
   onBoot: (disk: FaultyDisk) => void = () => undefined;
+  /** The size of each log directory's reserve from the next start on. 0 disables it. */
+  reserveBytes = 0;
   #onCall: ((call: DiskCall) => void) | null = null;
   #processCount = 0;
   #bootCount = 0;
@@ -147,7 +161,7 @@ export class Machine {
   }
 
   async #start(timers: TimerQueue): Promise<StorageProcess> {
-    const { clock, disk } = this;
+    const { clock, disk, reserveBytes } = this;
     const logger = SILENT_LOGGER;
     const random = new SeededRandom(this.#processCount);
     const offload = await InlineOffload.open();
@@ -155,7 +169,7 @@ export class Machine {
     try {
       const manager = await LogManager.open(
         { disk, clock, logger, timers, random, offload },
-        { logDirs: DIRECTORIES, nodeId: 1, clusterId: null, cleaner: CLEANER },
+        { logDirs: DIRECTORIES, nodeId: 1, clusterId: null, cleaner: CLEANER, reserveBytes },
       );
       closers.push(() => manager.close(null));
       manager.setReplicaRoleSource(() => "leader");

@@ -6,6 +6,7 @@ import { batchSizeBytes } from "../../../src/protocol/records/batch.ts";
 import { buildBatch, type NewBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { batchBody, iterateRecords } from "../../../src/protocol/records/record.ts";
 import { replayedSegments } from "../../../src/sim/cluster/durable-journal.ts";
+import { PROBE_INTERVAL_MS } from "../../../src/storage/manager/directory-health.ts";
 import { CopyAbortedError } from "../../../src/storage/manager/log-copy.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../../src/storage/segment/log-config.ts";
@@ -41,7 +42,8 @@ export type Stage =
   | "checkpoint"
   | "stop"
   | "restart"
-  | "recovery";
+  | "recovery"
+  | "reserve";
 
 /** One of the workload's partitions, with its producer state and acknowledged records. */
 interface TestPartition {
@@ -59,9 +61,10 @@ function uuid(index: number): Uuid {
 }
 
 /**
- * A script that exercises every storage operation across three process runs: create, append, roll,
+ * A script that exercises every storage operation across several process runs: create, append, roll,
  * flush, journal, checkpoint, truncate, compact, move and delete, then a clean restart, a power loss
- * and recovery. Any step may fail with a disk error; `afterStep` then checks the consequences.
+ * and recovery, and a full disk with a reserve. Any step may fail with a disk error; `afterStep` then
+ * checks the consequences.
  */
 export class Workload {
   readonly machine: Machine;
@@ -126,6 +129,8 @@ export class Workload {
     await this.#secondRun();
     this.stage = "recovery";
     await this.#thirdRun();
+    this.stage = "reserve";
+    await this.#reserveRuns();
   }
 
   /**
@@ -432,6 +437,28 @@ export class Workload {
       await this.machine.ticks(200);
     });
     for (const topic of ["t", "c"]) await this.#appendAll(topic);
+    await this.#step(() => this.stop());
+  }
+
+  /**
+   * The last two runs: one creates the reserves (decision 0032). The next shrinks them, releases one
+   * while its disk is full, and restores it.
+   */
+  async #reserveRuns(): Promise<void> {
+    const { machine } = this;
+    for (const reserveBytes of [8_192, 4_096]) {
+      await this.#step(() => this.stop());
+      machine.reserveBytes = reserveBytes;
+      await this.#step(() => this.start());
+    }
+    await this.#step(async () => {
+      const directory = DIRECTORIES[1];
+      machine.device.isFull = true;
+      this.running?.manager.onDiskFailure(directory, new DiskError("ENOSPC", directory, "write"));
+      await machine.pass(PROBE_INTERVAL_MS);
+      machine.device.isFull = false;
+      await machine.pass(PROBE_INTERVAL_MS);
+    });
     await this.#step(() => this.stop());
   }
 
