@@ -25,7 +25,7 @@ import { findZeroTail } from "./zero-tail.ts";
  * The byte range that `findNextBatch` searches and the constraints that a candidate batch must
  * satisfy.
  */
-export interface ResyncOptions {
+interface ResyncOptions {
   /** File position of the first corrupt byte. */
   readonly position: number;
   readonly endPosition: number;
@@ -33,6 +33,8 @@ export interface ResyncOptions {
   readonly minOffset: number;
   /** Exclusive upper bound of the offsets of the batch to find. */
   readonly endOffset?: number;
+  /** The offset below which the data was durable. It is a batch boundary. */
+  readonly durableOffset: number;
   readonly epochAt?: (baseOffset: number) => number;
 }
 
@@ -44,17 +46,19 @@ interface FoundBatch {
 
 /** Position of the magic byte within a batch. */
 const MAGIC_AT = 16;
+/** The zeros in front of a batch that indicate a zeroed sector. */
+const ZEROS = Buffer.alloc(8);
 
 /**
  * Finds the first valid batch after a corrupt one, or returns null. A candidate must have a valid
  * CRC and offsets in range. It must also be followed by another batch or the end of the file, so
- * that a batch embedded in a record's value is not accepted.
+ * that a batch embedded in a record's value is not accepted. Behind zeros, no offset gap may follow it.
  *
  * A candidate at the end position that the corrupt batch's length field gives is preferred, unless
  * the batch's CRC holds up to an earlier one. Then the length itself is corrupt, and it would skip
  * intact batches. Throws DiskError.
  */
-export async function findNextBatch(
+async function findNextBatch(
   { file, clock }: { readonly file: DiskFile; readonly clock: Clock },
   options: ResyncOptions,
 ): Promise<FoundBatch | null> {
@@ -118,7 +122,7 @@ async function statedEnd(
   return sizeBytes >= BATCH_OVERHEAD && end < endPosition ? end : null;
 }
 
-/** Whether a valid batch starts at `position`. If so, the source's window holds it afterwards. */
+/** Whether a valid batch starts at `position`. If so, the source's window holds its header afterwards. */
 async function isValidBatch(
   source: BatchSource,
   position: number,
@@ -137,10 +141,29 @@ async function isValidBatch(
   if (!(await source.moveTo(position, sizeBytes + restBytes))) return false;
   const { bytes, start } = source;
   if (!isBatchCrcValid(bytes, position - start)) return false;
-  if (end >= logEndPosition) return true;
-  if (restBytes < BATCH_OVERHEAD) return false;
   const minOffset = batchLastOffset(bytes, position - start) + 1;
-  return isPlausibleHeader(bytes, end - start, { ...options, minOffset });
+  let followingOffset = knownEndOffsetOf(options);
+  if (end < logEndPosition) {
+    if (restBytes < BATCH_OVERHEAD) return false;
+    if (!isPlausibleHeader(bytes, end - start, { ...options, minOffset })) return false;
+    followingOffset = batchBaseOffset(bytes, end - start);
+  }
+  return minOffset >= followingOffset || !(await followsZeros(source, position));
+}
+
+/** Returns the offset that the file's last batch reaches, unless compaction has removed records. */
+function knownEndOffsetOf({ endOffset = Infinity, durableOffset }: ResyncOptions): number {
+  return Math.min(endOffset, durableOffset);
+}
+
+/**
+ * Whether the bytes in front of a batch are zeros. They may then extend into its base offset, which
+ * the CRC does not cover. That lowers the offset, and leaves a gap behind the batch as compaction does.
+ */
+async function followsZeros(source: BatchSource, position: number): Promise<boolean> {
+  const from = position - ZEROS.length;
+  if (from < 0 || !(await source.moveTo(from, ZEROS.length + BATCH_OVERHEAD))) return false;
+  return source.bytes.subarray(from - source.start, position - source.start).equals(ZEROS);
 }
 
 /**
