@@ -23,14 +23,14 @@ import {
 /** The programs other than the broker, by their names in dist/bin. */
 const PROGRAMS = {
   supervisor: "src/cli/supervisor/main.ts",
-  audit: "src/audit/main.ts",
+  audit: "src/harness/targets/audit-main.ts",
   holdfast: "src/cli/main.ts",
   simulator: "src/cli/sim/main.ts",
   "lab-worker": "src/cli/lab/worker.ts",
   "lab-writer": "src/cli/lab/writer.ts",
 };
 
-const catalog = await evaluatedModule("src/cluster/api/catalog.ts");
+const catalog = await evaluatedModule("src/harness/control/api/catalog.ts");
 
 const { dependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const common = {

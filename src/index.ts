@@ -1,13 +1,13 @@
-import type { ExplorationReport } from "./report/exploration/types.ts";
-import type { RunReport } from "./report/reporter.ts";
-import type { ExploreOptions } from "./run/explore/options.ts";
-import type { RunOptions } from "./run/options.ts";
+import type { ExplorationReport } from "./harness/report/exploration/types.ts";
+import type { RunReport } from "./harness/report/reporter.ts";
+import type { ExploreOptions } from "./harness/engine/explore/options.ts";
+import type { RunOptions } from "./harness/engine/options.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-types.ts";
 
 export type { Logger } from "./base/logger.ts";
 export { ClusterError, type ClusterErrorCode } from "./client/errors.ts";
-export type * from "./cluster/api/security.ts";
-export type * from "./cluster/api/types.ts";
+export type * from "./harness/control/api/security.ts";
+export type * from "./harness/control/api/types.ts";
 export type {
   Cluster,
   ExpireSessionsOptions,
@@ -15,16 +15,16 @@ export type {
   NodeReference,
   RotateCertificateOptions,
   ScenarioOptions,
-} from "./cluster/client/cluster.ts";
-export type { Fault } from "./cluster/client/fault.ts";
-export type { ClusterNode } from "./cluster/client/node.ts";
+} from "./harness/control/client/cluster.ts";
+export type { Fault } from "./harness/control/client/fault.ts";
+export type { ClusterNode } from "./harness/control/client/node.ts";
 export {
   type ClusterLogger,
   type ClusterOptions,
   connectCluster,
   type ConnectOptions,
   startCluster,
-} from "./cluster/client/start-cluster.ts";
+} from "./harness/control/client/start-cluster.ts";
 export type {
   Advice,
   AuditOptions,
@@ -44,7 +44,7 @@ export type {
   Trace,
   TraceStep,
   Verdict,
-} from "./audit/api/types.ts";
+} from "./harness/checks/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type {
   DistinctFailure,
@@ -53,18 +53,18 @@ export type {
   FaultPoint,
   PointState,
   Shard,
-} from "./report/exploration/types.ts";
+} from "./harness/report/exploration/types.ts";
 export type {
   Reporter,
   Reproduction,
   RunDetails,
   RunPhase,
   RunProgress,
-} from "./report/reporter.ts";
-export type { ProcessOptions } from "./run/options.ts";
+} from "./harness/report/reporter.ts";
+export type { ProcessOptions } from "./harness/engine/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
-export type * from "./scenarios/disk-faults.ts";
-export type { ScenarioName } from "./scenarios/built-in/table.ts";
+export type * from "./harness/faults/disk-faults.ts";
+export type { ScenarioName } from "./harness/faults/scenarios/table.ts";
 export type {
   ApplicationFaultKind,
   Capability,
@@ -72,7 +72,7 @@ export type {
   ClusterFault,
   FaultKind,
   NodeSelector,
-} from "./scenarios/faults.ts";
+} from "./harness/faults/faults.ts";
 export type {
   FaultStep,
   Plan,
@@ -85,8 +85,8 @@ export type {
   ScenarioStep,
   Trigger,
   Until,
-} from "./scenarios/plan.ts";
-export type { FeedControl } from "./scenarios/application.ts";
+} from "./harness/faults/plan.ts";
+export type { FeedControl } from "./harness/faults/application.ts";
 export type {
   ClusterOverview,
   FailureOptions,
@@ -97,8 +97,8 @@ export type {
   TopicCondition,
   TopicOverview,
   TriggerApi,
-} from "./scenarios/target.ts";
-export type * from "./scenarios/types.ts";
+} from "./harness/faults/target.ts";
+export type * from "./harness/faults/types.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,
@@ -121,7 +121,7 @@ export type {
  */
 export async function run(options: RunOptions): Promise<RunReport> {
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
-  const runner = await import("./run/run.ts");
+  const runner = await import("./harness/engine/run.ts");
   return runner.run(options);
 }
 
@@ -142,7 +142,7 @@ export async function run(options: RunOptions): Promise<RunReport> {
  * expect(report.failures).toEqual([]);
  */
 export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
-  const explorer = await import("./run/explore/explore.ts");
+  const explorer = await import("./harness/engine/explore/explore.ts");
   return explorer.explore(options);
 }
 
@@ -154,7 +154,7 @@ export async function mergeExplorations(
   directories: readonly string[],
   destination: string,
 ): Promise<ExplorationReport> {
-  const explorer = await import("./run/explore/explore.ts");
+  const explorer = await import("./harness/engine/explore/explore.ts");
   return explorer.mergeExplorations(directories, destination);
 }
 

@@ -1,5 +1,5 @@
-import type { AuditOptions, AuditReport } from "../audit/api/types.ts";
-import { formatSummary } from "../report/summary.ts";
+import type { AuditOptions, AuditReport } from "../harness/checks/types.ts";
+import { formatSummary } from "../harness/report/summary.ts";
 
 /** The matchers that `holdfast/matchers` adds to an assertion on a value of type `Received`. */
 export interface HoldfastMatchers<Received> {

@@ -4,8 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Kafka, type KafkaConfig, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { jaasConfig } from "../../src/cluster/api/client-config.ts";
-import { createAuthority, issueCertificate } from "../../src/cluster/security/certificates.ts";
+import { jaasConfig } from "../../src/harness/control/api/client-config.ts";
+import {
+  createAuthority,
+  issueCertificate,
+} from "../../src/harness/targets/security/certificates.ts";
 import { run, type RunOptions } from "../../src/index.ts";
 import { contentsOf, kindsOf, SECURED_PIPELINE_WORDS } from "../e2e/run/support.ts";
 import { killProcessesIn } from "../support/child-processes.ts";

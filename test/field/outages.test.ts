@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
 import { run, type RunOptions, type Scenario } from "../../src/index.ts";
 import { APIS } from "../../src/protocol/apis.ts";
-import { SCENARIOS } from "../../src/scenarios/built-in/table.ts";
+import { SCENARIOS } from "../../src/harness/faults/scenarios/table.ts";
 import { kindsOf } from "../e2e/run/support.ts";
 
 const TIMEOUT = { timeout: 300_000 };

@@ -1,6 +1,6 @@
 // Hand-written audit reports, for the tests of the code that presents them.
-import type { AuditReport, FaultEvent, Finding } from "../../src/audit/api/types.ts";
-import type { RunDetails } from "../../src/report/reporter.ts";
+import type { AuditReport, FaultEvent, Finding } from "../../src/harness/checks/types.ts";
+import type { RunDetails } from "../../src/harness/report/reporter.ts";
 
 const START_MS = Date.UTC(2026, 0, 1);
 

@@ -4,7 +4,7 @@ import type {
   ExplorationReport,
   FaultPoint,
   PointState,
-} from "../../src/report/exploration/types.ts";
+} from "../../src/harness/report/exploration/types.ts";
 import { LOST } from "./audit-reports.ts";
 
 export function faultPoint(subject: string, outcome: string, state: PointState): FaultPoint {

@@ -1,8 +1,13 @@
 import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { AuditOptions, AuditReport, FindingKind, Guarantee } from "../../audit/api/types.ts";
-import { formatSummary } from "../../report/summary.ts";
-import { readProcessedFile } from "../../run/processed-file.ts";
+import type {
+  AuditOptions,
+  AuditReport,
+  FindingKind,
+  Guarantee,
+} from "../../harness/checks/types.ts";
+import { formatSummary } from "../../harness/report/summary.ts";
+import { readProcessedFile } from "../../harness/engine/processed-file.ts";
 import { failOnOption, guaranteeOption, hasColor, processedOption } from "../common/audit.ts";
 import { VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
 import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
@@ -61,8 +66,8 @@ async function audit(options: Options): Promise<void> {
 
 /** The options of the run's own audit apply, unless others are given. */
 async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {
-  const { openSavedEvidence } = await import("../../run/saved-run.ts");
-  const { auditCluster } = await import("../../audit/audit.ts");
+  const { openSavedEvidence } = await import("../../harness/engine/saved-run.ts");
+  const { auditCluster } = await import("../../harness/checks/audit.ts");
   const { source, options, observations } = openSavedEvidence(directory);
   const {
     failOn = options.failOn,
@@ -73,7 +78,7 @@ async function auditSavedRun(directory: string, given: AuditOptions): Promise<Au
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {
-  const { writeReports } = await import("../../report/files.ts");
+  const { writeReports } = await import("../../harness/report/files.ts");
   const { html } = await writeReports(directory, report).catch((cause: unknown) => {
     const message = `Cannot write the report to ${directory} (${String(cause)}). Choose another directory with --report.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });

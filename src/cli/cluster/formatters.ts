@@ -4,8 +4,8 @@ import type {
   InputOf,
   OperationName,
   OutputOf,
-} from "../../cluster/api/operations.ts";
-import type { FaultInfo } from "../../cluster/api/types.ts";
+} from "../../harness/control/api/operations.ts";
+import type { FaultInfo } from "../../harness/control/api/types.ts";
 import { sections, table } from "../common/output.ts";
 import { faultsTable, linksTable, requestsTable, statusText } from "./tables.ts";
 

@@ -1,8 +1,8 @@
 import { ClusterError } from "../../client/errors.ts";
-import type { NodeLogEntry } from "../../cluster/api/messages.ts";
-import type { ClusterInfo, ClusterSpec, NodeState } from "../../cluster/api/types.ts";
-import { Supervisor } from "../../cluster/client/supervisor.ts";
-import { holdfastCommand } from "../../report/command.ts";
+import type { NodeLogEntry } from "../../harness/control/api/messages.ts";
+import type { ClusterInfo, ClusterSpec, NodeState } from "../../harness/control/api/types.ts";
+import { Supervisor } from "../../harness/control/client/supervisor.ts";
+import { holdfastCommand } from "../../harness/report/command.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
 import { securityText } from "../common/security.ts";
 import { removeUrlFile, writeUrlFile } from "./discovery.ts";

@@ -1,12 +1,12 @@
 // The tables that the cluster commands print.
-import { kebabCase } from "../../cluster/api/names.ts";
+import { kebabCase } from "../../harness/control/api/names.ts";
 import type {
   ClusterStatus,
   FaultInfo,
   LinkFault,
   LoggedRequest,
   PartitionStatus,
-} from "../../cluster/api/types.ts";
+} from "../../harness/control/api/types.ts";
 import { ACTIONS } from "../../intercept/faults/actions.ts";
 import { sections, table } from "../common/output.ts";
 

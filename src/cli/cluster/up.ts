@@ -1,9 +1,14 @@
 import { resolve } from "node:path";
 import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { ClusterProfile, ClusterSpec, Config, TopicOptions } from "../../cluster/api/types.ts";
-import { controlToken } from "../../cluster/client/control-token.ts";
-import { holdfastCommand } from "../../report/command.ts";
+import type {
+  ClusterProfile,
+  ClusterSpec,
+  Config,
+  TopicOptions,
+} from "../../harness/control/api/types.ts";
+import { controlToken } from "../../harness/control/client/control-token.ts";
+import { holdfastCommand } from "../../harness/report/command.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";

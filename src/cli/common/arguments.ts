@@ -1,6 +1,6 @@
 // Parsers for the values of arguments and options. They check only the syntax; the cluster checks the rest.
 import { InvalidArgumentError, Option } from "commander";
-import type { TopicOptions } from "../../cluster/api/types.ts";
+import type { TopicOptions } from "../../harness/control/api/types.ts";
 import { PROFILES } from "../../server/config/profiles.ts";
 
 /** Builds the option `--profile`. */

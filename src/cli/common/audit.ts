@@ -1,6 +1,6 @@
 // The options and the output that `holdfast audit` and `holdfast run` share.
 import { InvalidArgumentError, Option } from "commander";
-import { FINDING_KINDS, GUARANTEES } from "../../audit/api/types.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../harness/checks/types.ts";
 
 /** `--fail-on`, whose value is a `FindingKind[]`. */
 export function failOnOption(): Option {

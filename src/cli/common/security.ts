@@ -1,8 +1,12 @@
 // The options that secure a new cluster.
 import { readFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { SASL_MECHANISMS } from "../../cluster/api/security-names.ts";
-import type { SaslMechanism, SecurityInfo, SecurityOptions } from "../../cluster/api/security.ts";
+import { SASL_MECHANISMS } from "../../harness/control/api/security-names.ts";
+import type {
+  SaslMechanism,
+  SecurityInfo,
+  SecurityOptions,
+} from "../../harness/control/api/security.ts";
 
 /** The values of the options that `addSecurityOptions` adds. */
 export interface SecurityFlags {

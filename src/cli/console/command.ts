@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import { controlToken } from "../../cluster/client/control-token.ts";
-import { isLoopback } from "../../cluster/control/access.ts";
+import { controlToken } from "../../harness/control/client/control-token.ts";
+import { isLoopback } from "../../harness/control/server/access.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { printResult } from "../common/output.ts";
 import { parseAddress } from "../doctor/command.ts";

@@ -2,8 +2,7 @@
 import type { Address } from "../../base/address.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { describeTopic } from "../../cluster/live-topic.ts";
-import type { LiveTopic } from "../../lab/matrix/topic-explanation.ts";
+import { describeTopic, type LiveTopic } from "../../client/live-topic.ts";
 import { checkBootstrap } from "../doctor/diagnosis.ts";
 import { CLIENT_ID, probe, type ProbeOptions } from "../doctor/probe.ts";
 

@@ -11,7 +11,7 @@ import { type Cell, CELLS, faultOf, type GroupTask, selectCells } from "../../la
 import type { GroupRun, LabReport } from "../../lab/matrix/results.ts";
 import { type LabPlan, runCells } from "../../lab/matrix/run-cells.ts";
 import { experimentOf, REAL_CELLS } from "../../lab/real/plan.ts";
-import { createDirectories } from "../../report/files.ts";
+import { createDirectories } from "../../harness/report/files.ts";
 import { renderLabPage } from "../../lab/page/page.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";

@@ -8,9 +8,9 @@ import { SystemClock } from "../../base/clock.ts";
 import { failedRun, type GroupRun } from "../../lab/matrix/results.ts";
 import { observe, type WriterAck } from "../../lab/real/observe.ts";
 import { clusterOf, type Experiment, planOf } from "../../lab/real/plan.ts";
-import type { Reporter } from "../../report/reporter.ts";
-import { run } from "../../run/run.ts";
-import { openSavedEvidence } from "../../run/saved-run.ts";
+import type { Reporter } from "../../harness/report/reporter.ts";
+import { run } from "../../harness/engine/run.ts";
+import { openSavedEvidence } from "../../harness/engine/saved-run.ts";
 import type { WriterJob } from "./writer.ts";
 
 const clock = new SystemClock();

@@ -1,9 +1,9 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import { GUARANTEES } from "../../audit/api/types.ts";
+import { GUARANTEES } from "../../harness/checks/types.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { RunOptions } from "../../run/options.ts";
-import { SCENARIO_NAMES } from "../../scenarios/built-in/table.ts";
-import { SCENARIO_SETS } from "../../scenarios/rounds.ts";
+import type { RunOptions } from "../../harness/engine/options.ts";
+import { SCENARIO_NAMES } from "../../harness/faults/scenarios/table.ts";
+import { SCENARIO_SETS } from "../../harness/faults/rounds.ts";
 import {
   collectPair,
   collectTopic,

@@ -2,20 +2,23 @@
 import { existsSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as z from "zod";
-import type { Verdict } from "../../audit/api/types.ts";
+import type { Verdict } from "../../harness/checks/types.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { explorationReporter, printExploration } from "../../report/exploration/terminal.ts";
-import { reportPathsOf } from "../../report/files.ts";
-import { type Terminal, terminalReporter } from "../../report/terminal.ts";
-import { printable, shellQuoted } from "../../report/text.ts";
-import { exitCodeOfSignal } from "../../run/processes/exit.ts";
-import { isModuleList, readJsonFile } from "../../run/config.ts";
-import type { ExploreOptions } from "../../run/explore/options.ts";
-import type { RunOptions } from "../../run/options.ts";
-import { type Replay, retargeted } from "../../run/replay.ts";
-import { replayRun } from "../../run/run.ts";
-import { processesOf } from "../../run/processes/spec.ts";
-import { readSavedRun } from "../../run/saved-run.ts";
+import {
+  explorationReporter,
+  printExploration,
+} from "../../harness/report/exploration/terminal.ts";
+import { reportPathsOf } from "../../harness/report/files.ts";
+import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
+import { printable, shellQuoted } from "../../harness/report/text.ts";
+import { exitCodeOfSignal } from "../../harness/application/processes/exit.ts";
+import { isModuleList, readJsonFile } from "../../harness/engine/config.ts";
+import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
+import type { RunOptions } from "../../harness/engine/options.ts";
+import { type Replay, retargeted } from "../../harness/engine/replay.ts";
+import { replayRun } from "../../harness/engine/run.ts";
+import { processesOf } from "../../harness/application/processes/spec.ts";
+import { readSavedRun } from "../../harness/engine/saved-run.ts";
 import { hasColor } from "../common/audit.ts";
 import { EXIT_CODES, VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
 import {
@@ -60,7 +63,7 @@ export async function exploreInTerminal(
   options: Omit<ExploreOptions, "reporters">,
   isJson: boolean,
 ): Promise<void> {
-  const { explore } = await import("../../run/explore/explore.ts");
+  const { explore } = await import("../../harness/engine/explore/explore.ts");
   const reporters = [explorationReporter(terminalOf(isJson), reportPathsOf(options.report).html)];
   await runUntilSignal(async (signal) => {
     const { verdict, end } = await explore({ ...options, reporters, signal });
@@ -74,7 +77,7 @@ export async function mergeInTerminal(
   destination: string,
   isJson: boolean,
 ): Promise<void> {
-  const { mergeExplorations } = await import("../../run/explore/explore.ts");
+  const { mergeExplorations } = await import("../../harness/engine/explore/explore.ts");
   const report = await mergeExplorations(directories, destination);
   printExploration(terminalOf(isJson), report, reportPathsOf(destination).html);
   process.exitCode = exitCodeOfEnding({

@@ -1,6 +1,6 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import type { Shard } from "../../report/exploration/types.ts";
-import type { ExploreOptions } from "../../run/explore/options.ts";
+import type { Shard } from "../../harness/report/exploration/types.ts";
+import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import { addRunOptions, collectNames, type Flags, runOptionsOf } from "./command.ts";
 import { parseDuration } from "./quantities.ts";
 

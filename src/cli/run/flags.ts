@@ -1,5 +1,5 @@
 // The flags of `holdfast run`, which are also the keys of holdfast.yaml, and the options that they stand for.
-import type { RunOptions } from "../../run/options.ts";
+import type { RunOptions } from "../../harness/engine/options.ts";
 import { type SecurityFlags, securityOf } from "../common/security.ts";
 
 /** The options whose flags have other names, by flag. */

@@ -2,12 +2,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import { LineCounter, parseDocument } from "yaml";
 import * as z from "zod";
-import { FINDING_KINDS, GUARANTEES } from "../../audit/api/types.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../harness/checks/types.ts";
 import { input, oneOf } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import { clusterSpec } from "../../cluster/api/schemas.ts";
-import { SASL_MECHANISMS } from "../../cluster/api/security-names.ts";
+import { clusterSpec } from "../../harness/control/api/schemas.ts";
+import { SASL_MECHANISMS } from "../../harness/control/api/security-names.ts";
 import { collectTopic } from "../common/arguments.ts";
 import type { RunFlags } from "./flags.ts";
 import { DURATION_PATTERN, parseDuration, parseSize, SIZE_PATTERN } from "./quantities.ts";

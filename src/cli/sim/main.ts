@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import { must } from "../../base/assert.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { holdfastCommand } from "../../report/command.ts";
+import { holdfastCommand } from "../../harness/report/command.ts";
 import { InlineOffload } from "../../server/process/offload.ts";
 import { runNodeSeed } from "../../sim/workloads/node/run.ts";
 import { seedRange } from "../common/arguments.ts";

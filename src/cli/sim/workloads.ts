@@ -1,4 +1,4 @@
-import { FINDING_KINDS } from "../../audit/api/types.ts";
+import { FINDING_KINDS } from "../../harness/checks/types.ts";
 import { type AuditRunResult, runAuditSeed } from "../../sim/workloads/audit/run.ts";
 import { underLoad } from "../../sim/workloads/data/plan.ts";
 import { type DataRunResult, runDataSeed } from "../../sim/workloads/data/run.ts";

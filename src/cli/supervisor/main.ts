@@ -1,14 +1,18 @@
 // The entry point of the supervisor process (dist/bin/supervisor.js). It runs one cluster for the
 // process that forked it, its owner, and exits when the cluster has closed.
-import type { BrokerAddress } from "../../audit/source/job.ts";
+import type { BrokerAddress } from "../../harness/timeline/job.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
-import type { OwnerMessage, SupervisorMessage, TargetCall } from "../../cluster/api/messages.ts";
-import { invoke, type OperationName, parseInput } from "../../cluster/api/operations.ts";
-import { parseSpec } from "../../cluster/api/schemas.ts";
-import { ClusterLifecycle } from "../../cluster/supervisor/lifecycle.ts";
-import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
-import type { Target, TargetSession } from "../../scenarios/target.ts";
+import type {
+  OwnerMessage,
+  SupervisorMessage,
+  TargetCall,
+} from "../../harness/control/api/messages.ts";
+import { invoke, type OperationName, parseInput } from "../../harness/control/api/operations.ts";
+import { parseSpec } from "../../harness/control/api/schemas.ts";
+import { ClusterLifecycle } from "../../harness/targets/supervisor/lifecycle.ts";
+import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
+import type { Target, TargetSession } from "../../harness/faults/target.ts";
 
 let lifecycle: ClusterLifecycle | null = null;
 let supervisor: Supervisor | null = null;

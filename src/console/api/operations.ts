@@ -6,7 +6,7 @@
 // - A server with a token rejects a call without `Authorization: Bearer TOKEN` with `FORBIDDEN` (403).
 //   The pages themselves, `GET /` and `GET /assets/*`, need no token.
 // - If `Session.hasControlApi` is true, the same origin also serves the control API: faults, `status`,
-//   `logs` and `audit` (src/cluster/api/operations.ts).
+//   `logs` and `audit` (src/harness/control/api/operations.ts).
 // - The pages poll. The server samples the cluster once for all of them, so a call every second is cheap.
 import type { TopicExplanation } from "../../lab/matrix/topic-explanation.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "./records.ts";

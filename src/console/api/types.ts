@@ -1,7 +1,7 @@
 // The console's views of a cluster. All are plain JSON. Times are milliseconds since the Unix epoch.
-import type { SecurityInfo } from "../../cluster/api/security.ts";
-import type { ClusterStatus, NodeRole, NodeState } from "../../cluster/api/types.ts";
-import type { LedgerFault } from "../../audit/source/source.ts";
+import type { SecurityInfo } from "../../harness/control/api/security.ts";
+import type { ClusterStatus, NodeRole, NodeState } from "../../harness/control/api/types.ts";
+import type { LedgerFault } from "../../harness/timeline/source.ts";
 
 /** The cluster to which the server is attached. It does not change while the server runs. */
 export interface Session {

@@ -2,11 +2,11 @@ import type { FastifyInstance } from "fastify";
 import { SystemClock } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import type { ControlOptions } from "../../cluster/api/types.ts";
-import { type HttpServer, inputOf, startHttpServer } from "../../cluster/control/http.ts";
-import { startControlServer } from "../../cluster/control/server.ts";
-import { addTokenEndpoint } from "../../cluster/control/token-endpoint.ts";
-import type { Supervisor } from "../../cluster/supervisor/supervisor.ts";
+import type { ControlOptions } from "../../harness/control/api/types.ts";
+import { type HttpServer, inputOf, startHttpServer } from "../../harness/control/server/http.ts";
+import { startControlServer } from "../../harness/control/server/server.ts";
+import { addTokenEndpoint } from "../../harness/control/server/token-endpoint.ts";
+import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
 import {
   type ConsoleInput,
   type ConsoleOperationName,

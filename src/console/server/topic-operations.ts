@@ -1,6 +1,6 @@
 // The operations that describe, create, configure and delete topics.
 import { ClusterError } from "../../client/errors.ts";
-import { describeTopic } from "../../cluster/live-topic.ts";
+import { describeTopic } from "../../client/live-topic.ts";
 import { explainLiveTopic } from "../../lab/matrix/topic-explanation.ts";
 import type { ConsoleInput, ConsoleOperations } from "../api/operations.ts";
 import type { Attachment } from "./attachment.ts";

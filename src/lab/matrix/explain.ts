@@ -1,5 +1,6 @@
 // The decisions of `holdfast explain`: maps a topic's live configuration to the durability matrix, and
 // finds the smallest change that prevents each loss.
+import type { LiveTopicConfig } from "../../client/live-topic.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import { expectedText } from "./cell-text.ts";
 import {
@@ -13,18 +14,8 @@ import {
 import { expect, type Loss } from "./expectation.ts";
 
 /** The configuration that decides what an acknowledgement for a topic survives. */
-export interface TopicDurability {
+export interface TopicDurability extends LiveTopicConfig {
   readonly acks: Acks;
-  /** The lowest of the topic's partitions. */
-  readonly replicationFactor: number;
-  readonly minInsyncReplicas: number;
-  /** `flush.messages`, or null for no limit. */
-  readonly flushMessages: number | null;
-  /** `flush.ms`, or null for no limit. */
-  readonly flushMs: number | null;
-  readonly isUncleanElectionEnabled: boolean;
-  /** Whether eligible leader replicas (KIP-966) are enabled in the cluster. */
-  readonly isElrEnabled: boolean;
 }
 
 /** The effect of one fault on acknowledged records. */

@@ -1,18 +1,8 @@
+import type { LiveTopic } from "../../client/live-topic.ts";
 // The result of `holdfast explain`, which the console also shows.
 import type { Profile } from "../../server/config/profiles.ts";
 import type { Acks } from "./cells.ts";
 import { explain, type Explanation, type TopicDurability } from "./explain.ts";
-
-/** A topic as its cluster describes it. */
-export interface LiveTopic {
-  /** Any broker without the config `holdfast.profile` counts as Kafka. */
-  readonly broker: "holdfast" | "kafka";
-  readonly profile: Profile;
-  readonly partitionCount: number;
-  /** The partitions whose ISR lacks a replica now. */
-  readonly underReplicatedPartitions: readonly number[];
-  readonly config: Omit<TopicDurability, "acks">;
-}
 
 /** The output of `holdfast explain --json`. */
 export interface TopicExplanation extends LiveTopic, Explanation {

@@ -1,5 +1,5 @@
 // Compares what the writer saw in a run on real processes with the run's evidence and with the matrix.
-import type { AuditSource, FinalLog } from "../../audit/source/source.ts";
+import type { AuditSource, FinalLog } from "../../harness/timeline/source.ts";
 import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts";
 import { FIRST_TO_RETURN, REPLICAS, type StartIsr } from "../matrix/cells.ts";
 import { type AckedRecord, successorOf } from "../matrix/check-run.ts";

@@ -1,7 +1,7 @@
 // The cells of the durability matrix as plans for `holdfast run`.
 import { assert, must } from "../../base/assert.ts";
-import type { ClusterFault } from "../../scenarios/faults.ts";
-import { type FaultStep, type Plan, PLAN_VERSION, type Until } from "../../scenarios/plan.ts";
+import type { ClusterFault } from "../../harness/faults/faults.ts";
+import { type FaultStep, type Plan, PLAN_VERSION, type Until } from "../../harness/faults/plan.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import {
   type CellFault,

@@ -2,10 +2,13 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { clientConfigOf } from "../../../src/cluster/api/client-config.ts";
+import { clientConfigOf } from "../../../src/harness/control/api/client-config.ts";
 import { fetchToken } from "../../../src/client/oauth-client.ts";
-import { createAuthority, issueCertificate } from "../../../src/cluster/security/certificates.ts";
-import { createSigningKey, signToken } from "../../../src/cluster/security/tokens.ts";
+import {
+  createAuthority,
+  issueCertificate,
+} from "../../../src/harness/targets/security/certificates.ts";
+import { createSigningKey, signToken } from "../../../src/harness/targets/security/tokens.ts";
 import {
   type Cluster,
   type SecurityOptions,

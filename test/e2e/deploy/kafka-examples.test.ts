@@ -2,7 +2,10 @@ import { chmod, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, inject, onTestFinished, test } from "vitest";
-import { createAuthority, issueCertificate } from "../../../src/cluster/security/certificates.ts";
+import {
+  createAuthority,
+  issueCertificate,
+} from "../../../src/harness/targets/security/certificates.ts";
 import { kafkaClientWith, readTopic } from "../../support/kafkajs-log.ts";
 import { freePorts } from "../../support/ports.ts";
 import { outputOf } from "../../support/programs.ts";

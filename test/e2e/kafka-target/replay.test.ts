@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import { messageOf } from "../../../src/client/errors.ts";
-import { DEFAULT_KAFKA_VERSION } from "../../../src/cluster/kafka/distribution.ts";
-import { findJava } from "../../../src/cluster/kafka/java.ts";
+import { DEFAULT_KAFKA_VERSION } from "../../../src/harness/targets/kafka/distribution.ts";
+import { findJava } from "../../../src/harness/targets/kafka/java.ts";
 import { run } from "../../../src/index.ts";
 import { kindsOf, PRODUCER_WORDS, test } from "../run/support.ts";
 import { FAST_START } from "./support.ts";

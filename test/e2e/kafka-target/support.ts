@@ -1,4 +1,4 @@
-import { DEFAULT_KAFKA_VERSION } from "../../../src/cluster/kafka/distribution.ts";
+import { DEFAULT_KAFKA_VERSION } from "../../../src/harness/targets/kafka/distribution.ts";
 import type { Config } from "../../../src/index.ts";
 
 /** The versions of Apache Kafka that the nightly tests cover. Set KV for a single one. */

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import type { LedgerEvent } from "../../../src/audit/source/events.ts";
-import { LedgerReader } from "../../../src/audit/source/reader.ts";
+import type { LedgerEvent } from "../../../src/harness/timeline/events.ts";
+import { LedgerReader } from "../../../src/harness/timeline/reader.ts";
 import { send, sendOnce } from "./kafkajs.ts";
 
 // The ledger files of a supervised node. test/unit/intercept/contract.test.ts covers the events.

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { writeExplorationReports } from "../../../src/report/exploration/files.ts";
-import { writeReports } from "../../../src/report/files.ts";
+import { writeExplorationReports } from "../../../src/harness/report/exploration/files.ts";
+import { writeReports } from "../../../src/harness/report/files.ts";
 import {
   auditReport,
   HOSTILE_SHOWN,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { failOnOption } from "../../../src/cli/common/audit.ts";
-import { readProcessedFile } from "../../../src/run/processed-file.ts";
+import { readProcessedFile } from "../../../src/harness/engine/processed-file.ts";
 
 async function fileWith(text: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "holdfast-processed-"));

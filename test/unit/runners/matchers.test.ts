@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { formatSummary } from "../../../src/report/summary.ts";
+import { formatSummary } from "../../../src/harness/report/summary.ts";
 import { toHaveNoDataLoss } from "../../../src/runners/matchers.ts";
 import { auditReport, DUPLICATED, LOST } from "../../support/audit-reports.ts";
 

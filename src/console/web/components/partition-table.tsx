@@ -1,4 +1,4 @@
-import { partitionName } from "../../../report/text.ts";
+import { partitionName } from "../../../harness/report/text.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
 import type { PartitionSummary } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";

@@ -1,5 +1,5 @@
 // The small indicators that several pages share.
-import type { NodeState } from "../../../cluster/api/types.ts";
+import type { NodeState } from "../../../harness/control/api/types.ts";
 import type { NodeSummary, PartitionProblem, PartitionSummary } from "../../api/types.ts";
 import { useCluster, useIsHealthKnown } from "../data/cluster.ts";
 import { Badge, type Tone } from "./badge.tsx";

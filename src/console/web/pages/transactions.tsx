@@ -1,4 +1,4 @@
-import { printable } from "../../../report/text.ts";
+import { printable } from "../../../harness/report/text.ts";
 import type { OpenTransaction } from "../../api/types.ts";
 import { Badge } from "../components/badge.tsx";
 import { Page } from "../components/page.tsx";

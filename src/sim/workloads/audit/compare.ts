@@ -1,4 +1,4 @@
-import { type Finding, FINDING_KINDS, type FindingKind } from "../../../audit/api/types.ts";
+import { type Finding, FINDING_KINDS, type FindingKind } from "../../../harness/checks/types.ts";
 import type { CheckResult } from "../../runtime/check-result.ts";
 import { type Expectation, recordName } from "./expectations.ts";
 import { PAYMENTS } from "./plan.ts";

@@ -1,4 +1,4 @@
-import type { FindingKind } from "../../../audit/api/types.ts";
+import type { FindingKind } from "../../../harness/checks/types.ts";
 import type { ClientTransaction } from "../../clients/transaction-history.ts";
 import { type Consumption, type ConsumerOptions, MAX_FETCHED_OFFSETS } from "./consumer.ts";
 import { PAYMENTS } from "./plan.ts";

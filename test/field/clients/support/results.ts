@@ -1,7 +1,10 @@
 // The committed result of each exploration.
 import { join } from "node:path";
 import type { FindingKind, Plan } from "../../../../src/index.ts";
-import type { ExplorationReport, PointState } from "../../../../src/report/exploration/types.ts";
+import type {
+  ExplorationReport,
+  PointState,
+} from "../../../../src/harness/report/exploration/types.ts";
 import type { Replay } from "../../reported/support/replay.ts";
 import { readJson, writeJson } from "../../reported/support/study.ts";
 import { nameOf, STUDY_FOLDER, type Subject } from "./subjects.ts";

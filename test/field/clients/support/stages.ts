@@ -7,7 +7,7 @@ import {
   type ExplorationReport,
   type ExplorationReporter,
   POINT_STATES,
-} from "../../../../src/report/exploration/types.ts";
+} from "../../../../src/harness/report/exploration/types.ts";
 import { holdfast } from "../../reported/support/library.ts";
 import {
   describeReplay,

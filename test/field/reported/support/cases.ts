@@ -14,7 +14,7 @@ import {
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import * as z from "zod";
-import { GUARANTEES } from "../../../../src/audit/api/types.ts";
+import { GUARANTEES } from "../../../../src/harness/checks/types.ts";
 import type { RunOptions } from "../../../../src/index.ts";
 import { outputOf } from "../../../support/programs.ts";
 import { PEERS_FOLDER } from "../../../support/python.ts";

@@ -9,8 +9,8 @@ import type {
   ExplorationReporter,
   FaultPoint,
   PointState,
-} from "../../../../src/report/exploration/types.ts";
-import type { ExploreOptions } from "../../../../src/run/explore/options.ts";
+} from "../../../../src/harness/report/exploration/types.ts";
+import type { ExploreOptions } from "../../../../src/harness/engine/explore/options.ts";
 import { type Case, commandOf, optionsOf, type Twin } from "./cases.ts";
 import { holdfast } from "./library.ts";
 import { processTreeRssMiB } from "./memory.ts";

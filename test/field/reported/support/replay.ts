@@ -1,8 +1,8 @@
 // Plays one plan on Holdfast or on Apache Kafka, and keeps a compact record of the result.
 import type { FindingKind, Plan, RunReport, Verdict } from "../../../../src/index.ts";
-import { SCENARIOS } from "../../../../src/scenarios/built-in/table.ts";
-import { capabilitiesFor } from "../../../../src/scenarios/fault-steps.ts";
-import { TARGET_CAPABILITIES } from "../../../../src/scenarios/faults.ts";
+import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { capabilitiesFor } from "../../../../src/harness/faults/fault-steps.ts";
+import { TARGET_CAPABILITIES } from "../../../../src/harness/faults/faults.ts";
 import type { CheckedRun, Harm } from "./truth.ts";
 
 export type ReplayTarget = "holdfast" | "kafka";

@@ -2,7 +2,10 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Verdict } from "../../../../src/index.ts";
-import type { ExplorationReport, PointState } from "../../../../src/report/exploration/types.ts";
+import type {
+  ExplorationReport,
+  PointState,
+} from "../../../../src/harness/report/exploration/types.ts";
 import { type Case, loadCase, namesIn, type Twin } from "./cases.ts";
 import type { Harm } from "./truth.ts";
 

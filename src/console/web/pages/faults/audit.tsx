@@ -1,7 +1,16 @@
 import { useState } from "preact/hooks";
-import type { AuditReport, Finding } from "../../../../audit/api/types.ts";
-import { formatAdvice, formatList, formatOffsets, printable } from "../../../../report/text.ts";
-import { type FindingGroup, conclusionOf, groupFindings } from "../../../../report/verdict.ts";
+import type { AuditReport, Finding } from "../../../../harness/checks/types.ts";
+import {
+  formatAdvice,
+  formatList,
+  formatOffsets,
+  printable,
+} from "../../../../harness/report/text.ts";
+import {
+  type FindingGroup,
+  conclusionOf,
+  groupFindings,
+} from "../../../../harness/report/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
-import { SCENARIO_NAMES, SCENARIOS } from "../../../../scenarios/built-in/table.ts";
-import type { ScenarioResult } from "../../../../scenarios/types.ts";
+import { SCENARIO_NAMES, SCENARIOS } from "../../../../harness/faults/scenarios/table.ts";
+import type { ScenarioResult } from "../../../../harness/faults/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input, Select } from "../../components/field.tsx";

@@ -1,4 +1,4 @@
-import type { LedgerFault } from "../../../../audit/source/source.ts";
+import type { LedgerFault } from "../../../../harness/timeline/source.ts";
 import type { Timeline } from "../../../api/types.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";

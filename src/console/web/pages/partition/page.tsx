@@ -1,4 +1,4 @@
-import { partitionName } from "../../../../report/text.ts";
+import { partitionName } from "../../../../harness/report/text.ts";
 import type { PartitionDetails } from "../../../api/types.ts";
 import { Loaded } from "../../components/loaded.tsx";
 import { Notice } from "../../components/notice.tsx";

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { partitionName } from "../../../../report/text.ts";
+import { partitionName } from "../../../../harness/report/text.ts";
 import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Input, Select, TextArea } from "../../components/field.tsx";
 import { call } from "../../data/client.ts";

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { countOf } from "../../../../report/text.ts";
+import { countOf } from "../../../../harness/report/text.ts";
 import type { RecordPage } from "../../../api/records.ts";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";
 import { type Reading, type Records, useRecords } from "../../data/use-records.ts";

@@ -1,0 +1,374 @@
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { Doubt } from "../../checks/types.ts";
+import { type Address, parseAddress } from "../../../base/address.ts";
+import { must } from "../../../base/assert.ts";
+import { groupBy } from "../../../base/group-by.ts";
+import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { parse } from "../../../client/validate.ts";
+import { DEFAULT_NODE_COUNT } from "../../control/api/schemas.ts";
+import type { ClusterSpec } from "../../control/api/types.ts";
+import type { Cluster } from "../../control/client/cluster.ts";
+import { checkPortIsFree } from "../../targets/supervisor/ports.ts";
+import type { RunConfig } from "../../engine/config.ts";
+import type { RunOptions } from "../../engine/options.ts";
+import {
+  type Deployment,
+  type Environment,
+  instanceNameOf,
+  type InstanceSpec,
+} from "../processes/spec.ts";
+import { ContainerExecution } from "./container.ts";
+import { docker, inspect, scheduleRemoval } from "./docker.ts";
+import { fixedPortsOf, type Project, projectSchema, replicasOf } from "./model.ts";
+import { KafkaNetwork } from "./network.ts";
+import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
+import { Relay } from "./relay.ts";
+import { Startup } from "./startup.ts";
+
+const MAX_REPLICATION_FACTOR = 3;
+const PORT_REMEDY = 'If your own stack has it, stop that with "docker compose stop".';
+
+interface Container {
+  readonly id: string;
+  readonly service: string;
+  /** The name of the instance, such as "worker#2". */
+  readonly name: string;
+}
+
+/** The containers of one run: a copy of the user's Compose project, connected to the run's cluster. */
+export class ComposeStack implements Deployment {
+  /** The containers of the application, once they have been created. */
+  instances: readonly InstanceSpec[] = [];
+  readonly #config: RunConfig;
+  readonly #name: string;
+  readonly #original: Project;
+  readonly #plan: ComposePlan;
+  readonly #relay = new Relay((address) => this.#clientNameAt(address));
+  readonly #closed = new AbortController();
+  #containers: readonly Container[] = [];
+  /** The contents of the project's `secrets`. */
+  #secrets: readonly string[] = [];
+  #network: KafkaNetwork | null = null;
+  #startup: Startup | null = null;
+  #cluster: Cluster | null = null;
+  #remove: (() => Promise<boolean>) | null = null;
+  /** The start of the services that depend on the application. */
+  #lateStart: Promise<void> | null = null;
+  /** The failures since the application was started. Each makes the run inconclusive. */
+  readonly #failures: Doubt[] = [];
+
+  private constructor(config: RunConfig, name: string, original: Project, plan: ComposePlan) {
+    this.#config = config;
+    this.#name = name;
+    this.#original = original;
+    this.#plan = plan;
+  }
+
+  /** Reads the option `compose`, and creates nothing. Rejects with INVALID_ARGUMENT if the project cannot be run. */
+  static async load(config: RunConfig): Promise<ComposeStack> {
+    const { compose: files = [], instances, signal } = config.options;
+    const name = `holdfast-${randomBytes(6).toString("hex")}`;
+    const original = await readProject(files, name, config.options);
+    const replicationFactor = Math.min(MAX_REPLICATION_FACTOR, config.situation.brokerCount);
+    const plan = planOf(original, {
+      name,
+      file: files.join(" with "),
+      instances,
+      replicationFactor,
+    });
+    await explaining(
+      docker(["version"], { signal }),
+      (reason) => `Cannot reach the Docker engine (${reason}). Start Docker.`,
+    );
+    await checkPublishedPorts(plan.project);
+    return new ComposeStack(config, name, original, plan);
+  }
+
+  get notices(): readonly string[] {
+    return this.#plan.notices;
+  }
+
+  /** The variables of all services and the project's `secrets`, so that secret values can be kept out of the report. */
+  get variables(): Environment {
+    const variables = Object.values(this.#original.services)
+      .flatMap(({ environment = {} }) => Object.entries(environment))
+      .map(([name, value]) => [name, value?.replaceAll("$$", "$")] as const);
+    const secrets = this.#secrets.map((value) => ["secret", value] as const);
+    return Object.fromEntries(
+      [...variables, ...secrets].map(([name, value], index) => [`${index}.${name}`, value]),
+    );
+  }
+
+  /** The failure of a run in which no request has arrived. */
+  get neverConnected(): string {
+    const { hosts, ports } = this.#plan.kafka;
+    return `No container connected to ${hosts[0]}:${ports.join(" or ")}. Check the application's bootstrap servers, and that no firewall keeps containers from reaching this machine.`;
+  }
+
+  /**
+   * Builds the images and creates the containers. Resolves with the run's configuration, extended by what the
+   * project implies. Call `close` in the end, even if this rejects.
+   */
+  async create(onProgress: (sentence: string) => void): Promise<RunConfig> {
+    const { options, spec, situation } = this.#config;
+    const { project, kafka, roles } = this.#plan;
+    onProgress(`Building and creating the containers of the Compose project ${this.#name}`);
+    // Only the user can read this directory. The file in it has the values of all variables.
+    const directory = await mkdtemp(join(tmpdir(), "holdfast-compose-"));
+    this.#remove = scheduleRemoval(this.#name, directory);
+    const network = (this.#network = await KafkaNetwork.create(this.#name));
+    const advertise = await this.#listen(network);
+    const file = join(directory, "compose.json");
+    const route = { networkName: network.name, address: network.route.address };
+    const complete = await withFiles(project, directory, { ...process.env, ...options.env });
+    this.#secrets = await secretsOf(complete);
+    await writeFile(file, JSON.stringify(withKafkaAt(complete, kafka.hosts, route)));
+    await this.#createContainers(file, network);
+    const replicas = Object.entries(project.services)
+      .filter(([name]) => roles.get(name) === "application")
+      .map(([, service]) => replicasOf(service));
+    return {
+      ...this.#config,
+      // With these, `docker compose` in the options `reset` and `expect` acts on the run's containers.
+      options: {
+        ...options,
+        env: { ...options.env, COMPOSE_PROJECT_NAME: this.#name, COMPOSE_FILE: file },
+      },
+      spec: {
+        ...spec,
+        advertise,
+        config: { ...kafka.config, ...spec.config },
+        topics: { ...kafka.topics, ...spec.topics },
+      },
+      situation: { ...situation, instanceCount: Math.max(...replicas) },
+    };
+  }
+
+  /** Connects the containers to the cluster, and starts the services that the application needs. */
+  async startSupport(cluster: Cluster, onProgress: (sentence: string) => void): Promise<void> {
+    const { signal } = this.#config.options;
+    this.#cluster = cluster;
+    onProgress("Starting the services that the application depends on");
+    const startup = must(this.#startup, "the containers have been created");
+    await startup.startIndependent(AbortSignal.any([this.#closed.signal, signal ?? []].flat()));
+    signal?.throwIfAborted();
+  }
+
+  clientAt(clientPort: number): string | null {
+    return this.#relay.clientAt(clientPort);
+  }
+
+  hasConnected(name: string): boolean {
+    return this.#relay.clients.has(name);
+  }
+
+  /** Returns the reasons why the run cannot pass: a part of the project that did not run, or that got no faults. */
+  doubts(): Doubt[] {
+    const { roles, kafka } = this.#plan;
+    const unrecognized = this.#containers
+      .filter(({ name, service }) => roles.get(service) === "support" && this.hasConnected(name))
+      .map(({ name, service }) => ({
+        reason: `${name} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
+        remedy: `Give ${service} "depends_on: [${kafka.services[0]}]", if need be in a second --compose file.`,
+      }));
+    return [...unrecognized, ...this.#failures];
+  }
+
+  /** Removes everything that the run has created, and notifies if that fails. */
+  async close(onNotice: (sentence: string) => void): Promise<void> {
+    this.#closed.abort();
+    this.#relay.close();
+    await this.#lateStart;
+    if ((await this.#remove?.()) !== false) return;
+    onNotice(
+      `Cannot remove the run's containers. Run "docker compose -p ${this.#name} down --volumes".`,
+    );
+  }
+
+  /** Opens the ports of the Kafka service, and one for each broker. Resolves with the addresses to advertise. */
+  async #listen({ route }: KafkaNetwork): Promise<Record<number, string>> {
+    const ids = brokerIdsOf(this.#config.spec);
+    const addressesOf = (nodeIds: readonly number[]) => (): Address[] =>
+      nodeIds.flatMap((id) => parseAddress(this.#cluster?.node(id).address ?? "") ?? []);
+    // If another program has the port on all addresses, it may be the user's real Kafka.
+    for (const port of this.#plan.kafka.ports) {
+      await explaining(
+        this.#relay.listen({ host: route.listenHost, port }, addressesOf(ids)),
+        (reason) => `Cannot stand in for Kafka on port ${port} (${reason}). ${PORT_REMEDY}`,
+      );
+    }
+    const advertise: Record<number, string> = {};
+    for (const id of ids) {
+      const port = await this.#relay.listen({ host: route.listenHost, port: 0 }, addressesOf([id]));
+      advertise[id] = `${route.advertisedHost}:${port}`;
+    }
+    return advertise;
+  }
+
+  async #createContainers(file: string, network: KafkaNetwork): Promise<void> {
+    const { options, startTimeoutMs } = this.#config;
+    const compose = (...args: string[]): Promise<string> =>
+      docker(["compose", "-p", this.#name, "-f", file, ...args], { signal: options.signal });
+    await explaining(
+      compose("create"),
+      (reason) =>
+        `Cannot create the containers (${reason}). Check that "docker compose create --build" works.`,
+    );
+    const all = await inspect(
+      (await compose("ps", "--all", "--quiet")).split("\n").filter(Boolean),
+    );
+    const byService = groupBy(
+      all,
+      ({ Config }) => Config.Labels["com.docker.compose.service"] ?? "",
+    );
+    const ids = new Map([...byService].map(([name, each]) => [name, each.map(({ Id }) => Id)]));
+    this.#containers = [...ids].flatMap(([service, each]) =>
+      each.map((id, index) => ({ id, service, name: instanceNameOf(service, index, each.length) })),
+    );
+    const startup = (this.#startup = new Startup({
+      plan: this.#plan,
+      containers: ids,
+      timeoutMs: startTimeoutMs,
+      onStart: () => network.forgetAddresses(),
+    }));
+    this.instances = this.#containers
+      .filter(({ service }) => this.#plan.roles.get(service) === "application")
+      .map((container) => this.#instanceOf(container, startup, network));
+  }
+
+  #instanceOf(
+    { id, service, name }: Container,
+    startup: Startup,
+    network: KafkaNetwork,
+  ): InstanceSpec {
+    const { restart = "no" } = this.#original.services[service] ?? {};
+    let current: ContainerExecution | undefined;
+    let dependencies: Promise<void> | undefined;
+    const beforeStart = async (signal: AbortSignal): Promise<void> => {
+      this.#lateStart ??= startup
+        .startDependent(this.#closed.signal)
+        .catch(
+          (error: unknown) =>
+            void this.#failures.push({ reason: messageOf(error), remedy: "Then run it again." }),
+        );
+      // As with Docker's own restarts, only the first start waits.
+      await (dependencies ??= startup.waitForDependencies(service, signal));
+      network.forgetAddresses();
+    };
+    const openPorts = (): number[] => this.#relay.openPortsOf(name);
+    const onRejected = (command: string, reason: string): void =>
+      void this.#failures.push({
+        reason: `"docker ${command}" failed for ${name} (${reason}), so a fault may have had no effect.`,
+        remedy: "Use an engine that can pause and kill containers.",
+      });
+    return {
+      name,
+      launch: (streams) => {
+        current = new ContainerExecution({ id, beforeStart, openPorts, onRejected }, streams);
+        void current.exited.then(() => network.forgetAddresses());
+        return current;
+      },
+      env: {},
+      ready: {
+        kind: "probe",
+        probe: () => must(current, "a running instance has a container").probe(),
+      },
+      isDriver: false,
+      mayBeJob: !["always", "unless-stopped"].includes(restart),
+    };
+  }
+
+  async #clientNameAt(address: string): Promise<string | null> {
+    if (this.#network?.showsClients !== true)
+      return this.instances.length === 1 ? (this.instances[0]?.name ?? null) : null;
+    const id = await this.#network.containerAt(address);
+    return this.#containers.find((each) => each.id === id)?.name ?? null;
+  }
+}
+
+/** Lets Compose resolve the files: it knows `extends`, `include`, profiles, `.env` and the rules of interpolation. */
+async function readProject(
+  files: readonly string[],
+  name: string,
+  { env, signal }: RunOptions,
+): Promise<Project> {
+  const missing = files.find((file) => !existsSync(file));
+  if (missing !== undefined) {
+    const message = `The Compose file ${missing} does not exist. Correct --compose.`;
+    throw new ClusterError("INVALID_ARGUMENT", message);
+  }
+  await explaining(
+    docker(["compose", "version"], { signal }),
+    () => 'The command "docker compose" is not available. Install Docker with its Compose plugin.',
+  );
+  const sources = files.flatMap((file) => ["-f", file]);
+  const json = await explaining(
+    docker(["compose", "-p", name, ...sources, "config", "--format", "json"], { env, signal }),
+    (reason) => `Compose cannot read ${files.join(" with ")} (${reason}). Correct the file.`,
+  );
+  return parse("docker compose config", projectSchema, JSON.parse(json));
+}
+
+/** Writes the inline configs and secrets to files. Compose may copy them into a container only when it starts that itself. */
+async function withFiles(project: Project, directory: string, env: Environment): Promise<Project> {
+  const result = { ...project };
+  for (const kind of ["configs", "secrets"] as const) {
+    for (const [name, { content, environment }] of Object.entries(project[kind] ?? {})) {
+      if ((content ?? environment) === undefined) continue;
+      const text = content?.replaceAll("$$", "$") ?? env[environment ?? ""];
+      if (text === undefined) {
+        const message = `${kind}.${name} needs the variable ${environment}, which is not set. Export it.`;
+        throw new ClusterError("INVALID_ARGUMENT", message);
+      }
+      const file = join(directory, `${kind}-${name}`);
+      await writeFile(file, text);
+      // The container's user must be able to read it, whatever the umask. The directory keeps other users out.
+      await chmod(file, 0o444);
+      result[kind] = { ...result[kind], [name]: { file } };
+    }
+  }
+  return result;
+}
+
+/** Returns the lines of the project's secret files, because output is redacted line by line. */
+async function secretsOf({ secrets = {} }: Project): Promise<string[]> {
+  const files = Object.values(secrets).flatMap(({ file }) => file ?? []);
+  // The engine may be able to read a file that this user cannot.
+  const texts = await Promise.all(files.map((file) => readFile(file, "utf8").catch(() => "")));
+  return texts.flatMap((text) => text.split("\n")).map((line) => line.trim());
+}
+
+/** The feed, the sinks and the reset command would otherwise reach the program that has the port. */
+async function checkPublishedPorts({ services }: Project): Promise<void> {
+  for (const [name, service] of Object.entries(services)) {
+    // A port that this user may not bind is left to the engine.
+    for (const { host, port } of fixedPortsOf(service).filter((each) => each.port >= 1024)) {
+      await explaining(
+        checkPortIsFree(host, port),
+        () => `Port ${port}, which the service ${name} publishes, is not free. ${PORT_REMEDY}`,
+      );
+    }
+  }
+}
+
+function brokerIdsOf({ nodes = DEFAULT_NODE_COUNT }: ClusterSpec): number[] {
+  if (typeof nodes === "number") return Array.from({ length: nodes }, (_, index) => index + 1);
+  return nodes.flatMap(({ id, roles }, index) =>
+    roles?.includes("broker") === false ? [] : (id ?? index + 1),
+  );
+}
+
+/** Replaces the error of a step with a sentence for the user. The reason of an abort is passed on. */
+async function explaining<T>(work: Promise<T>, sentenceOf: (reason: string) => string): Promise<T> {
+  try {
+    return await work;
+  } catch (cause) {
+    if (!(cause instanceof ClusterError || (cause instanceof Error && "syscall" in cause)))
+      throw cause;
+    throw new ClusterError("INVALID_ARGUMENT", sentenceOf(cause.message), { cause });
+  }
+}

@@ -1,0 +1,130 @@
+import { SystemClock } from "../../../base/clock.ts";
+import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { sleep } from "../../../client/wait.ts";
+import { HEALTH_POLL_MS } from "./container.ts";
+import { type ContainerInfo, docker, inspect, lastLinesOf } from "./docker.ts";
+import { dependenciesOf } from "./model.ts";
+import type { ComposePlan } from "./plan.ts";
+
+const COMPLETED = "service_completed_successfully";
+const HEALTHY = "service_healthy";
+
+const clock = new SystemClock();
+
+export interface StartupDependencies {
+  readonly plan: ComposePlan;
+  /** The ids of each service's containers. */
+  readonly containers: ReadonlyMap<string, readonly string[]>;
+  /** How long one service may take to meet a condition. */
+  readonly timeoutMs: number;
+  /** Called before a container starts. */
+  readonly onStart: () => void;
+}
+
+/**
+ * Starts the services that are not the application, in the order of `depends_on`. `docker compose up` would also
+ * start the application, whose containers the run has to start itself. The methods reject with START_FAILED, and
+ * resolve early if their signal aborts.
+ */
+export class Startup {
+  readonly #dependencies: StartupDependencies;
+  readonly #starts = new Map<string, Promise<void>>();
+
+  constructor(dependencies: StartupDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Starts the services that do not need the application, and waits until they are as the application needs them. */
+  async startIndependent(signal: AbortSignal): Promise<void> {
+    const { project, roles } = this.#dependencies.plan;
+    const services = Object.entries(project.services);
+    const independent = services.filter(([name]) => !this.#needsApplication(name));
+    await Promise.all(
+      independent.map(async ([name]) => {
+        const conditions = services.flatMap(([, each]) => each.depends_on?.[name]?.condition ?? []);
+        await this.#start(name, signal);
+        if (roles.get(name) === "job") await this.#waitFor(name, COMPLETED, signal);
+        else if (conditions.includes(HEALTHY)) await this.#waitFor(name, HEALTHY, signal);
+      }),
+    );
+  }
+
+  /** Starts the remaining services as soon as the application allows. */
+  async startDependent(signal: AbortSignal): Promise<void> {
+    const names = Object.keys(this.#dependencies.plan.project.services);
+    await Promise.all(names.map((name) => this.#start(name, signal)));
+  }
+
+  /** Waits until the conditions of a service's `depends_on` hold. */
+  async waitForDependencies(name: string, signal: AbortSignal): Promise<void> {
+    const { depends_on = {} } = this.#dependencies.plan.project.services[name] ?? {};
+    await Promise.all(
+      Object.entries(depends_on).map(async ([dependency, { condition }]) => {
+        await this.#start(dependency, signal);
+        await this.#waitFor(dependency, condition, signal);
+      }),
+    );
+  }
+
+  #needsApplication(name: string): boolean {
+    const { project, roles } = this.#dependencies.plan;
+    const dependencies = dependenciesOf(project.services[name] ?? {});
+    return (
+      roles.get(name) === "application" || dependencies.some((each) => this.#needsApplication(each))
+    );
+  }
+
+  #start(name: string, signal: AbortSignal): Promise<void> {
+    const { plan, containers, onStart } = this.#dependencies;
+    const ids = containers.get(name) ?? [];
+    if (ids.length === 0 || plan.roles.get(name) === "application") return Promise.resolve();
+    const start = async (): Promise<void> => {
+      await this.waitForDependencies(name, signal);
+      if (signal.aborted) return;
+      onStart();
+      await docker(["start", ...ids]).catch((cause: unknown) => {
+        throw failure(name, `cannot start (${messageOf(cause)}). Correct the service.`);
+      });
+    };
+    const starting = this.#starts.get(name) ?? start();
+    this.#starts.set(name, starting);
+    return starting;
+  }
+
+  async #waitFor(name: string, condition: string, signal: AbortSignal): Promise<void> {
+    const { plan, containers, timeoutMs } = this.#dependencies;
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    // The run restarts a container of the application that exits.
+    const mayRecover = plan.roles.get(name) === "application";
+    while (!signal.aborted) {
+      const all = await inspect(containers.get(name) ?? []);
+      const pending = all.find((each) => !meets(each, condition));
+      if (pending === undefined) return;
+      const { Status, ExitCode } = pending.State;
+      if (Status === "exited" && !mayRecover)
+        throw failure(
+          name,
+          `exited with code ${ExitCode}${await outputOf(pending)}. Correct the service.`,
+        );
+      if (clock.nowMs() > deadlineMs) {
+        const problem = `did not reach ${condition} within ${timeoutMs / 1_000} s${await outputOf(pending)}`;
+        throw failure(name, `${problem}. Correct the service, or raise --start-timeout.`);
+      }
+      await sleep(HEALTH_POLL_MS, signal);
+    }
+  }
+}
+
+function meets({ State }: ContainerInfo, condition: string): boolean {
+  if (condition === COMPLETED) return State.Status === "exited" && State.ExitCode === 0;
+  return condition === HEALTHY ? State.Health?.Status === "healthy" : State.Status !== "created";
+}
+
+async function outputOf({ Id }: ContainerInfo): Promise<string> {
+  const logs = await docker(["logs", "--tail", "20", Id], { includesStderr: true }).catch(() => "");
+  return logs.trim() === "" ? "" : ` (${lastLinesOf(logs)})`;
+}
+
+function failure(service: string, predicate: string): ClusterError {
+  return new ClusterError("START_FAILED", `The service ${service} ${predicate}`);
+}

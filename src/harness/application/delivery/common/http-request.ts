@@ -1,0 +1,43 @@
+import { type IncomingMessage, request as requestHttp, type RequestOptions } from "node:http";
+import { request as requestHttps } from "node:https";
+import { SystemClock } from "../../../../base/clock.ts";
+import { excerptOf, textOf } from "./text.ts";
+
+const clock = new SystemClock();
+
+/** Sends a request, and resolves with the body of a 2xx response. `timeoutMs` limits the whole exchange. */
+export async function httpRequest(
+  url: string,
+  {
+    body,
+    timeoutMs,
+    ...options
+  }: RequestOptions & {
+    readonly body?: string;
+    readonly timeoutMs: number;
+    readonly signal: AbortSignal;
+  },
+): Promise<string> {
+  const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options);
+  const timeout = new AbortController();
+  const timer = clock.after(timeoutMs, () => {
+    timeout.abort();
+    request.destroy();
+  });
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.on("response", resolve).on("error", reject).end(body);
+    });
+    const text = await textOf(response);
+    // Closing the connection also ends a response that has no length.
+    timeout.signal.throwIfAborted();
+    const { statusCode = 0 } = response;
+    if (statusCode >= 200 && statusCode < 300) return text;
+    throw new Error(`HTTP ${statusCode}${excerptOf(text)}`);
+  } catch (cause) {
+    if (!timeout.signal.aborted) throw cause;
+    throw new Error(`no complete response within ${timeoutMs} ms`, { cause });
+  } finally {
+    timer.cancel();
+  }
+}

@@ -1,0 +1,33 @@
+import type { OutputLine } from "../../../timeline/observations.ts";
+
+/** Applies the regular expression of a `stdout:` option to the application's output. */
+export class OutputMatcher {
+  readonly #pattern: RegExp;
+  readonly #lanes = new Map<string, number>();
+
+  /** `pattern` has the global flag. */
+  constructor(pattern: RegExp) {
+    this.#pattern = pattern;
+  }
+
+  /** Returns the first group that took part in each match. */
+  capturesOf({ stream, text }: OutputLine): string[] {
+    const captures: string[] = [];
+    if (stream !== "stdout") return captures;
+    const pattern = this.#pattern;
+    for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
+      if (match[0] === "") pattern.lastIndex += 1;
+      const capture = match.slice(1).find(Boolean);
+      // Copy the text: a substring would keep the whole chunk of output in memory.
+      if (capture !== undefined) captures.push(Buffer.from(capture.trim()).toString());
+    }
+    return captures;
+  }
+
+  /** Returns the number of the line's process. */
+  laneOf({ process }: OutputLine): number {
+    const lane = this.#lanes.get(process) ?? this.#lanes.size;
+    this.#lanes.set(process, lane);
+    return lane;
+  }
+}

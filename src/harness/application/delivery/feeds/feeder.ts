@@ -1,0 +1,147 @@
+import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts";
+import { within } from "../../../../client/wait.ts";
+import type { AcceptedIds } from "../common/accepted-ids.ts";
+import { reasonOf } from "../common/text.ts";
+import type { Feed } from "./feed.ts";
+
+export interface FeederOptions {
+  readonly feed: Feed;
+  readonly accepted: AcceptedIds;
+  readonly clock: Clock;
+  readonly firstId: number;
+  /** Inputs per second, or null to adapt to the arrivals. */
+  readonly rate: number | null;
+}
+
+const DEFAULT_RATE = 20;
+/** The interval between inputs while the application is behind. Batches must fill, and faults need traffic. */
+const TRICKLE_MS = 500;
+/** The application may be behind by as many ids as arrived in this time, within the limits below. */
+const THROUGHPUT_WINDOW_MS = 10_000;
+const [MIN_OUTSTANDING, MAX_OUTSTANDING] = [10, 100];
+/** After a delay, the feeder makes up for at most this much time. */
+const MAX_BURST_MS = 50;
+const INPUTS_PER_TICK = 256;
+/** How long `stop` waits for the inputs in flight. */
+const STOP_TIMEOUT_MS = 5_000;
+
+/** Sends consecutive ids through a feed at a limited rate, and records those that are accepted. */
+export class Feeder {
+  /** Why the last input was not accepted. Null after a success. */
+  error: string | null = null;
+  /** While true, no input is sent. */
+  isPaused = false;
+  /** While true, the application counts as behind, whatever has arrived. */
+  isSlowed = false;
+  readonly #options: FeederOptions;
+  readonly #inFlight = new Set<Promise<void>>();
+  #sentCount = 0;
+  #state: "new" | "running" | "stopping" | "stopped" = "new";
+  #stopped: Promise<void> | null = null;
+  #onSettled: (() => void) | null = null;
+  #timer: Timer | null = null;
+  /** The arrivals of the last THROUGHPUT_WINDOW_MS, oldest first. Empty if the run has no sink. */
+  readonly #samples: { readonly timeMs: number; readonly arrived: number }[] = [];
+  #lastArrivedIndex = -1;
+
+  constructor(options: FeederOptions) {
+    this.#options = options;
+  }
+
+  get isRunning(): boolean {
+    return this.#state === "running";
+  }
+
+  /** Whether no input is in flight. */
+  get isIdle(): boolean {
+    return this.#inFlight.size === 0;
+  }
+
+  start(): void {
+    if (this.#state !== "new") return;
+    this.#state = "running";
+    void this.#run();
+  }
+
+  /** Reports the number of distinct ids that have arrived, and the index of the newest. */
+  onProgress(arrived: number, lastArrivedIndex: number): void {
+    const timeMs = this.#options.clock.nowMs();
+    this.#lastArrivedIndex = lastArrivedIndex;
+    this.#samples.push({ timeMs, arrived });
+    while ((this.#samples[1]?.timeMs ?? timeMs) < timeMs - THROUGHPUT_WINDOW_MS)
+      this.#samples.shift();
+  }
+
+  /** Resolves when no further id can be accepted. */
+  stop(): Promise<void> {
+    return (this.#stopped ??= this.#stop());
+  }
+
+  async #stop(): Promise<void> {
+    this.#state = "stopping";
+    this.#timer?.cancel();
+    await within(STOP_TIMEOUT_MS, Promise.all(this.#inFlight), this.#options.clock);
+    this.#state = "stopped";
+    this.#options.feed.close?.();
+  }
+
+  async #run(): Promise<void> {
+    const { clock, feed, rate } = this.#options;
+    let [dueMs, lastSentMs] = [clock.nowMs(), -Infinity];
+    while (this.#state === "running") {
+      const nowMs = clock.nowMs();
+      if (nowMs < dueMs) {
+        await new Promise<void>((resolve) => {
+          this.#timer = clock.after(dueMs - nowMs, resolve);
+        });
+      } else if (this.#inFlight.size >= feed.maxInFlight) {
+        await new Promise<void>((resolve) => {
+          this.#onSettled = resolve;
+        });
+      } else {
+        dueMs = Math.max(dueMs, nowMs - MAX_BURST_MS) + 1_000 / (rate ?? DEFAULT_RATE);
+        if (this.isPaused || (rate === null && this.#isBehind() && nowMs - lastSentMs < TRICKLE_MS))
+          continue;
+        lastSentMs = nowMs;
+        this.#send();
+        if (this.#sentCount % INPUTS_PER_TICK === 0) await eventLoopTick();
+      }
+    }
+  }
+
+  /** Counts only the ids after the newest arrival, so that lost ids never slow the feed down. */
+  #isBehind(): boolean {
+    if (this.isSlowed) return true;
+    const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
+    if (oldest === undefined || newest === undefined) return false;
+    const limit = Math.max(
+      MIN_OUTSTANDING,
+      Math.min(MAX_OUTSTANDING, newest.arrived - oldest.arrived),
+    );
+    return (
+      this.#options.accepted.ids.length - 1 - this.#lastArrivedIndex + this.#inFlight.size >= limit
+    );
+  }
+
+  #send(): void {
+    const id = String(this.#options.firstId + this.#sentCount);
+    this.#sentCount += 1;
+    const sending = this.#deliver(id).finally(() => {
+      this.#inFlight.delete(sending);
+      this.#onSettled?.();
+    });
+    this.#inFlight.add(sending);
+  }
+
+  async #deliver(id: string): Promise<void> {
+    const { feed, accepted, clock } = this.#options;
+    try {
+      const receipt = await feed.send(id);
+      if (this.#state === "stopped") return;
+      accepted.add(id, clock.wallMs(), receipt);
+      this.error = null;
+    } catch (error) {
+      if (this.#state !== "stopped") this.error = reasonOf(error);
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import { must } from "../../../../base/assert.ts";
+import { checked } from "../../../../client/checked.ts";
+import type { ClusterClient } from "../../../../client/cluster-client.ts";
+import { partitionForKey } from "../../../../client/partitioner.ts";
+import { PartitionProducer } from "../../../../client/producer.ts";
+import { Deadline, Pending } from "../../../../client/wait.ts";
+import { APIS } from "../../../../protocol/apis.ts";
+import { errorName, isRetriable } from "../../../../protocol/errors/kafka-error.ts";
+import type { Receipt } from "../common/accepted-ids.ts";
+import { render, type Templates } from "../common/templates.ts";
+import type { Feed } from "./feed.ts";
+
+const NEW_TOPIC_PARTITIONS = 3;
+const CREATE_TIMEOUT_MS = 5_000;
+
+/** Produces each input as a record, to the partition that Kafka's Java producer would choose for its key. */
+export class TopicFeed implements Feed {
+  readonly maxInFlight = 10_000;
+  readonly topic: string;
+  readonly #client: ClusterClient;
+  readonly #templates: Templates;
+  readonly #mayCreate: boolean;
+  readonly #closed = new AbortController();
+  readonly #producers: PartitionProducer[] = [];
+
+  constructor(
+    client: ClusterClient,
+    topic: string,
+    templates: Templates,
+    { mayCreate = true } = {},
+  ) {
+    this.#mayCreate = mayCreate;
+    this.#client = client;
+    this.topic = topic;
+    this.#templates = templates;
+  }
+
+  /** The number of partitions over which inputs are spread. */
+  get partitionCount(): number {
+    return this.#producers.length;
+  }
+
+  /** Creates the topic if it does not exist, or rejects if it may not. */
+  async prepare(): Promise<void> {
+    const [topic, { signal }] = [this.topic, this.#closed];
+    const length = await new Deadline(signal).until(`topic ${topic}`, async () => {
+      const [found] = (await this.#client.metadata([topic])).topics;
+      const error = errorName(found?.errorCode ?? -1);
+      if (error === "UNKNOWN_TOPIC_OR_PARTITION") await this.#create();
+      return isRetriable(error)
+        ? new Pending(`The metadata has ${error}.`)
+        : checked(found).partitions.length;
+    });
+    this.usePartitions(length);
+  }
+
+  /** Spreads later inputs over this many partitions, if that is more than before. */
+  usePartitions(count: number): void {
+    for (let partition = this.#producers.length; partition < count; partition += 1) {
+      const target = { topic: this.topic, partition };
+      this.#producers.push(new PartitionProducer(this.#client, target, this.#closed.signal));
+    }
+  }
+
+  async send(id: string): Promise<Receipt> {
+    const bytesOf = (template: string) => Buffer.from(render(template, id));
+    const key = bytesOf(this.#templates.key);
+    const headers = Object.entries(this.#templates.headers).map(([name, template]) => ({
+      key: name,
+      value: bytesOf(template),
+    }));
+    const lane = partitionForKey(key, this.#producers.length);
+    const producer = must(this.#producers[lane], "the feed has been prepared");
+    return {
+      lane,
+      offset: await producer.send({ key, value: bytesOf(this.#templates.value), headers }),
+    };
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#client.close();
+  }
+
+  async #create(): Promise<void> {
+    if (!this.#mayCreate) {
+      throw new Error(
+        "the topic does not exist, and Holdfast creates none on a cluster that it has not started. Create it first",
+      );
+    }
+    const topic = {
+      name: this.topic,
+      numPartitions: NEW_TOPIC_PARTITIONS,
+      replicationFactor: -1,
+      assignments: [],
+      configs: [],
+    };
+    const { topics } = await this.#client.withAnyBroker((send) =>
+      send(APIS.createTopics, 7, { topics: [topic], timeoutMs: CREATE_TIMEOUT_MS }),
+    );
+    const error = errorName(topics[0]?.errorCode ?? -1);
+    if (error !== "TOPIC_ALREADY_EXISTS" && !isRetriable(error)) checked(topics[0]);
+  }
+}

@@ -1,0 +1,61 @@
+import type { Clock } from "../../../../base/clock.ts";
+import { httpRequest } from "../common/http-request.ts";
+import { type Caveat, QUERY_TIMEOUT_MS, type Sink, type Visit, visitLines } from "./sink.ts";
+
+/** How long a response must have stayed the same after the last input, to stand in for the final one. */
+const SETTLED_MS = 5_000;
+
+/** The lines of the response to a GET request. */
+export class HttpSink implements Sink {
+  oldLines: readonly string[] = [];
+  readonly #url: string;
+  readonly #clock: Clock;
+  readonly #closed = new AbortController();
+  /** The last body, with the wall-clock times of the first and the last request that returned it. */
+  #last: { readonly body: string; readonly firstMs: number; readonly lastMs: number } | null = null;
+
+  constructor(url: string, clock: Clock) {
+    this.#url = url;
+    this.#clock = clock;
+  }
+
+  async prepare(): Promise<void> {
+    // The server may be the application, which has not started.
+    this.oldLines = (await this.#get(this.#closed.signal).catch(() => "")).split("\n");
+  }
+
+  async read(visit: Visit, signal: AbortSignal): Promise<void> {
+    const lastMs = this.#clock.wallMs();
+    const body = await this.#get(signal);
+    this.#last = { body, firstMs: this.#last?.body === body ? this.#last.firstMs : lastMs, lastMs };
+    visitLines(body, visit);
+  }
+
+  /** If the server has stopped with the application, its last response counts. */
+  async readFinal(visit: Visit, lastAcceptedMs: number): Promise<readonly Caveat[]> {
+    try {
+      await this.read(visit, this.#closed.signal);
+      return [];
+    } catch (error) {
+      const hasStopped = error instanceof Error && "code" in error && error.code === "ECONNREFUSED";
+      if (!hasStopped || this.#last === null) throw error;
+      const { body, firstMs, lastMs } = this.#last;
+      visitLines(body, visit);
+      if (lastMs - Math.max(firstMs, lastAcceptedMs) >= SETTLED_MS) return [];
+      return [
+        {
+          reason: `The server of ${this.#url} stopped while ids could still arrive. Use a sink that outlives the application.`,
+        },
+      ];
+    }
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  #get(signal: AbortSignal): Promise<string> {
+    // A connection that is kept alive could belong to a process that has exited since.
+    return httpRequest(this.#url, { agent: false, timeoutMs: QUERY_TIMEOUT_MS, signal });
+  }
+}

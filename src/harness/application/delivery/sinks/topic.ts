@@ -1,0 +1,99 @@
+import type { ClusterClient } from "../../../../client/cluster-client.ts";
+import { CommittedReader, type ReadBatch, recordsOf } from "../../../../client/committed-reader.ts";
+import { Deadline } from "../../../../client/wait.ts";
+import { batchProducerId } from "../../../../protocol/records/batch.ts";
+import type { LogRecord } from "../../../../protocol/records/record.ts";
+import type { Caveat, Sink, Visit } from "./sink.ts";
+
+/** How long reads are retried. During the run, the next poll tries again. */
+const [POLL_TIMEOUT_MS, FINAL_TIMEOUT_MS] = [50, 20_000];
+
+/** The committed records of a topic, which need not exist yet. */
+export class TopicSink implements Sink {
+  readonly #connect: () => ClusterClient;
+  readonly #topic: string;
+  readonly #closed = new AbortController();
+  #client: ClusterClient;
+  #reader: CommittedReader;
+  /** The end of the old contents. */
+  #startOffsets: ReadonlyMap<number, number> = new Map();
+
+  constructor(connect: () => ClusterClient, topic: string) {
+    this.#connect = connect;
+    this.#topic = topic;
+    this.#client = connect();
+    this.#reader = new CommittedReader(this.#client, topic);
+  }
+
+  async prepare(): Promise<void> {
+    await this.#reader.seekToEnd(new Deadline(this.#closed.signal));
+    this.#startOffsets = new Map(this.#reader.positions);
+  }
+
+  async read(visit: Visit, signal: AbortSignal): Promise<void> {
+    // A request to a paused broker ends only with its connection.
+    const abort = () => this.#client.close();
+    signal.addEventListener("abort", abort);
+    try {
+      await this.#reader.read(new Deadline(signal, POLL_TIMEOUT_MS), (batch) =>
+        visitBatch(batch, visit),
+      );
+    } finally {
+      signal.removeEventListener("abort", abort);
+    }
+  }
+
+  rewind(): void {
+    // Keeping the known partitions keeps a broker with stale metadata from making the topic look empty.
+    const starts = [...this.#reader.positions.keys()].map(
+      (partition) => [partition, this.#startOffsets.get(partition) ?? 0] as const,
+    );
+    this.#reader = new CommittedReader(this.#client, this.#topic, new Map(starts));
+  }
+
+  async readFinal(visit: Visit): Promise<readonly Caveat[]> {
+    this.#client.close();
+    this.#client = this.#connect();
+    this.rewind();
+    const deadline = () => new Deadline(this.#closed.signal, FINAL_TIMEOUT_MS);
+    await this.#reader.read(deadline(), (batch) => visitBatch(batch, visit));
+    const hidden = {
+      reason: `An open transaction hides later records of topic ${this.#topic}. Set the producer's transaction.timeout.ms below --recovery-timeout.`,
+      texts: await this.#readHidden(deadline()),
+    };
+    const reason = `Records of topic ${this.#topic} were deleted during the run. Raise its retention.ms and retention.bytes.`;
+    return this.#reader.hasSkippedRecords ? [{ reason }] : [hidden];
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#client.close();
+  }
+
+  /** Returns the records of other producers behind an open transaction. Its own records will never be committed. */
+  async #readHidden(deadline: Deadline): Promise<string[]> {
+    const texts: string[] = [];
+    const openProducerIds = new Map<number, number | null>();
+    // A transaction that was open before the run is not the application's, and its first batch is not read.
+    for (const [partition, offset] of this.#reader.stableOffsets)
+      if (offset < (this.#startOffsets.get(partition) ?? 0)) openProducerIds.set(partition, null);
+    await this.#reader.readUnstable(deadline, async (batch) => {
+      const producerId = batchProducerId(batch.bytes);
+      if (!openProducerIds.has(batch.partition)) openProducerIds.set(batch.partition, producerId);
+      if (openProducerIds.get(batch.partition) === producerId) return;
+      await visitBatch(batch, (text) => void texts.push(text));
+    });
+    return texts;
+  }
+}
+
+async function visitBatch(batch: ReadBatch, visit: Visit): Promise<void> {
+  for (const record of await recordsOf(batch))
+    visit(textOf(record), batch.partition, record.offset);
+}
+
+function textOf({ key, value, headers }: LogRecord): string {
+  let text = `${key?.toString() ?? ""}\n${value?.toString() ?? ""}`;
+  for (const header of headers) text += `\n${header.value?.toString() ?? ""}`;
+  return text;
+}

@@ -1,0 +1,327 @@
+import type { OutputLine } from "../../timeline/observations.ts";
+import { SystemClock } from "../../../base/clock.ts";
+import { ignore } from "../../../base/ignore.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import type { ApplicationControl, InstanceControl } from "../../faults/application.ts";
+import type { Target } from "../../faults/target.ts";
+import type { RunOptions } from "../../engine/options.ts";
+import type { Stream } from "./execution.ts";
+import { type ApplicationExit, exitOf } from "./exit.ts";
+import { Instance } from "./instance.ts";
+import { runShell } from "./shell.ts";
+import {
+  DEFAULT_START_TIMEOUT_MS,
+  type Deployment,
+  type Environment,
+  type InstanceSpec,
+  instancesOf,
+  isService,
+  sharedEnvironmentOf,
+  withBrokers,
+} from "./spec.ts";
+
+export type { ApplicationExit };
+
+/** The number of exits in a row, on a healthy cluster, after which a service is not restarted. */
+const MAX_EXIT_COUNT = 4;
+/** An exit after this much uptime does not continue a series. */
+const STABLE_UPTIME_MS = 30_000;
+const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [250, 4_000];
+
+const clock = new SystemClock();
+
+export interface ApplicationDependencies {
+  readonly options: RunOptions;
+  readonly bootstrapServers: string;
+  /** The variables with which a client connects, and the run's own. */
+  readonly env: Environment;
+  /** Supplies the instances instead of the options. */
+  readonly deployment?: Deployment | undefined;
+  /** Receives every complete line. */
+  readonly onLine: (line: OutputLine) => void;
+  /** Receives the output, before `options.stdio` has it printed. */
+  readonly onOutput: (text: string, stream: Stream) => void;
+  /** Receives a sentence for the report, such as that a service exited and was restarted. */
+  readonly onNotice: (sentence: string) => void;
+  /** Called when a service has exited by itself with an error, before its restart. */
+  readonly onCrash?: (() => void) | undefined;
+  /** Ends the group sessions and transactions of a service that has exited by itself, so that its restart need not wait for them. */
+  readonly expireClients?: Target["expireClients"] | undefined;
+}
+
+/** The user's processes. It starts and restarts them, as their orchestrator would. */
+export class Application {
+  /**
+   * Resolves when nothing runs any more for good: after a command's own end, a failed repetition, a service
+   * that cannot start or keeps exiting on a healthy cluster, or `stop`. Never rejects.
+   */
+  readonly exited: Promise<ApplicationExit>;
+  /** The names of the instances that are not drivers. */
+  readonly names: readonly string[];
+  /** The means by which scenarios inject faults into the instances. */
+  readonly control: ApplicationControl = { instanceAt: (port) => this.#controlAt(port) };
+  /** How often a service has exited by itself and was restarted. */
+  restartCount = 0;
+  readonly #dependencies: ApplicationDependencies;
+  readonly #env: Environment;
+  readonly #instances: readonly Instance[];
+  readonly #targets: readonly Instance[];
+  readonly #drivers: readonly Instance[];
+  readonly #stopped = new AbortController();
+  /** The instances by the local ports of their connections. At most one entry per port bounds its size. */
+  readonly #owners = new Map<number, Instance>();
+  #onExited: (exit: ApplicationExit | Promise<ApplicationExit>) => void = ignore;
+  /** The exit that has ended the application before it was stopped. */
+  #failure: ApplicationExit | null = null;
+  #isUnderFaults = false;
+  #hasHadFaults = false;
+  #isRepeating: boolean;
+  #stdinCount = 0;
+
+  /** Starts nothing. Call `stop` in the end, even if the application has exited. */
+  constructor(dependencies: ApplicationDependencies) {
+    const { options, bootstrapServers, env, deployment } = dependencies;
+    this.#dependencies = dependencies;
+    this.#env = sharedEnvironmentOf(options, bootstrapServers, env);
+    const specs = deployment?.instances ?? instancesOf(options, bootstrapServers, this.#env);
+    this.#instances = specs.map((spec) => this.#instanceOf(spec, specs.length === 1));
+    this.#targets = this.#instances.filter(({ spec }) => !spec.isDriver);
+    this.#drivers = this.#instances.filter(({ spec }) => spec.isDriver);
+    this.names = this.#targets.map(({ spec }) => spec.name);
+    this.#isRepeating = options.repeat === true;
+    this.exited = new Promise((resolve) => (this.#onExited = resolve));
+  }
+
+  /** While true, exits of a service do not count as "keeps exiting". */
+  get isUnderFaults(): boolean {
+    return this.#isUnderFaults;
+  }
+
+  set isUnderFaults(value: boolean) {
+    this.#isUnderFaults = value;
+    this.#hasHadFaults ||= value;
+  }
+
+  /** Runs the option `reset`. Rejects with START_FAILED if it fails. */
+  async reset(): Promise<void> {
+    const { options, bootstrapServers } = this.#dependencies;
+    if (options.reset === undefined) return;
+    const signal = AbortSignal.any([this.#stopped.signal, options.signal ?? []].flat());
+    const limits = { timeoutMs: this.#startTimeoutMs(), signal };
+    const failure = await runShell(withBrokers(options.reset, bootstrapServers), this.#env, limits);
+    if (failure === null || signal.aborted) return;
+    throw new ClusterError("START_FAILED", `The reset command ${failure}. Correct --reset.`);
+  }
+
+  /**
+   * Starts the processes, waits for their readiness checks, and then starts the drivers. Resolves with a
+   * sentence if one is not ready in time. Resolves with null otherwise, also if `signal` aborts or the
+   * application has ended.
+   */
+  async start(timeoutMs: number, signal: AbortSignal): Promise<string | null> {
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    const waitFor = async (instances: readonly Instance[]): Promise<string | null> => {
+      for (const instance of instances) {
+        const reason = await instance.waitUntilReady(deadlineMs - clock.nowMs(), signal);
+        if (reason === null) continue;
+        return `The process "${instance.spec.name}" was not ready within ${timeoutMs / 1_000} s: ${reason}. Correct its readiness check, or raise --start-timeout.`;
+      }
+      return null;
+    };
+    this.#onExited(this.#runTargets());
+    const problem = await waitFor(this.#targets);
+    if (problem !== null || signal.aborted) return problem;
+    for (const driver of this.#drivers) void driver.run();
+    return waitFor(this.#drivers.filter(({ spec }) => spec.ready !== null));
+  }
+
+  /** Returns the instance that owns the client end of a connection, or null if that cannot be found out. */
+  async instanceAt(clientPort: number): Promise<{ name: string; isDriver: boolean } | null> {
+    const bystander = this.#bystanderAt(clientPort);
+    if (bystander !== null) return { name: bystander, isDriver: true };
+    const instance = await this.#ownerOf(clientPort);
+    instance?.addPort(clientPort);
+    return instance && { name: instance.spec.name, isDriver: instance.spec.isDriver };
+  }
+
+  /** Writes a line to the stdin of the running instances in rotation. Resolves with whether it was written. */
+  writeStdin(line: string): Promise<boolean> {
+    const running = this.#targets.filter(({ isRunning }) => isRunning);
+    this.#stdinCount += 1;
+    return running[this.#stdinCount % running.length]?.writeLine(line) ?? Promise.resolve(false);
+  }
+
+  /** Lets the current repetition be the last. */
+  stopRepeating(): void {
+    this.#isRepeating = false;
+  }
+
+  async stopDrivers(): Promise<void> {
+    await Promise.all(this.#drivers.map((driver) => driver.stop()));
+  }
+
+  /** Sends a signal that requests the processes to exit. Only the first call has an effect. */
+  requestStop(signal: NodeJS.Signals): void {
+    this.#stopped.abort();
+    for (const instance of this.#instances) instance.requestStop(signal);
+  }
+
+  /** Stops all processes, and kills those that take too long. */
+  async stop(): Promise<ApplicationExit> {
+    this.#stopped.abort();
+    // This has an effect only if `start` has not been called.
+    this.#onExited({ ...exitOf(0, null), status: "was not started", hasStarted: false });
+    await this.#stopInstances();
+    return this.exited;
+  }
+
+  async #stopInstances(): Promise<void> {
+    await this.stopDrivers();
+    await Promise.all(this.#targets.map((instance) => instance.stop()));
+  }
+
+  async #runTargets(): Promise<ApplicationExit> {
+    const exits = await Promise.all(
+      this.#targets.map(async (instance) => this.#named(instance.spec, await instance.run())),
+    );
+    // The last lines of the output have arrived only when the pipes are closed.
+    await this.#stopInstances();
+    const [first = exitOf(0, null)] = exits;
+    return this.#failure ?? exits.find(({ code }) => code !== 0) ?? first;
+  }
+
+  #instanceOf(spec: InstanceSpec, isAlone: boolean): Instance {
+    const { options, onLine, onOutput, onNotice } = this.#dependencies;
+    const { stdio = "pipe", feed } = options;
+    const passOn = (text: string, stream: Stream): void => {
+      onOutput(text, stream);
+      if (stdio !== "pipe") process[stdio === "inherit" ? stream : "stderr"].write(text);
+    };
+    const unfedStdin = isAlone && stdio !== "pipe" ? "inherit" : "ignore";
+    return new Instance(spec, {
+      stdin: feed === "stdin" && !spec.isDriver ? "pipe" : unfedStdin,
+      ...(isAlone && { onText: passOn }),
+      onLine: (text, stream) => {
+        if (!isAlone) passOn(`${spec.name} | ${text}\n`, stream);
+        onLine({ timeMs: clock.wallMs(), process: spec.name, stream, text });
+      },
+      onNotice,
+      expireClients: isService(options) && !spec.isDriver ? (ports) => this.#expire(ports) : null,
+      onExit: this.#restartPolicyOf(spec),
+    });
+  }
+
+  async #expire(ports: readonly number[]): Promise<void> {
+    if (ports.length === 0 || this.#stopped.signal.aborted) return;
+    // The system may have given one of the ports to another instance since.
+    const inUse = (await Promise.all(this.#instances.map((each) => each.localPorts()))).flat();
+    const clientPorts = ports.filter((port) => !inUse.includes(port));
+    // This only saves time. If it fails, the clients' own timeouts apply.
+    await this.#dependencies
+      .expireClients?.({ clientPorts, abortsTransactions: true })
+      .catch(ignore);
+  }
+
+  #restartPolicyOf(spec: InstanceSpec) {
+    const { options, onNotice, onCrash } = this.#dependencies;
+    let [exitCount, healthyExitCount] = [0, 0];
+    return (exit: ApplicationExit, uptimeMs: number): number | ApplicationExit => {
+      if (!exit.hasStarted) return this.#fail(spec, exit);
+      if (spec.isDriver) return this.#onDriverExit(spec, exit);
+      if (!isService(options)) return this.#onCommandExit(exit);
+      if (this.#isFinishedJob(spec, exit)) return exit;
+      if (uptimeMs >= STABLE_UPTIME_MS) [exitCount, healthyExitCount] = [0, 0];
+      exitCount += 1;
+      healthyExitCount = this.isUnderFaults ? 0 : healthyExitCount + 1;
+      if (healthyExitCount >= MAX_EXIT_COUNT) {
+        const status = `kept exiting on a healthy cluster, although it is described as a service; the last time, it ${exit.status}`;
+        return this.#fail(spec, { ...exit, status, code: exit.code === 0 ? 1 : exit.code });
+      }
+      onNotice(`The process "${spec.name}" ${exit.status}, and was restarted.`);
+      this.restartCount += 1;
+      if (exit.code !== 0) onCrash?.();
+      return Math.min(MIN_BACKOFF_MS * 2 ** (exitCount - 1), MAX_BACKOFF_MS);
+    };
+  }
+
+  #onCommandExit(exit: ApplicationExit): 0 | ApplicationExit {
+    return this.#isRepeating && exit.code === 0 ? 0 : exit;
+  }
+
+  #isFinishedJob({ name, mayBeJob }: InstanceSpec, { code }: ApplicationExit): boolean {
+    if (mayBeJob !== true || code !== 0 || this.#hasHadFaults) return false;
+    this.#dependencies.onNotice(`"${name}" finished before the faults, and was not restarted.`);
+    return true;
+  }
+
+  /** A driver is never restarted, because it would supply the same input again. */
+  #onDriverExit(spec: InstanceSpec, exit: ApplicationExit): ApplicationExit {
+    if (exit.code === 0) return exit;
+    if (!this.isUnderFaults) return this.#fail(spec, exit);
+    this.#dependencies.onNotice(`The driver "${spec.name}" ${exit.status} during the faults.`);
+    return exit;
+  }
+
+  #fail(spec: InstanceSpec, exit: ApplicationExit): ApplicationExit {
+    this.#failure ??= this.#named(spec, exit);
+    void this.#stopInstances();
+    return exit;
+  }
+
+  #named({ name }: InstanceSpec, exit: ApplicationExit): ApplicationExit {
+    if (this.#instances.length === 1 || exit.code === 0) return exit;
+    return { ...exit, status: `of "${name}" ${exit.status}` };
+  }
+
+  /** Returns the name of a client that is no instance, such as a schema registry. Like a driver, it gets no faults. */
+  #bystanderAt(port: number): string | null {
+    const name = this.#dependencies.deployment?.clientAt(port) ?? null;
+    return this.#instances.some(({ spec }) => spec.name === name) ? null : name;
+  }
+
+  async #ownerOf(port: number): Promise<Instance | null> {
+    const name = this.#dependencies.deployment?.clientAt(port);
+    if (name !== undefined) return this.#instances.find(({ spec }) => spec.name === name) ?? null;
+    if (this.#instances.length === 1) return this.#instances[0] ?? null;
+    if (!this.#owners.has(port)) await this.#findOwners();
+    return this.#owners.get(port) ?? null;
+  }
+
+  async #findOwners(): Promise<void> {
+    for (const instance of this.#instances) {
+      for (const port of await instance.localPorts()) this.#owners.set(port, instance);
+    }
+  }
+
+  async #controlAt(port: number | null): Promise<InstanceControl | null> {
+    if (port !== null && this.#bystanderAt(port) !== null) return null;
+    // The system reuses ports, and a fault must not hit the previous owner.
+    if (port !== null) this.#owners.delete(port);
+    // A plan's first step may come before the application has started.
+    else if (!this.#targets.some(({ isRunning }) => isRunning))
+      await this.#targets[0]?.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
+    const owner = port === null ? null : await this.#ownerOf(port);
+    // Behind a proxy or in a container, no instance owns the connection.
+    const instance = owner ?? this.#anyRunningClient();
+    if (instance === undefined || instance.spec.isDriver || !instance.isRunning) return null;
+    return {
+      name: instance.spec.name,
+      clientPorts: () => instance.localPorts(),
+      interrupt: (signal) => instance.interrupt(signal),
+      resume: () => {
+        instance.resume();
+        return instance.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
+      },
+    };
+  }
+
+  #anyRunningClient(): Instance | undefined {
+    const { deployment } = this.#dependencies;
+    const running = this.#targets.filter(({ isRunning }) => isRunning);
+    return running.find(({ spec }) => deployment?.hasConnected(spec.name)) ?? running[0];
+  }
+
+  #startTimeoutMs(): number {
+    return this.#dependencies.options.startTimeoutMs ?? DEFAULT_START_TIMEOUT_MS;
+  }
+}

@@ -1,0 +1,194 @@
+import { SystemClock } from "../../../base/clock.ts";
+import { sleep } from "../../../client/wait.ts";
+import type { Execution, ExecutionOptions } from "./execution.ts";
+import { type ApplicationExit, exitOf } from "./exit.ts";
+import { probeHttp, probeTcp } from "./readiness.ts";
+import { runShell } from "./shell.ts";
+import type { InstanceSpec } from "./spec.ts";
+
+/** How long the processes may take to exit at the end of a run, as with `docker stop`. */
+const STOP_TIMEOUT_MS = 10_000;
+/** How long they may take in a restart, as in Kubernetes. Killing them early could lose records. */
+const RESTART_TIMEOUT_MS = 30_000;
+/** How long a process gets to read the rest of its input before a restart. The pipe is lost with it. */
+const STDIN_DRAIN_MS = 1_000;
+/** How often to note the connections of a service. They cannot be found out once it has exited. */
+const PORT_SAMPLE_MS = 1_000;
+const READY_POLL_MS = 100;
+const READY_COMMAND_TIMEOUT_MS = 10_000;
+
+const clock = new SystemClock();
+
+export interface InstanceDependencies extends ExecutionOptions {
+  readonly onNotice: (sentence: string) => void;
+  /** Called before a restart after an exit that was not requested, with the ports that the process has used. */
+  readonly expireClients: ((clientPorts: readonly number[]) => Promise<void>) | null;
+  /** Decides about an exit that was not requested: returns the delay until the next start, or how it has ended for good. */
+  readonly onExit: (exit: ApplicationExit, uptimeMs: number) => number | ApplicationExit;
+}
+
+/** One instance of the application, across restarts. */
+export class Instance {
+  readonly spec: InstanceSpec;
+  readonly #dependencies: InstanceDependencies;
+  readonly #stopped = new AbortController();
+  #execution: Execution | null = null;
+  #hasReadyLine = false;
+  /** Set while a fault keeps the instance down or frozen. */
+  #fault: { readonly ended: AbortController; isDown: boolean } | null = null;
+  #hasEnded = false;
+
+  constructor(spec: InstanceSpec, dependencies: InstanceDependencies) {
+    this.spec = spec;
+    this.#dependencies = dependencies;
+  }
+
+  /** Whether it has a process that is neither exiting nor under a fault. */
+  get isRunning(): boolean {
+    return (
+      this.#execution?.hasExited === false && this.#execution.stopSignal === null && !this.#fault
+    );
+  }
+
+  /** Starts the command, and again after each exit. Resolves when it has ended for good. Never rejects. */
+  async run(): Promise<ApplicationExit> {
+    const { signal } = this.#stopped;
+    try {
+      while (!signal.aborted) {
+        const exit = await this.#runOnce();
+        if (exit !== null) return exit;
+      }
+      return exitOf(0, "SIGTERM");
+    } finally {
+      this.#hasEnded = true;
+    }
+  }
+
+  /** Resolves with null when it runs and is ready, or when it has ended. Otherwise resolves with the reason. */
+  async waitUntilReady(timeoutMs: number, interrupted: AbortSignal): Promise<string | null> {
+    const signal = AbortSignal.any([interrupted, this.#stopped.signal]);
+    const deadlineMs = clock.nowMs() + timeoutMs;
+    while (!this.#hasEnded && !signal.aborted) {
+      const reason = this.isRunning ? await this.#probe(signal) : "it is not running";
+      if (reason === null || clock.nowMs() >= deadlineMs) return reason;
+      await sleep(READY_POLL_MS, signal);
+    }
+    return null;
+  }
+
+  writeLine(line: string): Promise<boolean> {
+    return this.#execution?.writeLine(line) ?? Promise.resolve(false);
+  }
+
+  localPorts(): Promise<readonly number[]> {
+    return this.#execution?.localPorts() ?? Promise.resolve([]);
+  }
+
+  /** Notes a connection of the current process, which may close too soon for a sample to find it. */
+  addPort(port: number): void {
+    this.#execution?.seenPorts.add(port);
+  }
+
+  /** Sends a signal, and resolves when it has taken effect. The instance stays down or frozen until `resume`. */
+  async interrupt(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP"): Promise<void> {
+    const execution = this.#execution;
+    if (execution === null || this.#stopped.signal.aborted) return;
+    const fault = (this.#fault ??= { ended: new AbortController(), isDown: false });
+    if (signal === "SIGSTOP") return execution.freeze();
+    if (signal === "SIGTERM" && this.#dependencies.stdin === "pipe")
+      await sleep(STDIN_DRAIN_MS, this.#stopped.signal);
+    fault.isDown = true;
+    execution.requestStop(signal);
+    await this.#close(execution, RESTART_TIMEOUT_MS);
+  }
+
+  /** Ends the fault, so that the instance continues or starts again. */
+  resume(): void {
+    this.#execution?.unfreeze();
+    this.#fault?.ended.abort();
+    this.#fault = null;
+  }
+
+  /** Requests the processes to exit for good. Only the first call has an effect. */
+  requestStop(signal: NodeJS.Signals): void {
+    if (this.#stopped.signal.aborted) return;
+    this.#stopped.abort();
+    this.#execution?.requestStop(signal);
+  }
+
+  /** Stops all processes for good, and kills those that take too long. */
+  async stop(): Promise<void> {
+    this.requestStop("SIGTERM");
+    if (this.#execution !== null) await this.#close(this.#execution, STOP_TIMEOUT_MS);
+  }
+
+  /** Resolves with null when it is time for the next start. */
+  async #runOnce(): Promise<ApplicationExit | null> {
+    const { signal } = this.#stopped;
+    const startMs = clock.nowMs();
+    const execution = this.#spawn();
+    void this.#samplePorts(execution);
+    const outcome = await execution.exited;
+    const exit = exitOf(outcome, execution.stopSignal);
+    const fault = this.#fault;
+    if (fault?.isDown !== true) {
+      const next = signal.aborted ? exit : this.#dependencies.onExit(exit, clock.nowMs() - startMs);
+      if (typeof next !== "number") return next;
+      // Children that the command has left behind may hold its ports and locks.
+      await this.#close(execution, STOP_TIMEOUT_MS);
+      await this.#dependencies.expireClients?.([...execution.seenPorts]);
+      await sleep(next, signal);
+    }
+    if (this.#fault !== null)
+      await sleep(Infinity, AbortSignal.any([signal, this.#fault.ended.signal]));
+    return null;
+  }
+
+  /** Keeps the execution's `seenPorts` up to date until the command has exited. */
+  async #samplePorts(execution: Execution): Promise<void> {
+    const exited = new AbortController();
+    void execution.exited.then(() => exited.abort());
+    while (this.#dependencies.expireClients !== null && !exited.signal.aborted) {
+      await execution.localPorts();
+      await sleep(PORT_SAMPLE_MS, exited.signal);
+    }
+  }
+
+  #spawn(): Execution {
+    const { launch, ready } = this.spec;
+    const { stdin, onText, onLine } = this.#dependencies;
+    this.#hasReadyLine = false;
+    return (this.#execution = launch({
+      stdin,
+      ...(onText && { onText }),
+      onLine: (text, stream) => {
+        this.#hasReadyLine ||= ready?.kind === "stdout" && ready.pattern.test(text);
+        onLine?.(text, stream);
+      },
+    }));
+  }
+
+  async #close(execution: Execution, graceMs: number): Promise<void> {
+    const neededKill = await execution.close(graceMs);
+    // Several callers may wait for the same execution, and only the first one reports it.
+    if (this.#execution !== execution) return;
+    this.#execution = null;
+    if (!neededKill) return;
+    this.#dependencies.onNotice(
+      `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL.`,
+    );
+  }
+
+  async #probe(signal: AbortSignal): Promise<string | null> {
+    const { ready, env } = this.spec;
+    if (ready === null) return null;
+    if (ready.kind === "probe") return ready.probe();
+    if (ready.kind === "http") return probeHttp(ready.url, signal);
+    if (ready.kind === "tcp") return probeTcp(ready.port);
+    if (ready.kind === "stdout")
+      return this.#hasReadyLine ? null : `no line of its output matches ${String(ready.pattern)}`;
+    const limits = { timeoutMs: READY_COMMAND_TIMEOUT_MS, signal };
+    const failure = await runShell(ready.command, env, limits);
+    return failure === null ? null : `its readiness command ${failure}`;
+  }
+}

@@ -1,0 +1,121 @@
+// Turns the options of a run into the list of instances to start.
+import type { ProcessOptions, RunOptions } from "../../engine/options.ts";
+import type { Execution, ExecutionOptions } from "./execution.ts";
+import { ProcessGroup } from "./process-group.ts";
+import { parseReadiness, type Readiness } from "./readiness.ts";
+
+export const DEFAULT_START_TIMEOUT_MS = 60_000;
+
+/** The variables from which frameworks read the brokers' addresses. */
+const BROKER_VARIABLES = [
+  // Quarkus and Micronaut read this one.
+  "KAFKA_BOOTSTRAP_SERVERS",
+  "KAFKA_BROKERS",
+  "BOOTSTRAP_SERVERS",
+  "SPRING_KAFKA_BOOTSTRAP_SERVERS",
+  "SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS",
+  "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS",
+  "CAMEL_COMPONENT_KAFKA_BROKERS",
+  "CONNECT_BOOTSTRAP_SERVERS",
+];
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** One copy of one of the application's processes. */
+export interface InstanceSpec {
+  /** Such as "application" or, if its process has several instances, "worker#2". */
+  readonly name: string;
+  readonly launch: (options: ExecutionOptions) => Execution;
+  /** The variables of its readiness command. */
+  readonly env: Environment;
+  readonly ready: Readiness | null;
+  readonly isDriver: boolean;
+  /** Whether it may turn out to be a job: it is not restarted if it succeeds before the first fault. */
+  readonly mayBeJob?: boolean;
+}
+
+/** Instances that are not processes of this machine, such as the containers of a Compose project. */
+export interface Deployment {
+  readonly instances: readonly InstanceSpec[];
+  /** Returns the name of the client behind a connection, or null if it is unknown. It need not be an instance. */
+  clientAt(clientPort: number): string | null;
+  /** Whether the client of this name has ever connected to a broker. */
+  hasConnected(name: string): boolean;
+}
+
+/** Whether the application runs until it is stopped, and may be restarted. */
+export function isService({
+  service,
+  feed,
+  instances,
+  processes,
+  compose,
+}: Pick<RunOptions, "service" | "feed" | "instances" | "processes" | "compose">): boolean {
+  return service === true || (feed ?? instances ?? processes ?? compose) !== undefined;
+}
+
+/** Returns the application's processes by name. The option `command` is the process "application", and so is a Compose project. */
+export function processesOf(options: RunOptions): [string, ProcessOptions][] {
+  const { compose = [], instances } = options;
+  const {
+    command = ["docker", "compose", ...compose.flatMap((file) => ["-f", file]), "up"],
+    processes = { application: { command, instances } },
+  } = options;
+  return Object.entries(processes);
+}
+
+/** Returns the variables that all processes get. `own` are those of the run. */
+export function sharedEnvironmentOf(
+  { env }: RunOptions,
+  brokers: string,
+  own: Environment,
+): Environment {
+  return {
+    // Python buffers its output to a pipe, which would delay the lines, and lose them in a crash.
+    PYTHONUNBUFFERED: "1",
+    ...Object.fromEntries(BROKER_VARIABLES.map((name) => [name, brokers])),
+    ...own,
+    ...valuesWithBrokers(env, brokers),
+  };
+}
+
+/** Throws INVALID_ARGUMENT if a readiness check is invalid. */
+export function instancesOf(
+  options: RunOptions,
+  brokers: string,
+  shared: Environment,
+): InstanceSpec[] {
+  return processesOf(options).flatMap(([name, { command, env, instances = 1, ready, driver }]) =>
+    Array.from({ length: instances }, (_, index): InstanceSpec => {
+      const program = {
+        command: command.map((argument) => withBrokers(argument, brokers)),
+        env: {
+          ...shared,
+          ...valuesWithBrokers(env, brokers),
+          HOLDFAST_INSTANCE: String(index + 1),
+        },
+      };
+      return {
+        name: instanceNameOf(name, index, instances),
+        launch: (streams) => new ProcessGroup({ ...program, ...streams }),
+        env: program.env,
+        ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
+        isDriver: driver === true,
+      };
+    }),
+  );
+}
+
+export function instanceNameOf(processName: string, index: number, count: number): string {
+  return count === 1 ? processName : `${processName}#${index + 1}`;
+}
+
+export function withBrokers(text: string, brokers: string): string {
+  return text.replaceAll("{brokers}", () => brokers);
+}
+
+function valuesWithBrokers(env: RunOptions["env"] = {}, brokers: string): Environment {
+  return Object.fromEntries(
+    Object.entries(env).map(([name, value]) => [name, withBrokers(value, brokers)]),
+  );
+}

@@ -1,0 +1,186 @@
+import { loadCodec } from "../../protocol/records/compression.ts";
+import type { AuditSource } from "../timeline/source.ts";
+import { countUnresolved } from "./findings/abandoned.ts";
+import { CHECKS } from "./findings/all.ts";
+import { findCaveats, listBlindSpots } from "./findings/caveats.ts";
+import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
+import type { Observations } from "../timeline/observations.ts";
+import { Arrivals } from "./evidence/arrivals.ts";
+import { traceFindings } from "./trace/traces.ts";
+import { Evidence } from "./evidence/evidence.ts";
+import { Findings, type Incident } from "./findings/findings.ts";
+import { readHistories } from "./evidence/histories.ts";
+import { findInterference } from "./findings/other-clients.ts";
+import { passedOffsetsOf } from "./findings/passed-offsets.ts";
+import { sortHistories } from "./evidence/retries.ts";
+import { findRisks } from "./findings/risks.ts";
+import type { AuditOptions, AuditReport, Doubt, Timeline } from "./types.ts";
+import { ProcessedOffsets } from "./findings/processed-offsets.ts";
+
+/** The options of an audit, and what a run has observed if there is one. */
+export interface AuditRequest extends AuditOptions {
+  readonly observations?: Observations | undefined;
+}
+
+/** The limits that bound the memory of an audit and the size of its report. Tests change them. */
+export interface AuditLimits {
+  /** Trades memory for passes over the ledger; see README.md. */
+  readonly suspectsPerPass?: number;
+  /** The max length of a finding's `sampleKeys`. */
+  readonly sampleKeyCount?: number;
+}
+
+/**
+ * Compares what the brokers saw with what their logs hold in the end. It blocks the event loop while
+ * it reads.
+ */
+export async function auditCluster(
+  source: AuditSource,
+  { observations, ...options }: AuditRequest = {},
+  { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
+): Promise<AuditReport> {
+  await loadCodec("zstd");
+  const evidence = new Evidence(source);
+  const collected = new Findings(sampleKeyCount);
+  const producerResults = auditProducers(evidence, collected, {
+    mustBeUnique: needsUniquePayloads(options, observations),
+    haveProducersFinished: observations?.hasCommandSucceeded === true,
+    suspectsPerPass,
+  });
+  const processed =
+    options.processed === undefined ? null : new ProcessedOffsets(options.processed);
+  const uncheckedGroups = auditConsumers(evidence, processed, collected);
+  const { arrivals, runDoubts } = auditRun(evidence, observations, options, collected);
+  const traces = traceFindings(evidence, collected.settle(), arrivals, observations?.output ?? []);
+  const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
+  const results = { findings, uncheckedGroups, processed, arrivals, ...producerResults };
+  const doubts = [...findDoubts(evidence, options, observations, results), ...runDoubts];
+  const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
+  const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
+  return {
+    verdict,
+    ok: verdict === "passed",
+    scope: arrivals === null ? "brokers" : "end-to-end",
+    doubts,
+    findings,
+    risks: findRisks(evidence),
+    caveats: findCaveats(
+      evidence,
+      arrivals === null ? results.topicsWithEqualPayloads : new Set(),
+      uncheckedGroups,
+    ),
+    blindSpots: listBlindSpots(evidence, options, arrivals !== null),
+    target: source.target,
+    profile: source.profile,
+    totals: {
+      clientIds: [...evidence.clientIds].sort(),
+      sent: evidence.producers.sentCount,
+      acknowledged: evidence.producers.acknowledgedCount,
+      stored: evidence.storedCount(),
+      delivered: evidence.consumers.deliveredCount,
+      ...(arrivals !== null && {
+        accepted: arrivals.delivery.ids.length,
+        arrived: arrivals.arrivedCount,
+      }),
+    },
+    timeline: timelineOf(evidence),
+  };
+}
+
+/** Whether duplicates fail the audit, and only equal payloads can show them. */
+function needsUniquePayloads(options: AuditOptions, observations?: Observations): boolean {
+  return failingKindsOf(options).includes("duplicated") && !observations?.delivery;
+}
+
+interface ProducerAuditOptions {
+  readonly mustBeUnique: boolean;
+  readonly haveProducersFinished: boolean;
+  readonly suspectsPerPass: number | undefined;
+}
+
+/** Adds the findings about sent records. Returns what could not be checked. */
+function auditProducers(
+  evidence: Evidence,
+  findings: Findings,
+  { mustBeUnique, haveProducersFinished, suspectsPerPass }: ProducerAuditOptions,
+): Pick<CheckResults, "topicsWithEqualPayloads" | "unresolvedCount"> {
+  const { identities, uniqueCounts } = evidence.suspects.finish(evidence.logs.all);
+  const topicsWithEqualPayloads = new Set<string>();
+  let unresolvedCount = 0;
+  for (const pass of readHistories(evidence, identities, suspectsPerPass)) {
+    const histories = sortHistories(evidence, pass, uniqueCounts);
+    const resent = mustBeUnique ? histories.resent : new Map<never, never>();
+    const suspects = { histories, resent, neighbors: pass.neighbors, haveProducersFinished };
+    for (const { onSuspects } of Object.values(CHECKS)) onSuspects?.(evidence, suspects, findings);
+    unresolvedCount += countUnresolved(evidence, histories.single);
+    for (const history of histories.repeated)
+      if (!resent.has(history)) topicsWithEqualPayloads.add(history.topic);
+  }
+  return { topicsWithEqualPayloads, unresolvedCount };
+}
+
+/** Adds the findings about consumers. Returns the groups whose last commit may have been lost. */
+function auditConsumers(
+  evidence: Evidence,
+  processed: ProcessedOffsets | null,
+  findings: Findings,
+): Set<string> {
+  const checks = Object.values(CHECKS);
+  const uncheckedGroups = new Set<string>();
+  for (const log of evidence.logs.all) {
+    for (const { onPartition } of checks) onPartition?.(evidence, log, findings);
+    for (const progress of evidence.consumers.progressOn(log, evidence.transactions)) {
+      const passed = passedOffsetsOf(evidence, progress);
+      if (passed === null) {
+        uncheckedGroups.add(progress.group);
+        continue;
+      }
+      for (const { onGroup } of checks)
+        onGroup?.(evidence, { progress, passed, processed }, findings);
+    }
+  }
+  return uncheckedGroups;
+}
+
+/** Adds the findings that follow from a run's observations. `arrivals` is null without a run or a sink. */
+function auditRun(
+  evidence: Evidence,
+  observed: Observations | undefined,
+  { failOn = [] }: AuditOptions,
+  findings: Findings,
+): { readonly arrivals: Arrivals | null; readonly runDoubts: readonly Doubt[] } {
+  if (observed === undefined) return { arrivals: null, runDoubts: [] };
+  const { delivery } = observed;
+  const arrivals = delivery === null ? null : new Arrivals(delivery, observed, evidence.logs);
+  const { excusedIndexes, stalls, doubts } = findInterference(evidence, observed, arrivals);
+  arrivals?.excuse(excusedIndexes);
+  const observations = { ...observed, stalls };
+  for (const { onRun } of Object.values(CHECKS))
+    onRun?.(evidence, { observations, arrivals, failOn }, findings);
+  return { arrivals, runDoubts: doubts };
+}
+
+/**
+ * Whether the options make an incident an error. With sinks, a guarantee is a promise about them: a
+ * duplicate in a topic on the way breaks none if the application removes it.
+ */
+function isFailing(
+  { kind, isEndToEnd, log }: Incident,
+  options: AuditOptions,
+  arrivals: Arrivals | null,
+): boolean {
+  const isOnTheWay =
+    isEndToEnd !== true && log !== null && arrivals?.isSinkTopic(log.topic) === false;
+  return (isOnTheWay ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind);
+}
+
+function timelineOf({ producers, consumers, logs, traffic }: Evidence): Timeline {
+  const produced = producers
+    .all()
+    .flatMap(({ topicId, partitions }) => [...partitions].map((index) => `${topicId}/${index}`));
+  const fetched = logs.all
+    .filter((log) => consumers.readersOf(log).length > 0)
+    .map(({ topicId, partition }) => `${topicId}/${partition}`);
+  const used = new Set([...produced, ...fetched]);
+  return traffic.timeline((topicId, partition) => used.has(`${topicId}/${partition}`));
+}

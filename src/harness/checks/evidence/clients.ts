@@ -1,0 +1,82 @@
+import type { ApiVersionsEvent } from "../../timeline/events.ts";
+import { getOrCreate } from "./collections.ts";
+
+/** A client library, or a framework with config names of its own. `librdkafka` includes its wrappers. */
+export type Library =
+  | "java"
+  | "streams"
+  | "connect"
+  | "librdkafka"
+  | "kafkajs"
+  | "platformatic"
+  | "sarama"
+  | "kafka-go"
+  | "franz-go"
+  | "kafka-python"
+  | "aiokafka"
+  | "unknown";
+
+type Patterns = readonly (readonly [RegExp, Library])[];
+
+/** By software name and version, with a space between them. Some wrappers name librdkafka only in the version. */
+const SOFTWARE: Patterns = [
+  [/^apache-kafka-java /, "java"],
+  [/rdkafka|^confluent-kafka-/, "librdkafka"],
+  [/^platformatic-kafka /, "platformatic"],
+  [/^sarama /, "sarama"],
+  [/^kgo /, "franz-go"],
+  [/^kafka-python /, "kafka-python"],
+];
+
+/** The client ids that frameworks on top of the Java client generate. */
+const FRAMEWORK_IDS: Patterns = [
+  [/-StreamThread-\d+-/, "streams"],
+  [/^connector-(producer|consumer|dlq-producer)-/, "connect"],
+];
+
+const DEFAULT_IDS: Patterns = [
+  [/^rdkafka$/, "librdkafka"],
+  [/^kafkajs$/, "kafkajs"],
+  // Watermill configures sarama for Kafka 1.0, to which it sends no ApiVersions.
+  [/^(sarama|watermill)$/, "sarama"],
+  [/^kgo$/, "franz-go"],
+  [/\(github\.com\/segmentio\/kafka-go\)$/, "kafka-go"],
+  [/^kafka-python-(producer-)?\d/, "kafka-python"],
+  [/^aiokafka-(producer-)?\d/, "aiokafka"],
+  // FastStream's other client, confluent-kafka, sends its software name.
+  [/^faststream-\d/, "aiokafka"],
+];
+
+/** Tells which library is behind a client id. */
+export class Clients {
+  readonly #libraries = new Map<string, Set<Library>>();
+
+  read(event: ApiVersionsEvent): void {
+    const libraries = getOrCreate(this.#libraries, event.clientId, () => new Set<Library>());
+    const library = identify(event);
+    if (library !== undefined) libraries.add(library);
+  }
+
+  /** Returns `unknown` if different libraries share the client id. */
+  libraryOf(clientId: string): Library {
+    const [library, other] = this.#libraries.get(clientId) ?? [];
+    if (other !== undefined) return "unknown";
+    return library ?? match(FRAMEWORK_IDS, clientId) ?? match(DEFAULT_IDS, clientId) ?? "unknown";
+  }
+}
+
+function identify(event: ApiVersionsEvent): Library | undefined {
+  const { clientId, apiVersion, softwareName, softwareVersion } = event;
+  const library =
+    match(SOFTWARE, `${softwareName} ${softwareVersion}`) ?? match(DEFAULT_IDS, clientId);
+  if (library === "java") return match(FRAMEWORK_IDS, clientId) ?? library;
+  if (library !== undefined) return library;
+  // Of the maintained clients, only kafkajs stops at version 2, the last without a software name.
+  if (apiVersion === 2) return "kafkajs";
+  // kafka-go's Writer has no default client id.
+  return apiVersion === 0 && clientId === "" ? "kafka-go" : undefined;
+}
+
+function match(patterns: Patterns, text: string): Library | undefined {
+  return patterns.find(([pattern]) => pattern.test(text))?.[1];
+}

@@ -1,0 +1,186 @@
+import type { FaultKind } from "../../faults/faults.ts";
+import type {
+  AuditSource,
+  LedgerFault,
+  PartitionState,
+  TopicDurability,
+} from "../../timeline/source.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+
+/** A partition of one incarnation of a topic. */
+export interface PartitionId {
+  readonly topicId: string | null;
+  readonly partition: number;
+}
+
+/** The kinds of fault that end a node's process and with it the clients' connections. */
+export const NODE_EXITS: ReadonlySet<FaultKind> = new Set(["kill", "power-off", "crash", "stop"]);
+
+/** The kinds of fault that can make a node lose the leadership of a partition or fail a request. */
+const NODE_FAULTS: ReadonlySet<FaultKind> = new Set([
+  ...NODE_EXITS,
+  "pause",
+  "wipe-disk",
+  "disk-fault",
+  "isolate",
+  "partition-network",
+  "degrade",
+  "move-leader",
+]);
+
+/** The supervisor may note the start of a fault this long after the nodes have seen its effect. */
+export const FAULT_TIME_SLACK_MS = 250;
+
+/** How long after its end a fault is still blamed: the default broker session timeout, rounded up. */
+const AFTERMATH_MS = 10_000;
+
+/** How long a producer may go on sending to a node that has exited, before it updates its metadata. */
+const STALE_METADATA_MS = 5000;
+
+/** Whether a fault takes records from a node: those in its page cache, or all of them. */
+export function destroysData({ kind }: LedgerFault): boolean {
+  return kind === "power-off" || kind === "wipe-disk";
+}
+
+/** Looks up the leaders, configs and faults that were in force at a given time. */
+export class ClusterHistory {
+  readonly faults: readonly LedgerFault[];
+  /** Whether the states and configs are a proxy's samples, which `AuditSource` describes. */
+  readonly isSampled: boolean;
+  readonly #source: AuditSource;
+  readonly #states = new Map<string | null, PartitionState[][]>();
+
+  constructor(source: AuditSource) {
+    this.#source = source;
+    this.faults = source.faults;
+    this.isSampled = source.target.kind !== "holdfast";
+    for (const state of [...source.partitionStates, ...source.offsetsTopic.partitionStates]) {
+      const partitions = getOrCreate(this.#states, state.topicId, () => []);
+      (partitions[state.partition] ??= []).push(state);
+    }
+  }
+
+  /** Returns the states of a partition, oldest first. */
+  statesOf({ topicId, partition }: PartitionId): readonly PartitionState[] {
+    return this.#states.get(topicId)?.[partition] ?? [];
+  }
+
+  stateAt(partition: PartitionId, timeMs: number): PartitionState | undefined {
+    return inForceAt(this.statesOf(partition), timeMs);
+  }
+
+  /** Returns the state with which a leader epoch began. */
+  startOfEpoch(partition: PartitionId, leaderEpoch: number | null): PartitionState | undefined {
+    if (leaderEpoch === null) return undefined;
+    const states = this.statesOf(partition);
+    const state = states[partitionPoint(states, (each) => each.leaderEpoch < leaderEpoch)];
+    return state?.leaderEpoch === leaderEpoch ? state : undefined;
+  }
+
+  configAt(topicId: string | null, timeMs: number): TopicDurability | undefined {
+    const topic = this.#source.topics.find((each) => each.topicId === topicId);
+    return inForceAt(topic?.configs ?? [], timeMs);
+  }
+
+  /**
+   * Whether `__consumer_offsets` may have lost a commit that was acknowledged at `timeMs`. It checks
+   * all partitions of that topic, not only the group's.
+   */
+  mayHaveLostCommit(timeMs: number): boolean {
+    const { configs, partitionStates } = this.#source.offsetsTopic;
+    const isFsynced = inForceAt(configs, timeMs)?.flushMessages === 1;
+    const faults = this.faults.filter(
+      (fault) => destroysData(fault) && timeMs - FAULT_TIME_SLACK_MS <= fault.startMs,
+    );
+    if (this.isSampled) {
+      const sinceMs = timeMs - FAULT_TIME_SLACK_MS;
+      return faults.length > 0 || this.lastFault(["elect-unclean"], sinceMs, Infinity) !== null;
+    }
+    const emptiedNodeIds = faults
+      .filter(({ kind }) => kind === "wipe-disk" || !isFsynced)
+      .flatMap(({ nodeIds }) => nodeIds);
+    return partitionStates.some((state) => {
+      const isUnclean = state.timeMs > timeMs && state.isUnclean;
+      if (isUnclean && !this.#hasSoundLeader(state, emptiedNodeIds)) return true;
+      const isRelevant = state.timeMs > timeMs || state === this.stateAt(state, timeMs);
+      const { isr } = state;
+      return isRelevant && isr.length > 0 && isr.every((id) => emptiedNodeIds.includes(id));
+    });
+  }
+
+  /**
+   * Whether an elected leader was in the partition's last ISR and has kept its data. After all replicas
+   * have failed, Kafka calls even the election of the last leader unclean (KIP-966).
+   */
+  #hasSoundLeader(elected: PartitionState, emptiedNodeIds: readonly number[]): boolean {
+    const { leader, leaderEpoch } = elected;
+    const before = this.statesOf(elected).findLast(
+      (state) => state.leaderEpoch < leaderEpoch && state.isr.length > 0,
+    );
+    return (
+      leader !== null && before?.isr.includes(leader) === true && !emptiedNodeIds.includes(leader)
+    );
+  }
+
+  /**
+   * Whether a request may have failed between the two times without a trace in the ledger, because it
+   * went to a node that was down or paused.
+   */
+  mayHaveMissedRequest(fromMs: number, toMs: number): boolean {
+    return this.faults.some(
+      ({ kind, startMs, endMs }) =>
+        (NODE_EXITS.has(kind) || kind === "pause") &&
+        startMs <= toMs &&
+        fromMs <= (endMs ?? Infinity) + STALE_METADATA_MS,
+    );
+  }
+
+  /** Returns the request fault with this id. */
+  requestFault(id: number | null): LedgerFault | undefined {
+    if (id === null) return undefined;
+    return this.faults.find((fault) => fault.id === id && fault.kind !== "disk-fault");
+  }
+
+  /**
+   * Returns the fault that best explains why a node failed at `timeMs`: one that is in force before
+   * one that has ended, one on that node before one on another, and then the most recent.
+   */
+  faultBehind(nodeId: number | null, timeMs: number): LedgerFault | null {
+    const recent = this.faults.filter(
+      ({ kind, startMs, endMs }) =>
+        NODE_FAULTS.has(kind) &&
+        startMs <= timeMs + FAULT_TIME_SLACK_MS &&
+        timeMs <= (endMs ?? Infinity) + AFTERMATH_MS,
+    );
+    const rank = ({ nodeIds, startMs, endMs }: LedgerFault): number =>
+      (nodeId !== null && nodeIds.includes(nodeId) ? 4 : 0) +
+      (timeMs <= (endMs ?? Infinity) + 1000 ? 2 : -3) +
+      (startMs <= timeMs ? 1 : 0);
+    return recent.reduce<LedgerFault | null>(
+      (best, fault) => (best === null || rank(fault) >= rank(best) ? fault : best),
+      null,
+    );
+  }
+
+  /** Returns the first fault between the two times that stopped, killed or froze a process of the application. */
+  applicationFault(fromMs: number, toMs: number): LedgerFault | null {
+    const matches = ({ kind, startMs }: LedgerFault): boolean =>
+      kind.startsWith("application-") && fromMs <= startMs && startMs <= toMs;
+    return this.faults.find(matches) ?? null;
+  }
+
+  /** Returns the most recent fault of one of these kinds that began between the two times. */
+  lastFault(kinds: readonly FaultKind[], fromMs: number, toMs: number): LedgerFault | null {
+    const matches = ({ kind, startMs }: LedgerFault): boolean =>
+      kinds.includes(kind) && fromMs <= startMs && startMs <= toMs;
+    return this.faults.findLast(matches) ?? null;
+  }
+}
+
+/** Returns the last of `items` that began by `timeMs`, or the first if none did. */
+function inForceAt<T extends { readonly timeMs: number }>(
+  items: readonly T[],
+  timeMs: number,
+): T | undefined {
+  return items[Math.max(0, partitionPoint(items, (item) => item.timeMs <= timeMs) - 1)];
+}

@@ -1,0 +1,381 @@
+import type {
+  AssignmentEvent,
+  DeliveredBatch,
+  FetchedPartition,
+  FetchEvent,
+  ListOffsetsEvent,
+  OffsetCommitEvent,
+  OffsetFetchEvent,
+  TransactionalProducer,
+} from "../../timeline/events.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+import type { LogIndex, LogIndexes } from "./log-index.ts";
+import { OffsetSet } from "./offset-set.ts";
+import type { Transactions } from "./transactions.ts";
+
+/** Offsets that were delivered between two times. */
+export interface Deliveries {
+  readonly offsets: OffsetSet;
+  readonly startMs: number;
+  endMs: number;
+}
+
+/** Delivered offsets at which the final log has other records, or none. */
+export interface VanishedDeliveries extends Deliveries {
+  readonly nodeId: number;
+  readonly isTransactional: boolean;
+}
+
+/** The reads of one client id from one partition. A Fetch request names no group. */
+export interface Reader {
+  readonly clientId: string;
+  /** The delivered offsets, except the vanished ones. */
+  readonly fetched: OffsetSet;
+  /** How many offsets were added to `fetched`, counting each delivery. */
+  fetchedCount: number;
+  /** By leader epoch, and by whether they were transactional. */
+  readonly vanished: Map<string, VanishedDeliveries>;
+  /** The aborted records that were delivered under read_uncommitted. */
+  aborted: Deliveries | null;
+  /** When it first looked up each offset as the end of the log. */
+  readonly latestLookups: Map<number, number>;
+}
+
+/** An offset commit for one partition that the coordinator has accepted. */
+export interface Commit {
+  readonly timeMs: number;
+  /** When the group last repeated it, or else `timeMs`. */
+  repeatedMs: number;
+  readonly offset: number;
+  /** The lowest offset of this commit and all later ones. It ascends even if the group rewinds. */
+  lowestOffsetSince: number;
+  readonly clientId: string;
+  readonly isByMember: boolean;
+  /** Whether it bypassed the proxy. Its time and client id are those of the OffsetFetch that revealed it. */
+  readonly isForeign: boolean;
+  readonly transaction: TransactionalProducer | null;
+}
+
+/** The progress of one consumer group on one partition. */
+export interface GroupProgress {
+  readonly group: string;
+  readonly log: LogIndex;
+  /** The commits that took effect, oldest first. There is at least one. A fault may have undone them. */
+  readonly commits: readonly Commit[];
+  /** Whether the partition has been assigned to a member of the group. */
+  readonly isMembershipKnown: boolean;
+  /** When a member of the group was first assigned a partition of the topic, or Infinity. */
+  readonly joinedMs: number;
+  /** Every client that may have fetched for the group. */
+  readonly readers: readonly Reader[];
+  /** The offsets that those clients fetched. */
+  readonly fetched: OffsetSet;
+  /** Whether those clients may also have fetched for another group. */
+  readonly hasSharedReaders: boolean;
+  /** The client id of the group's consumers, if there is only one. */
+  readonly clientId: string | null;
+}
+
+interface GroupPartition {
+  /** The client ids of the members to which the partition has been assigned. */
+  readonly assignees: Set<string>;
+  readonly commits: Commit[];
+  /** By offset, the commits since the last accepted one that may have taken effect without a response. */
+  readonly unconfirmed: Map<number, Commit>;
+  /** The highest offset that has been delivered to a client of this group alone, or -1. */
+  lastDeliveredOffset: number;
+}
+
+/** The consumers' fetches and offset commits, for the partitions that have a final log. */
+export class Consumers {
+  deliveredCount = 0;
+  readonly #logs: LogIndexes;
+  readonly #readers = new Map<LogIndex, Map<string, Reader>>();
+  readonly #groups = new Map<LogIndex, Map<string, GroupPartition>>();
+  /** By topic id and group. */
+  readonly #joinsMs = new Map<string, number>();
+  /** For each topic, the times at which a group received records of it again, in ascending order. */
+  readonly #redeliveriesMs = new Map<string, number[]>();
+  /** For each group, the partitions that its most recent generation has assigned through the proxy. */
+  readonly #generations = new Map<string, { readonly id: number; readonly logs: Set<LogIndex> }>();
+  readonly #hasForeignClients: boolean;
+
+  constructor(logs: LogIndexes, hasForeignClients: boolean) {
+    this.#logs = logs;
+    this.#hasForeignClients = hasForeignClients;
+  }
+
+  readFetch(event: FetchEvent): void {
+    for (const fetched of event.partitions) {
+      this.#logs.of(fetched)?.noteDeletion(fetched.logStartOffset);
+      for (const batch of fetched.batches) this.#readBatch(event, fetched, batch);
+      this.#noteDelivery(event, fetched);
+    }
+  }
+
+  readListOffsets({ partitions, clientId, timeMs }: ListOffsetsEvent): void {
+    for (const lookup of partitions) {
+      const log = this.#logs.of(lookup);
+      if (lookup.target === "earliest") log?.noteDeletion(lookup.offset);
+      if (log === undefined || lookup.target !== "latest") continue;
+      getOrCreate(this.#reader(log, clientId).latestLookups, lookup.offset, () => timeMs);
+    }
+  }
+
+  readAssignment({ partitions, group, generationId, clientId, timeMs }: AssignmentEvent): void {
+    if (this.#generations.get(group)?.id !== generationId)
+      this.#generations.set(group, { id: generationId, logs: new Set() });
+    for (const partition of partitions) {
+      const log = this.#logs.of(partition);
+      if (log === undefined) continue;
+      this.#generations.get(group)?.logs.add(log);
+      this.#group(log, group).assignees.add(clientId);
+      getOrCreate(this.#joinsMs, `${log.topicId}/${group}`, () => timeMs);
+    }
+  }
+
+  readCommit({
+    partitions,
+    group,
+    clientId,
+    memberId,
+    transaction,
+    timeMs,
+  }: OffsetCommitEvent): void {
+    for (const committed of partitions) {
+      const { offset, isAcknowledged } = committed;
+      const log = this.#logs.of(committed);
+      if (log === undefined || offset < 0) continue;
+      const { commits, unconfirmed } = this.#group(log, group);
+      const commit = {
+        ...positionAt(offset, timeMs),
+        clientId,
+        isByMember: memberId !== "",
+        isForeign: false,
+        transaction,
+      };
+      if (!isAcknowledged) {
+        unconfirmed.set(offset, commit);
+        continue;
+      }
+      if (transaction === null) unconfirmed.clear();
+      // Auto-commit repeats the offset of an idle partition.
+      const previous = commits.at(-1);
+      if (previous?.offset === offset && previous.transaction === null) {
+        // The transaction may still abort.
+        if (transaction === null) previous.repeatedMs = timeMs;
+        continue;
+      }
+      commits.push(commit);
+    }
+  }
+
+  /** Learns of the commits whose response the ledger lacks, and of those that have bypassed the proxy. */
+  readOffsetFetch({ partitions, clientId, timeMs }: OffsetFetchEvent): void {
+    for (const fetched of partitions) {
+      const { group, offset } = fetched;
+      const log = this.#logs.of(fetched);
+      if (log === undefined) continue;
+      const { commits, unconfirmed } = this.#group(log, group);
+      if (commits.findLast((commit) => commit.offset === offset) !== undefined) continue;
+      const own = unconfirmed.get(offset);
+      if (own !== undefined) commits.push(own);
+      else if (this.#hasForeignClients) {
+        const origin = { clientId, isByMember: true, isForeign: true, transaction: null };
+        commits.push({ ...positionAt(offset, timeMs), ...origin });
+      }
+    }
+  }
+
+  /**
+   * Returns a group that reads a partition's topic or has no partition at all, and whose most recent generation has
+   * assigned the partition to no member behind the proxy.
+   */
+  groupWithoutAssignment(log: LogIndex): string | undefined {
+    const generations = [...this.#generations];
+    if (generations.some(([, { logs }]) => logs.has(log))) return undefined;
+    return generations.find(
+      ([group, { logs }]) => logs.size === 0 || this.#joinsMs.has(`${log.topicId}/${group}`),
+    )?.[0];
+  }
+
+  /** Whether a group received records again between the two times, from a topic other than `topic`. */
+  hasRedelivery(fromMs: number, toMs: number, topic: string): boolean {
+    for (const [source, timesMs] of this.#redeliveriesMs) {
+      const nextMs = timesMs[partitionPoint(timesMs, (timeMs) => timeMs < fromMs)] ?? Infinity;
+      if (source !== topic && nextMs <= toMs) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Returns a member of a group without a commit at or below `offset` that looked up a higher end offset.
+   */
+  clientThatJumpedPast(log: LogIndex, offset: number): string | undefined {
+    const groups = [...(this.#groups.get(log)?.values() ?? [])].filter(
+      ({ commits }) => (commits[0]?.offset ?? Infinity) > offset,
+    );
+    return groups
+      .flatMap(({ assignees }) => [...assignees])
+      .find((clientId) => {
+        const lookups = this.#readers.get(log)?.get(clientId)?.latestLookups.keys() ?? [];
+        return [...lookups].some((endOffset) => endOffset > offset);
+      });
+  }
+
+  /** Returns the clients that fetched from a partition. */
+  readersOf(log: LogIndex): Reader[] {
+    const readers = [...(this.#readers.get(log)?.values() ?? [])];
+    return readers.filter((reader) => reader.fetchedCount > 0 || reader.vanished.size > 0);
+  }
+
+  /** Returns the groups in which a client id was assigned a partition or committed an offset for it. */
+  groupsOf(log: LogIndex, clientId: string): string[] {
+    return [...(this.#groups.get(log) ?? [])]
+      .filter(
+        ([, { assignees, commits }]) =>
+          assignees.has(clientId) ||
+          commits.some((commit) => !commit.isForeign && commit.clientId === clientId),
+      )
+      .map(([group]) => group);
+  }
+
+  /** Returns the progress of each group that has committed an offset for a partition. */
+  progressOn(log: LogIndex, transactions: Transactions): GroupProgress[] {
+    return [...(this.#groups.get(log) ?? [])].flatMap(([group, { assignees, commits: all }]) => {
+      const commits = all.filter(
+        ({ transaction, timeMs }) =>
+          transaction === null || transactions.isCommitted(transaction, timeMs),
+      );
+      // An admin client may look up the offsets of any group.
+      if (commits.length === 0 || (assignees.size === 0 && commits.every((each) => each.isForeign)))
+        return [];
+      noteRewinds(commits);
+      const committers = commits.filter((each) => !each.isForeign && each.transaction === null);
+      const clientIds = new Set([...assignees, ...committers.map(({ clientId }) => clientId)]);
+      // Without membership, as in Flink or Spark, any client may have fetched for the group.
+      const isMembershipKnown = assignees.size > 0;
+      const readers = [...(this.#readers.get(log)?.values() ?? [])].filter(
+        ({ clientId }) => !isMembershipKnown || clientIds.has(clientId),
+      );
+      const fetched = new OffsetSet();
+      for (const reader of readers) fetched.addAll(reader.fetched.ranges());
+      const hasSharedReaders = readers.some(
+        ({ clientId }) => !clientIds.has(clientId) || this.groupsOf(log, clientId).length > 1,
+      );
+      const [first = null, ...others] = isMembershipKnown ? assignees : clientIds;
+      const clientId = others.length === 0 ? first : null;
+      const joinedMs = this.#joinsMs.get(`${log.topicId}/${group}`) ?? Infinity;
+      return [
+        {
+          group,
+          log,
+          commits,
+          isMembershipKnown,
+          joinedMs,
+          readers,
+          fetched,
+          hasSharedReaders,
+          clientId,
+        },
+      ];
+    });
+  }
+
+  #noteDelivery({ clientId, timeMs }: FetchEvent, fetched: FetchedPartition): void {
+    const log = this.#logs.of(fetched);
+    if (log === undefined) return;
+    const [group, other] = [...(this.#groups.get(log)?.values() ?? [])].filter(({ assignees }) =>
+      assignees.has(clientId),
+    );
+    if (group === undefined || other !== undefined) return;
+    if (fetched.fetchOffset <= group.lastDeliveredOffset)
+      getOrCreate(this.#redeliveriesMs, log.topic, () => []).push(timeMs);
+    const lastOffset = fetched.batches.at(-1)?.lastOffset ?? -1;
+    group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
+  }
+
+  #readBatch(event: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
+    const first = Math.max(batch.baseOffset, fetched.fetchOffset);
+    const last = batch.lastOffset;
+    if (batch.isControl || first > last) return;
+    const count = Math.min(batch.recordCount, last - first + 1);
+    const log = this.#logs.of(fetched);
+    const isAborted = batch.isTransactional && log?.slotAt(last) === "aborted";
+    if (!isAborted || !event.isReadCommitted) this.deliveredCount += count;
+    if (log === undefined) return;
+    const reader = this.#reader(log, event.clientId);
+    if (hasVanished(log, batch)) {
+      noteVanished(reader, event, batch, first);
+      return;
+    }
+    reader.fetched.add(first, last);
+    reader.fetchedCount += last - first + 1;
+    if (isAborted && !event.isReadCommitted) {
+      reader.aborted ??= { offsets: new OffsetSet(), startMs: event.timeMs, endMs: event.timeMs };
+      reader.aborted.offsets.addAll(log.select("aborted", { first, last }));
+      reader.aborted.endMs = event.timeMs;
+    }
+  }
+
+  #reader(log: LogIndex, clientId: string): Reader {
+    const readers = getOrCreate(this.#readers, log, () => new Map<string, Reader>());
+    return getOrCreate(readers, clientId, () => ({
+      clientId,
+      fetched: new OffsetSet(),
+      fetchedCount: 0,
+      vanished: new Map(),
+      aborted: null,
+      latestLookups: new Map(),
+    }));
+  }
+
+  #group(log: LogIndex, group: string): GroupPartition {
+    const groups = getOrCreate(this.#groups, log, () => new Map<string, GroupPartition>());
+    return getOrCreate(groups, group, () => ({
+      assignees: new Set(),
+      commits: [],
+      unconfirmed: new Map(),
+      lastDeliveredOffset: -1,
+    }));
+  }
+}
+
+/** Returns the commit with which a group moved past `offset`. */
+export function commitPast({ commits }: GroupProgress, offset: number): Commit | undefined {
+  return commits[partitionPoint(commits, ({ lowestOffsetSince }) => lowestOffsetSince <= offset)];
+}
+
+function positionAt(offset: number, timeMs: number) {
+  return { timeMs, repeatedMs: timeMs, offset, lowestOffsetSince: offset };
+}
+
+function noteRewinds(commits: readonly Commit[]): void {
+  let lowest = Infinity;
+  for (const commit of commits.toReversed()) {
+    lowest = Math.min(lowest, commit.offset);
+    commit.lowestOffsetSince = lowest;
+  }
+}
+
+/** Whether the final log ends before a delivered batch, or has another epoch's records in its place. */
+function hasVanished(log: LogIndex, { lastOffset, leaderEpoch }: DeliveredBatch): boolean {
+  return lastOffset >= log.endOffset || (log.epochAt(lastOffset) ?? leaderEpoch) !== leaderEpoch;
+}
+
+function noteVanished(
+  reader: Reader,
+  { nodeId, timeMs }: FetchEvent,
+  { leaderEpoch, isTransactional, lastOffset }: DeliveredBatch,
+  first: number,
+): void {
+  const deliveries = getOrCreate(reader.vanished, `${leaderEpoch}/${isTransactional}`, () => ({
+    offsets: new OffsetSet(),
+    startMs: timeMs,
+    endMs: timeMs,
+    nodeId,
+    isTransactional,
+  }));
+  deliveries.offsets.add(first, lastOffset);
+  deliveries.endMs = timeMs;
+}

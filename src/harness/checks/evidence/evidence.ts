@@ -1,0 +1,205 @@
+import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import type { OffsetRange } from "../types.ts";
+import type { DeleteRecordsEvent, LedgerEvent, OffsetFetchEvent } from "../../timeline/events.ts";
+import type { AuditSource } from "../../timeline/source.ts";
+import { Clients } from "./clients.ts";
+import { ClusterHistory } from "./cluster-history.ts";
+import { getOrCreate } from "./collections.ts";
+import { Consumers } from "./consumers.ts";
+import type { IdentifiedBatch } from "./identity.ts";
+import { type LogIndex, LogIndexes } from "./log-index.ts";
+import { OffsetSet } from "./offset-set.ts";
+import { Overwrites } from "./overwrites.ts";
+import { Producers } from "./producers.ts";
+import { type Send, SendReader } from "./sends.ts";
+import { SuspectCollector } from "./suspects.ts";
+import { TrafficMeter } from "./timeline.ts";
+import { Transactions } from "./transactions.ts";
+
+/** Everything that one pass over the final logs and one over the ledger yields. */
+export class Evidence {
+  readonly source: AuditSource;
+  readonly cluster: ClusterHistory;
+  readonly logs: LogIndexes;
+  readonly clients = new Clients();
+  readonly producers = new Producers();
+  readonly overwrites: Overwrites;
+  readonly consumers: Consumers;
+  readonly transactions = new Transactions();
+  readonly traffic: TrafficMeter;
+  readonly suspects = new SuspectCollector();
+  /** The client ids that produced, fetched or committed. */
+  readonly clientIds = new Set<string>();
+  /** The lowest offset of each log that was acknowledged. Lower ones may be older than the cluster. */
+  readonly firstAcknowledgedOffsets = new Map<LogIndex, number>();
+  /** For each log and producer id, the send that began its most recent transaction there, or a later one. */
+  readonly transactionalSends = new Map<LogIndex, Map<number, Send>>();
+  /** The offsets at which the final logs have records of the run's feed. */
+  readonly #fedOffsets = new Map<LogIndex, OffsetSet>();
+  /** For a sampled history, the arrival of the first stored send of each leader epoch. */
+  readonly #firstWritesMs = new Map<LogIndex, Map<number | null, number>>();
+  /** For a sampled history, the acknowledged offsets whose records are missing, including the feed's. */
+  readonly #missingOffsets = new Map<LogIndex, OffsetSet>();
+  readonly #sends: SendReader;
+
+  constructor(source: AuditSource) {
+    this.source = source;
+    this.cluster = new ClusterHistory(source);
+    this.logs = new LogIndexes(source);
+    this.overwrites = new Overwrites(this.cluster);
+    this.consumers = new Consumers(this.logs, source.target.kind === "external");
+    this.traffic = new TrafficMeter(source);
+    this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
+    for (const event of source.events()) this.#read(event);
+  }
+
+  /**
+   * Whether the offset that was acknowledged for a record holds another record, or none. Retention,
+   * compaction or an aborted transaction may still explain that.
+   */
+  isDisplaced(log: LogIndex, send: Send, offset: number, identity: number): boolean {
+    if (log.identityAt(offset) !== identity) return true;
+    // An equal record that a later leader wrote to the same offset is not the acknowledged one.
+    const writer = this.cluster.startOfEpoch(log, log.epochAt(offset));
+    if (writer === undefined || writer.leader === send.nodeId) return false;
+    // Only an idempotent retry is acknowledged at an offset that an earlier leader has written. A broker reports no
+    // leader, with the same epoch, while it takes the leader for dead.
+    if (this.cluster.isSampled) return send.producerId < 0 && writer.leader !== null;
+    return writer.timeMs > send.resultMs;
+  }
+
+  /** Returns when the leader epoch that wrote `offset` began, or -Infinity if that is not known. */
+  epochStartMs(log: LogIndex, offset: number): number {
+    const epoch = log.epochAt(offset);
+    const timeMs = this.cluster.isSampled
+      ? this.#firstWritesMs.get(log)?.get(epoch)
+      : this.cluster.startOfEpoch(log, epoch)?.timeMs;
+    return timeMs ?? -Infinity;
+  }
+
+  /** Returns the offsets within `range` at which a record that went through the proxy was acknowledged and lost. */
+  missingOffsets(log: LogIndex, range: OffsetRange): OffsetRange[] {
+    return this.#missingOffsets.get(log)?.within(range) ?? [];
+  }
+
+  /** Whether the final log lacks a record that was acknowledged, for no reason that excuses it. */
+  isMissing(send: Send, index: number, identity: number): boolean {
+    const log = this.logs.of(send);
+    const offset = send.baseOffset + index;
+    if (log === undefined || send.baseOffset < 0 || offset < log.retainedFrom()) return false;
+    const slot = log.slotAt(offset);
+    if (slot === "absent" && log.isCompacted && offset < log.endOffset) return false;
+    return slot === "aborted" || this.isDisplaced(log, send, offset, identity);
+  }
+
+  /** Returns the number of records in the final logs, without those of the run's feed. */
+  storedCount(): number {
+    return this.logs.all.reduce(
+      (count, log) => count + log.recordCount() - (this.#fedOffsets.get(log)?.size() ?? 0),
+      0,
+    );
+  }
+
+  #read(event: LedgerEvent): void {
+    switch (event.kind) {
+      case "api-versions":
+        this.clients.read(event);
+        break;
+      case "produce":
+      case "produce-result":
+        this.#sends.read(event);
+        break;
+      case "fetch":
+        this.#noteActivity(event.clientId, event.timeMs);
+        this.consumers.readFetch(event);
+        break;
+      case "offset-commit":
+        this.#noteActivity(event.clientId, event.timeMs);
+        this.consumers.readCommit(event);
+        break;
+      case "offset-fetch":
+        this.#readOffsetFetch(event);
+        break;
+      case "list-offsets":
+        this.consumers.readListOffsets(event);
+        break;
+      case "assignment":
+        this.consumers.readAssignment(event);
+        break;
+      case "init-producer-id":
+      case "end-transaction":
+        this.transactions.read(event);
+        break;
+      case "delete-records":
+        this.#readDeletion(event);
+    }
+  }
+
+  /** Holdfast's own ledger has every commit, with the coordinator's result. */
+  #readOffsetFetch(event: OffsetFetchEvent): void {
+    if (this.cluster.isSampled) this.consumers.readOffsetFetch(event);
+  }
+
+  #readDeletion({ partitions }: DeleteRecordsEvent): void {
+    for (const each of partitions) this.logs.of(each)?.noteDeletion(each.offset);
+  }
+
+  #readSend(send: Send, { identities }: IdentifiedBatch): void {
+    const isFed = send.clientId === FEED_CLIENT_ID;
+    if (!isFed) this.producers.read(send, identities.length);
+    const log = this.logs.of(send);
+    if (log !== undefined) {
+      // A pending send may have begun the transaction that is open in the final log.
+      this.#readTransactionalSend(log, send);
+      this.overwrites.read(log, send, identities.length);
+    }
+    if (send.outcome === "pending") return;
+    if (!isFed) this.#readOwnSend(send, identities);
+    if (log === undefined || send.baseOffset < 0) return;
+    if (isFed) this.#readFedSend(log, send, identities);
+    if (this.cluster.isSampled) this.#readProxiedSend(log, send, identities);
+    if (send.baseOffset < (this.firstAcknowledgedOffsets.get(log) ?? Infinity))
+      this.firstAcknowledgedOffsets.set(log, send.baseOffset);
+  }
+
+  #readProxiedSend(log: LogIndex, send: Send, identities: readonly number[]): void {
+    const { baseOffset, arrivalMs } = send;
+    for (const [index, identity] of identities.entries()) {
+      if (!this.isMissing(send, index, identity)) continue;
+      getOrCreate(this.#missingOffsets, log, () => new OffsetSet()).add(baseOffset + index);
+    }
+    if (log.identityAt(baseOffset) !== identities[0]) return;
+    const writesMs = getOrCreate(this.#firstWritesMs, log, () => new Map<number | null, number>());
+    const epoch = log.epochAt(baseOffset);
+    writesMs.set(epoch, Math.min(writesMs.get(epoch) ?? Infinity, arrivalMs));
+  }
+
+  #readOwnSend(send: Send, identities: readonly number[]): void {
+    const isAcknowledged = send.outcome === "acknowledged";
+    this.#noteActivity(send.clientId, send.resultMs, isAcknowledged ? identities.length : 0);
+    for (let index = 0; index < identities.length; index += 1) {
+      const identity = identities[index] ?? 0;
+      if (!isAcknowledged || this.isMissing(send, index, identity)) this.suspects.add(identity);
+    }
+  }
+
+  #readFedSend(log: LogIndex, { baseOffset }: Send, identities: readonly number[]): void {
+    const offsets = getOrCreate(this.#fedOffsets, log, () => new OffsetSet());
+    for (const [index, identity] of identities.entries()) {
+      if (log.identityAt(baseOffset + index) === identity) offsets.add(baseOffset + index);
+    }
+  }
+
+  #readTransactionalSend(log: LogIndex, send: Send): void {
+    if (send.transactionalId === null) return;
+    const sends = getOrCreate(this.transactionalSends, log, () => new Map<number, Send>());
+    const known = sends.get(send.producerId);
+    const isKnownOpen = known !== undefined && log.slotAt(known.baseOffset) === "open";
+    if (!isKnownOpen) sends.set(send.producerId, send);
+  }
+
+  #noteActivity(clientId: string, timeMs: number, acknowledgedCount = 0): void {
+    this.clientIds.add(clientId);
+    this.traffic.note(timeMs, acknowledgedCount);
+  }
+}

@@ -1,0 +1,201 @@
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchProducerId,
+  batchRecordCount,
+  isControl,
+} from "../../../protocol/records/batch.ts";
+import type { AuditSource, FinalBatch, FinalLog, OpenTransaction } from "../../timeline/source.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+import { identifyRecords } from "./identity.ts";
+import { OffsetSet } from "./offset-set.ts";
+import type { OffsetRange } from "../types.ts";
+
+/**
+ * The content of a final log at an offset. A non-transactional record counts as `committed`. `foreign` is anything
+ * that was not sent through the proxy, and no check looks at it.
+ */
+export type Slot = (typeof SLOTS)[number];
+const SLOTS = ["absent", "committed", "aborted", "open", "marker", "foreign"] as const;
+
+/** The final logs of all partitions. */
+export class LogIndexes {
+  readonly all: readonly LogIndex[];
+  readonly #byTopicId = new Map<string | null, LogIndex[]>();
+
+  constructor(source: AuditSource) {
+    const compacted = source.topics.filter(({ configs }) => configs.some((c) => c.isCompacted));
+    const compactedIds = new Set(compacted.map(({ topicId }) => topicId));
+    // Behind a proxy the configs may be unknown or stale, but only compaction leaves gaps in a log.
+    const otherwise = source.target.kind === "holdfast" ? "never" : "if-gaps";
+    this.all = source.finalLogs.map(
+      (log) => new LogIndex(log, compactedIds.has(log.topicId) ? "configured" : otherwise),
+    );
+    for (const log of this.all)
+      getOrCreate(this.#byTopicId, log.topicId, () => [])[log.partition] = log;
+  }
+
+  /** Returns the log of a partition, or undefined if its topic was deleted or it could not be read. */
+  of(ref: { readonly topicId: string | null; readonly partition: number }): LogIndex | undefined {
+    return this.#byTopicId.get(ref.topicId)?.[ref.partition];
+  }
+}
+
+/** The final log of one partition without its payloads, in nine bytes for each offset. */
+export class LogIndex {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  /** The log start offset, or in a shared log the first offset that was copied. */
+  readonly startOffset: number;
+  readonly endOffset: number;
+  /** Whether the topic has ever been compacted, so that an absent record proves nothing. */
+  readonly isCompacted: boolean;
+  /** Whether clients that bypass the proxy may have written to it. */
+  readonly isShared: boolean;
+  /** The identity of the record at `startOffset + index`, or 0 where there is none. */
+  readonly identities: Float64Array;
+  readonly openTransactions: readonly OpenTransaction[];
+  readonly #openRecords = new Map<number, OffsetSet>();
+  readonly #slots: Uint8Array;
+  readonly #epochs: { readonly first: number; last: number; readonly leaderEpoch: number }[] = [];
+  readonly #log: FinalLog;
+  #recordCount = 0;
+  #hasForeignGaps = false;
+  #deletedEndOffset = 0;
+
+  constructor(log: FinalLog, compaction: "configured" | "if-gaps" | "never") {
+    this.topic = log.topic;
+    this.topicId = log.topicId;
+    this.partition = log.partition;
+    this.startOffset = Math.max(log.logStartOffset, log.shared?.startOffset ?? 0);
+    this.endOffset = log.endOffset;
+    this.openTransactions = log.openTransactions;
+    this.isShared = log.shared !== undefined;
+    this.#log = log;
+    const length = Math.max(0, (log.shared ?? log).endOffset - this.startOffset);
+    this.identities = new Float64Array(length);
+    this.#slots = new Uint8Array(length);
+    for (const batch of log.batches()) this.#add(batch);
+    this.isCompacted =
+      compaction === "configured" ||
+      (compaction === "if-gaps" && (this.#hasForeignGaps || this.#slots.includes(0)));
+  }
+
+  recordCount(): number {
+    return this.#recordCount;
+  }
+
+  /**
+   * Notes that DeleteRecords or retention has given up the records below `offset`. The final log may
+   * start lower even so, if its leader was behind.
+   */
+  noteDeletion(offset: number): void {
+    this.#deletedEndOffset = Math.max(this.#deletedEndOffset, offset);
+  }
+
+  /** Returns the offset below which retention or DeleteRecords explains any missing record. */
+  retainedFrom(): number {
+    return Math.max(this.#log.logStartOffset, this.#deletedEndOffset);
+  }
+
+  /** Whether the log still has every record of the run that was committed to it and not lost. */
+  isWhole(): boolean {
+    return this.retainedFrom() <= (this.#log.shared?.startOffset ?? 0) && !this.isCompacted;
+  }
+
+  slotAt(offset: number): Slot {
+    const slot = this.#slots[offset - this.startOffset];
+    if (slot !== undefined) return SLOTS[slot] ?? "absent";
+    return this.#log.logStartOffset <= offset && offset < this.endOffset ? "foreign" : "absent";
+  }
+
+  /** Returns the offset from which another client's open transaction blocks read_committed consumers, or Infinity. */
+  foreignOpenOffset(): number {
+    const offset = this.#log.shared?.lastStableOffset ?? Infinity;
+    return this.slotAt(offset) === "foreign" ? offset : Infinity;
+  }
+
+  identityAt(offset: number): number {
+    return this.identities[offset - this.startOffset] ?? 0;
+  }
+
+  /** Returns the leader epoch in which `offset` was written, or null if the log does not show it. */
+  epochAt(offset: number): number | null {
+    const epoch = this.#epochs[partitionPoint(this.#epochs, ({ last }) => last < offset)];
+    return epoch !== undefined && epoch.first <= offset ? epoch.leaderEpoch : null;
+  }
+
+  /** Returns the offsets within `range` that hold `slot`. */
+  select(slot: Slot, range: OffsetRange): OffsetRange[] {
+    const selected = new OffsetSet();
+    const last = Math.min(range.last, this.startOffset + this.#slots.length - 1);
+    for (let offset = Math.max(range.first, this.startOffset); offset <= last; offset += 1) {
+      if (this.slotAt(offset) === slot) selected.add(offset);
+    }
+    return selected.ranges();
+  }
+
+  /** Returns the offsets of the records in a producer's open transaction. */
+  openRecordsOf(producerId: number): OffsetRange[] {
+    return this.#openRecords.get(producerId)?.ranges() ?? [];
+  }
+
+  /** Reads the log again to find the keys at the given offsets. */
+  readKeys(offsets: readonly number[]): Map<number, string | null> {
+    const wanted = Float64Array.from(offsets).sort();
+    const keys = new Map<number, string | null>();
+    let next = 0;
+    for (const { batch } of this.#log.batches()) {
+      if (next === wanted.length) break;
+      const end = partitionPoint(wanted, (offset) => offset <= batchLastOffset(batch));
+      if (end === next) continue;
+      const records = identifyRecords(this.topic, batch);
+      for (const offset of wanted.subarray(next, end)) {
+        const index = records.offsetDeltas.indexOf(offset - batchBaseOffset(batch));
+        if (index !== -1) keys.set(offset, records.keyAt(index));
+      }
+      next = end;
+    }
+    return keys;
+  }
+
+  #add({ batch, transaction, isForeign }: FinalBatch): void {
+    const baseOffset = batchBaseOffset(batch);
+    const leaderEpoch = batchLeaderEpoch(batch);
+    const last = batchLastOffset(batch);
+    const epoch = this.#epochs.at(-1);
+    if (epoch?.leaderEpoch === leaderEpoch) epoch.last = last;
+    else this.#epochs.push({ first: baseOffset, last, leaderEpoch });
+    if (isForeign === true) {
+      const [start, end] = [baseOffset - this.startOffset, last + 1 - this.startOffset];
+      this.#slots.fill(SLOTS.indexOf("foreign"), Math.max(0, start), Math.max(0, end));
+      this.#hasForeignGaps ||= batchRecordCount(batch) < end - start;
+      return;
+    }
+    if (transaction === "open") {
+      getOrCreate(this.#openRecords, batchProducerId(batch), () => new OffsetSet()).add(
+        baseOffset,
+        last,
+      );
+    }
+    this.#addRecords(
+      batch,
+      SLOTS.indexOf(isControl(batch) ? "marker" : (transaction ?? "committed")),
+    );
+  }
+
+  #addRecords(batch: Buffer, slot: number): void {
+    const baseOffset = batchBaseOffset(batch);
+    const { identities, offsetDeltas } = identifyRecords(this.topic, batch);
+    for (let record = 0; record < identities.length; record += 1) {
+      const index = baseOffset + (offsetDeltas[record] ?? 0) - this.startOffset;
+      if (index < 0 || index >= this.#slots.length) continue;
+      this.#slots[index] = slot;
+      if (SLOTS[slot] === "marker") continue;
+      this.identities[index] = identities[record] ?? 0;
+      this.#recordCount += 1;
+    }
+  }
+}

@@ -1,0 +1,77 @@
+import type { AuditSource, LedgerFault } from "../../timeline/source.ts";
+import type { FaultEvent, Timeline } from "../types.ts";
+
+const MAX_BUCKETS = 1000;
+const MIN_BUCKET_MS = 100;
+
+/** Traffic this close to a fault counts as having met it. */
+const NEARBY_MS = 1000;
+
+/** When the application was active, and how many of its records were acknowledged. */
+export class TrafficMeter {
+  readonly #source: AuditSource;
+  readonly #bucketMs: number;
+  readonly #acknowledged: number[];
+  readonly #isActive: boolean[];
+
+  constructor(source: AuditSource) {
+    this.#source = source;
+    const durationMs = Math.max(1, source.endMs - source.startMs);
+    this.#bucketMs = bucketWidthFor(durationMs);
+    const length = Math.ceil(durationMs / this.#bucketMs);
+    this.#acknowledged = Array.from({ length }, () => 0);
+    this.#isActive = Array.from({ length }, () => false);
+  }
+
+  /** Notes a request that produced, fetched or committed. */
+  note(timeMs: number, acknowledgedCount = 0): void {
+    const bucket = this.#bucketOf(timeMs);
+    this.#isActive[bucket] = true;
+    this.#acknowledged[bucket] = (this.#acknowledged[bucket] ?? 0) + acknowledgedCount;
+  }
+
+  /** Whether the application was active while a fault was in force, or right before or after. */
+  hasMet({ startMs, endMs }: LedgerFault): boolean {
+    const first = this.#bucketOf(startMs - NEARBY_MS);
+    const last = this.#bucketOf((endMs ?? Infinity) + NEARBY_MS);
+    return this.#isActive.slice(first, last + 1).includes(true);
+  }
+
+  /** Returns the timeline from the first traffic or fault on, with the partitions that `isUsed` selects. */
+  timeline(isUsed: (topicId: string, partition: number) => boolean): Timeline {
+    const { startMs, endMs, nodeIds, faults, partitionStates } = this.#source;
+    const firstActive = Math.max(this.#isActive.indexOf(true), 0);
+    const first = Math.min(firstActive, this.#bucketOf(faults[0]?.startMs ?? Infinity));
+    return {
+      startMs: startMs + first * this.#bucketMs,
+      endMs,
+      nodeIds,
+      faults: faults.map(toFaultEvent),
+      partitionChanges: partitionStates
+        .filter(({ topicId, partition }) => isUsed(topicId, partition))
+        .map(({ timeMs, topic, partition, leader, leaderEpoch, isr, isUnclean }) => {
+          return { timeMs, topic, partition, leader, leaderEpoch, isr, isUnclean };
+        }),
+      bucketMs: this.#bucketMs,
+      acknowledged: this.#acknowledged.slice(first),
+    };
+  }
+
+  #bucketOf(timeMs: number): number {
+    const bucket = Math.floor((timeMs - this.#source.startMs) / this.#bucketMs);
+    return Math.max(0, Math.min(bucket, this.#isActive.length - 1));
+  }
+}
+
+export function toFaultEvent(fault: LedgerFault): FaultEvent {
+  const { kind, description, scenario, nodeIds, startMs, endMs } = fault;
+  return { kind, description, scenario, nodeIds, startMs, endMs };
+}
+
+/** Returns the first of 100, 200, 500, 1000, 2000… ms that needs at most `MAX_BUCKETS` buckets. */
+function bucketWidthFor(durationMs: number): number {
+  for (let decadeMs = MIN_BUCKET_MS; ; decadeMs *= 10) {
+    const factor = [1, 2, 5].find((each) => each * decadeMs * MAX_BUCKETS >= durationMs);
+    if (factor !== undefined) return factor * decadeMs;
+  }
+}

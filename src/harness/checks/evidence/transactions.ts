@@ -1,0 +1,72 @@
+import type { EndTransactionEvent, InitProducerIdEvent } from "../../timeline/events.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+
+/** A write within a transaction: a batch of records, or an offset commit. */
+export interface TransactionalWrite {
+  readonly transactionalId: string | null;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
+
+/** The end of a transaction, as its producer saw it. */
+interface Ending {
+  readonly timeMs: number;
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly isCommit: boolean;
+}
+
+/** The transactions as their producers saw them. */
+export class Transactions {
+  readonly #endings = new Map<string | null, Ending[]>();
+  /** The commits that took effect without an acknowledgement. */
+  readonly #withheldCommits = new Map<string | null, Ending[]>();
+  readonly #producers = new Map<number, InitProducerIdEvent>();
+
+  read(event: InitProducerIdEvent | EndTransactionEvent): void {
+    if (event.kind === "init-producer-id") this.#producers.set(event.producerId, event);
+    // An unacknowledged commit ends nothing: the producer retries it, aborts, or is replaced.
+    else if (event.isCommit && !event.isAcknowledged) {
+      if (event.effectMs === undefined) return;
+      const commits = getOrCreate(this.#withheldCommits, event.transactionalId, () => []);
+      commits.push({ ...event, timeMs: event.effectMs });
+      return;
+    }
+    const { timeMs, producerId, producerEpoch } = event;
+    const isCommit = event.kind === "end-transaction" && event.isCommit;
+    const endings = getOrCreate(this.#endings, event.transactionalId, () => []);
+    endings.push({ timeMs, producerId, producerEpoch, isCommit });
+  }
+
+  /**
+   * Returns when the commit of a write's transaction was acknowledged, or null if it never was. The
+   * write was in flight between the two times, and belongs to no commit that overtook it.
+   */
+  commitTimeOf(write: TransactionalWrite, arrivalMs: number, resultMs: number): number | null {
+    const endings = this.#endings.get(write.transactionalId) ?? [];
+    const ending = endings[partitionPoint(endings, ({ timeMs }) => timeMs <= arrivalMs)];
+    if (ending === undefined || !ending.isCommit || ending.timeMs < resultMs) return null;
+    const isOwn =
+      ending.producerId === write.producerId && ending.producerEpoch === write.producerEpoch;
+    return isOwn ? ending.timeMs : null;
+  }
+
+  /** Whether the transaction of a write at `timeMs` was committed, whether or not its producer learned that. */
+  isCommitted(write: TransactionalWrite, timeMs: number): boolean {
+    if (this.commitTimeOf(write, timeMs, timeMs) !== null) return true;
+    const endings = this.#endings.get(write.transactionalId) ?? [];
+    const next = endings[partitionPoint(endings, (ending) => ending.timeMs <= timeMs)];
+    return (this.#withheldCommits.get(write.transactionalId) ?? []).some(
+      (commit) =>
+        commit.producerId === write.producerId &&
+        commit.producerEpoch === write.producerEpoch &&
+        timeMs < commit.timeMs &&
+        commit.timeMs < (next?.timeMs ?? Infinity),
+    );
+  }
+
+  /** Returns the most recent InitProducerId that returned this producer id. */
+  producer(producerId: number): InitProducerIdEvent | undefined {
+    return this.#producers.get(producerId);
+  }
+}

@@ -1,0 +1,29 @@
+import type { FindingKind } from "../types.ts";
+import { findAbandoned } from "./abandoned.ts";
+import { findAbortedReads } from "./aborted-read.ts";
+import type { Check } from "./check.ts";
+import { findDuplicated } from "./duplicated.ts";
+import { findHangingTransactions } from "./hanging-transaction.ts";
+import { findLost } from "./lost.ts";
+import { findMissing } from "./missing.ts";
+import { findReadThenLost } from "./read-then-lost.ts";
+import { findReordered } from "./reordered.ts";
+import { findLateArrivals, findRepeatedArrivals } from "./sink-arrivals.ts";
+import { findSkipped } from "./skipped.ts";
+import { findStalled } from "./stalled.ts";
+import { findUnprocessed } from "./unprocessed.ts";
+
+/** The check for each kind of finding. A kind without one does not compile. */
+export const CHECKS: Readonly<Record<FindingKind, Check>> = {
+  missing: { onRun: findMissing },
+  stalled: { onRun: findStalled },
+  lost: { onSuspects: findLost },
+  "read-then-lost": { onPartition: findReadThenLost },
+  unprocessed: { onGroup: findUnprocessed },
+  skipped: { onGroup: findSkipped },
+  abandoned: { onSuspects: findAbandoned },
+  duplicated: { onSuspects: findDuplicated, onRun: findRepeatedArrivals },
+  reordered: { onSuspects: findReordered, onRun: findLateArrivals },
+  "aborted-read": { onPartition: findAbortedReads },
+  "hanging-transaction": { onPartition: findHangingTransactions },
+};

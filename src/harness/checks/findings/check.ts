@@ -1,0 +1,54 @@
+import type { Observations } from "../../timeline/observations.ts";
+import type { FindingKind } from "../types.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
+import type { GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { OffsetSet } from "../evidence/offset-set.ts";
+import type { SortedHistories } from "../evidence/retries.ts";
+import type { Send } from "../evidence/sends.ts";
+import type { Findings } from "./findings.ts";
+import type { ProcessedOffsets } from "./processed-offsets.ts";
+
+/**
+ * The search for one kind of finding. It has a function for each subject that it looks at, and adds what it
+ * finds with `findings.tally`. Every call of `onSuspects` precedes the first of the others.
+ */
+export interface Check {
+  /** Called once for each pass over the ledger, with that pass's share of the suspects. */
+  readonly onSuspects?: (evidence: Evidence, suspects: SuspectPass, findings: Findings) => void;
+  /** Called once for each partition's final log. */
+  readonly onPartition?: (evidence: Evidence, log: LogIndex, findings: Findings) => void;
+  /** Called once for each partition and each group that has certainly kept its last commit there. */
+  readonly onGroup?: (evidence: Evidence, group: GroupCommits, findings: Findings) => void;
+  /** Called once if the audit belongs to a run, after all findings at the brokers have been made. */
+  readonly onRun?: (evidence: Evidence, run: RunEvidence, findings: Findings) => void;
+}
+
+/** A run's observations of the application from the outside. */
+export interface RunEvidence {
+  readonly observations: Observations;
+  /** Null if the run had no sink. */
+  readonly arrivals: Arrivals | null;
+  readonly failOn: readonly FindingKind[];
+}
+
+/** Records that failed, are missing or are stored twice, each with every attempt to send it. */
+export interface SuspectPass {
+  readonly histories: SortedHistories;
+  /** `histories.resent` if duplicates fail the audit and no ids show them end to end. Otherwise empty. */
+  readonly resent: SortedHistories["resent"];
+  /** See `HistoryPass.neighbors`. */
+  readonly neighbors: readonly Send[];
+  /** Whether the producers have exited as if all was well, and so will retry nothing. */
+  readonly haveProducersFinished: boolean;
+}
+
+/** The activity of a consumer group on one partition. */
+export interface GroupCommits {
+  readonly progress: GroupProgress;
+  /** The offsets of the final log that the group has certainly committed past. */
+  readonly passed: OffsetSet;
+  /** The records that the application says it has processed, or null if it has not said. */
+  readonly processed: ProcessedOffsets | null;
+}

@@ -1,0 +1,169 @@
+import type { Observations } from "../../timeline/observations.ts";
+import type { AuditOptions, Doubt, Finding, FindingKind } from "../types.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { doubtForeignInput } from "./other-clients.ts";
+import type { ProcessedOffsets } from "./processed-offsets.ts";
+import { doubtOrder } from "./reordered.ts";
+import { agree, list, quote, records } from "./text.ts";
+
+const NOTHING_RECEIVED: Doubt = {
+  reason: "The application's consumers received no record.",
+  remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
+};
+
+const NO_TRAFFIC: Doubt = {
+  reason: "No client has produced or consumed a record.",
+  remedy:
+    "Check that the application uses this cluster's bootstrap servers, and audit after it has worked.",
+};
+
+/** The findings of the checks, and the places that they could not check. */
+export interface CheckResults {
+  readonly findings: readonly Finding[];
+  readonly topicsWithEqualPayloads: ReadonlySet<string>;
+  /** The number of records whose last write failed, and that their producer may still retry. */
+  readonly unresolvedCount: number;
+  /** The groups whose last commit may have been lost. */
+  readonly uncheckedGroups: ReadonlySet<string>;
+  readonly processed: ProcessedOffsets | null;
+  readonly arrivals: Arrivals | null;
+}
+
+/** Returns the kinds of finding that the options turn into errors. */
+export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): FindingKind[] {
+  const kinds = new Set(failOn);
+  if (guarantee.includes("exactly-once")) kinds.add("duplicated").add("aborted-read");
+  if (guarantee.includes("ordered")) kinds.add("reordered");
+  return [...kinds];
+}
+
+/** Returns the reasons why the absence of an error is not a pass. */
+export function findDoubts(
+  evidence: Evidence,
+  options: AuditOptions,
+  observations: Observations | undefined,
+  results: CheckResults,
+): Doubt[] {
+  const { source } = evidence;
+  const { arrivals } = results;
+  const observed = observations?.doubts ?? [];
+  return [
+    ...observed,
+    ...doubtTraffic(evidence, observations, arrivals),
+    // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
+    ...(observations === undefined ? doubtUnresolved(results.unresolvedCount) : []),
+    ...source.incomplete.map((reason) => ({
+      reason,
+      remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
+    })),
+    ...(arrivals === null
+      ? [
+          ...doubtAbandoned(results.findings),
+          ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
+          ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
+        ]
+      : doubtArrivals(options, arrivals, observed)),
+    ...doubtCommits(options, results.uncheckedGroups),
+    ...doubtForeignInput(evidence, options, arrivals !== null),
+    ...(results.processed?.doubts() ?? []),
+  ];
+}
+
+function doubtTraffic(
+  { source, producers, consumers }: Evidence,
+  observations: Observations | undefined,
+  arrivals: Arrivals | null,
+): Doubt[] {
+  if (consumers.deliveredCount > 0) return [];
+  // A run has watched its application connect, which may then stop at a fault before its first write.
+  if (observations !== undefined) {
+    return observations.hasFetched && arrivals === null ? [NOTHING_RECEIVED] : [];
+  }
+  return producers.sentCount === 0 && source.incomplete.length === 0 ? [NO_TRAFFIC] : [];
+}
+
+/** `observed` has the run's own doubts, which are more specific than these. */
+function doubtArrivals(
+  options: AuditOptions,
+  arrivals: Arrivals,
+  observed: readonly Doubt[],
+): Doubt[] {
+  const { delivery, absent, isFinal, sinks } = arrivals;
+  const unreadable = delivery.sinks.flatMap(({ error }) =>
+    error === null || observed.some(({ reason }) => reason === error)
+      ? []
+      : { reason: error, remedy: "Check that this --expect can be read, and run again." },
+  );
+  if (unreadable.length > 0 || observed.length > 0) return unreadable;
+  if (delivery.ids.length === 0) {
+    const remedy = "Check that --feed or --accepted describes the application's input.";
+    return [{ reason: `No id was accepted from ${delivery.source}.`, remedy }];
+  }
+  if (!isFinal && absent.length > 0) {
+    const reason = `${records(absent.length, "accepted")} had not arrived when the run ended, before the application had its time to recover.`;
+    return [{ reason, remedy: "Let the run finish." }];
+  }
+  if (
+    !failingKindsOf(options).includes("reordered") ||
+    sinks.some(({ hasOrderedPair }) => hasOrderedPair)
+  )
+    return [];
+  return [
+    {
+      reason:
+        "The order could not be checked: no two ids have a defined order both where they were accepted and in a sink.",
+      remedy:
+        "Use a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
+    },
+  ];
+}
+
+function doubtAbandoned(findings: readonly Finding[]): Doubt[] {
+  const count = findings
+    .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
+    .reduce((sum, finding) => sum + finding.count, 0);
+  if (count === 0) return [];
+  return [
+    {
+      reason: `${records(count)} failed and ${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller.`,
+      remedy:
+        "Describe the application with --feed or --accepted, and --expect. If no write may fail, use --fail-on abandoned.",
+    },
+  ];
+}
+
+function doubtUnresolved(count: number): Doubt[] {
+  if (count === 0) return [];
+  return [
+    {
+      reason: `${records(count)} failed and had not been sent again when the audit began.`,
+      remedy:
+        "Flush the producer before the audit. If it has given up, check that the application reports the failure to its caller.",
+    },
+  ];
+}
+
+function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>): Doubt[] {
+  const kinds = failingKindsOf(options).filter((kind) =>
+    ["duplicated", "reordered", "abandoned"].includes(kind),
+  );
+  if (kinds.length === 0 || topics.size === 0) return [];
+  return [
+    {
+      reason: `The check for ${list(kinds)} records could not be made in ${list([...topics].sort())}: records with equal key, value and headers cannot be told from retries.`,
+      remedy:
+        "Add a unique id to each record, or describe the application with --feed or --accepted, and --expect.",
+    },
+  ];
+}
+
+function doubtCommits(options: AuditOptions, groups: ReadonlySet<string>): Doubt[] {
+  const isRequested =
+    options.processed !== undefined ||
+    failingKindsOf(options).some((kind) => kind === "skipped" || kind === "unprocessed");
+  return (isRequested ? [...groups].sort() : []).map((group) => ({
+    reason: `Group ${quote(group)} could not be checked for skipped or unprocessed records: a fault may have destroyed its last offset commit.`,
+    remedy: "Let the group commit again before the audit.",
+  }));
+}

@@ -1,0 +1,65 @@
+import { actionNamed } from "../../../intercept/faults/actions.ts";
+import { ERRORS } from "../../../protocol/errors/table.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Send } from "../evidence/sends.ts";
+
+/** Returns the fault that made a send fail, or that may have kept its response from the client. */
+export function faultBehindFailure(
+  { cluster, producers }: Evidence,
+  send: Send,
+): LedgerFault | null {
+  const injected = cluster.requestFault(send.faultId);
+  if (injected !== undefined) return injected;
+  const onConnection = cluster.requestFault(producers.lastFaultIdOn(send.connectionId));
+  if (
+    send.error === null &&
+    onConnection &&
+    actionNamed(onConnection.kind)?.closesConnection === true
+  )
+    return onConnection;
+  if (send.error?.endsWith("AUTHORIZATION_FAILED") === true) {
+    return cluster.lastFault(["revoke-acl", "deny-acl"], -Infinity, send.resultMs);
+  }
+  if (send.error === "INVALID_PRODUCER_EPOCH")
+    return cluster.lastFault(["expire-transaction"], -Infinity, send.resultMs);
+  return isRetriable(send) ? cluster.faultBehind(send.nodeId, send.resultMs) : null;
+}
+
+/** Whether a producer is expected to retry after the way in which a send ended. */
+export function isRetriable({ error }: Send): boolean {
+  return error === null || ERRORS[error][1];
+}
+
+/** Completes the sentence "The request …" for a send that failed. */
+export function describeFailure({ error }: Send): string {
+  return error === null ? "got no response" : `failed with ${error}`;
+}
+
+/** The errors with which a broker rejects a batch before it appends it. */
+const REJECTIONS: ReadonlySet<Send["error"]> = new Set([
+  "NOT_ENOUGH_REPLICAS",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+  "CORRUPT_MESSAGE",
+  "TOPIC_AUTHORIZATION_FAILED",
+  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+] as const);
+
+/**
+ * Whether none of the sends of a record that no final log has can have stored it for good. After
+ * retention or compaction, the absence of a record does not show that.
+ */
+export function wasNeverStored({ logs, cluster }: Evidence, sends: readonly Send[]): boolean {
+  return sends.every((send) => {
+    const log = logs.of(send);
+    if (log === undefined || send.outcome === "pending") return false;
+    const action = actionNamed(cluster.requestFault(send.faultId)?.kind);
+    // An error that replaces the handler's response says nothing about the append.
+    if (action?.effect === "full" && action.parameters.includes("error")) return log.isWhole();
+    const isRejected = REJECTIONS.has(send.error) || action?.effect === "none";
+    return log.isWhole() || isRejected;
+  });
+}

@@ -1,0 +1,257 @@
+import { groupBy } from "../../../base/group-by.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
+import { getOrCreate } from "../evidence/collections.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import { countOffsets, OffsetSet } from "../evidence/offset-set.ts";
+import { toFaultEvent } from "../evidence/timeline.ts";
+import {
+  type Advice,
+  type Finding,
+  FINDING_KINDS,
+  type FindingKind,
+  type OffsetRange,
+  type Trace,
+  type TraceStep,
+} from "../types.ts";
+
+/** Why something happened to a record, and what prevents it. */
+export interface Explanation {
+  readonly fault: LedgerFault | null;
+  readonly cause: string;
+  readonly fix: Advice;
+}
+
+/** A record that a leader had, and that the final log lacks. */
+export interface Loss {
+  readonly log: LogIndex;
+  readonly offset: number;
+  /** The leader that acknowledged or delivered the record, and when it did. */
+  readonly nodeId: number;
+  readonly timeMs: number;
+  /** The producer's `acks`. A delivered record was on all in-sync replicas, as with -1. */
+  readonly acks: number;
+  /** The producer, if the record is known by its acknowledgement. */
+  readonly clientId?: string;
+}
+
+/** Something that happened to records. Incidents that differ only in their records form one finding. */
+export interface Incident extends Pick<Finding, "lastSeen" | "sameRecordsAs"> {
+  readonly kind: FindingKind;
+  /** The severity unless an option makes it an error. */
+  readonly severity: Finding["severity"];
+  /** Whether it follows from a run's observations, and not from the ledger alone. */
+  readonly isEndToEnd?: boolean;
+  /** The sink that it is about, if it is about one. */
+  readonly sink?: string;
+  readonly log: LogIndex | null;
+  readonly clientId: string | null;
+  readonly group: string | null;
+  readonly explanation: Explanation;
+  /** Returns the finding's message, given its number of records and a name such as "orders-0". */
+  readonly describe: (count: number, partition: string) => string;
+}
+
+const SAMPLE_KEYS = 5;
+
+/** The records of one finding. */
+export class Tally {
+  readonly incident: Incident;
+  readonly sampleKeyCount: number;
+  offsets = new OffsetSet();
+  /** The offsets that an end-to-end finding has taken over. `Findings.settle` removes them. */
+  readonly replaced = new OffsetSet();
+  /** The first accepted ids. */
+  readonly ids: string[] = [];
+  /** Steps for its trace that the ledger does not have. */
+  readonly steps: TraceStep[] = [];
+  /** The first keys of records that the final log does not have. */
+  readonly missingKeys: { readonly offset: number | null; readonly key: string }[] = [];
+  /** Whether the final log has the records, so that their keys can be read from it. */
+  isStored = false;
+  count = 0;
+  startMs = Infinity;
+  endMs = -Infinity;
+
+  constructor(incident: Incident, sampleKeyCount: number) {
+    this.incident = incident;
+    this.sampleKeyCount = sampleKeyCount;
+  }
+
+  /** Adds records that the final log has. */
+  addStored(ranges: readonly OffsetRange[], startMs: number, endMs = startMs): void {
+    this.isStored = true;
+    this.addRanges(ranges, startMs, endMs);
+  }
+
+  /** Adds a record that the final log lacks. Its offset is null if it never had one. */
+  addMissing(offset: number | null, key: string | null, timeMs: number): void {
+    if (offset === null) this.count += 1;
+    this.addRanges(offset === null ? [] : [{ first: offset, last: offset }], timeMs, timeMs);
+    if (key !== null) this.addKey(offset, key);
+  }
+
+  /** Adds the record with an accepted id. */
+  addId(id: string | undefined, offset: number | null, timeMs: number): void {
+    this.addMissing(offset, null, timeMs);
+    const isWanted = id !== undefined && this.ids.length < this.sampleKeyCount;
+    if (isWanted && !this.ids.includes(id)) this.ids.push(id);
+  }
+
+  addKey(offset: number | null, key: string): void {
+    if (this.missingKeys.length < this.sampleKeyCount) this.missingKeys.push({ offset, key });
+  }
+
+  addRanges(ranges: readonly OffsetRange[], startMs: number, endMs: number): void {
+    this.offsets.addAll(ranges);
+    this.count += countOffsets(ranges);
+    this.startMs = Math.min(this.startMs, startMs);
+    this.endMs = Math.max(this.endMs, endMs);
+  }
+}
+
+/** Groups incidents into findings. */
+export class Findings {
+  readonly #tallies = new Map<LogIndex | null, Map<string, Tally>>();
+  /** The tallies of `#tallies` that are not end to end. */
+  readonly #atBrokers = new Map<LogIndex | null, Tally[]>();
+  /** The most recent tally. Neighboring records mostly share theirs, which saves building its key. */
+  #last: { readonly parts: readonly unknown[]; readonly tally: Tally } | undefined;
+  readonly #sampleKeyCount: number;
+
+  constructor(sampleKeyCount = SAMPLE_KEYS) {
+    this.#sampleKeyCount = sampleKeyCount;
+  }
+
+  /** Returns the tally to which the records of an incident are added. */
+  tally(incident: Incident): Tally {
+    const { kind, severity, log, clientId, group, explanation } = incident;
+    const { fault, cause } = explanation;
+    const { isEndToEnd, sink, lastSeen, sameRecordsAs } = incident;
+    const parts = [
+      kind,
+      severity,
+      clientId,
+      group,
+      fault?.kind,
+      fault?.startMs,
+      cause,
+      isEndToEnd,
+      sink,
+      lastSeen,
+      sameRecordsAs,
+    ];
+    const last = this.#last;
+    if (
+      last?.tally.incident.log === log &&
+      parts.every((part, index) => part === last.parts[index])
+    )
+      return last.tally;
+    const tallies = getOrCreate(this.#tallies, log, () => new Map<string, Tally>());
+    const tally = getOrCreate(tallies, JSON.stringify(parts), () => {
+      const created = new Tally(incident, this.#sampleKeyCount);
+      if (isEndToEnd !== true) getOrCreate(this.#atBrokers, log, () => []).push(created);
+      return created;
+    });
+    this.#last = { parts, tally };
+    return tally;
+  }
+
+  /** Returns the tallies of a kind that follow from the ledger alone. */
+  talliesOf(log: LogIndex | null, kind: FindingKind): Tally[] {
+    return (this.#atBrokers.get(log) ?? []).filter(({ incident }) => incident.kind === kind);
+  }
+
+  /** Returns the one of `talliesOf` that has an offset. */
+  tallyAt(log: LogIndex, kind: FindingKind, offset: number): Tally | undefined {
+    const range = { first: offset, last: offset };
+    return this.talliesOf(log, kind).find(({ offsets }) => offsets.within(range).length > 0);
+  }
+
+  /** Drops the findings of a kind that follow from the ledger alone. */
+  discard(kind: FindingKind): void {
+    for (const log of this.#atBrokers.keys()) {
+      for (const tally of this.talliesOf(log, kind)) tally.count = 0;
+    }
+  }
+
+  /** Removes the replaced records, and returns the tallies that become findings. Call it after the last check. */
+  settle(): Tally[] {
+    const tallies = [...this.#tallies.values()].flatMap((byKey) => [...byKey.values()]);
+    for (const tally of tallies.filter(({ replaced }) => replaced.size() > 0)) {
+      const kept = tally.offsets.ranges().flatMap((range) => tally.replaced.missingFrom(range));
+      tally.offsets = new OffsetSet();
+      tally.offsets.addAll(kept);
+      tally.count = countOffsets(kept);
+    }
+    return tallies.filter(({ count, incident }) => count > 0 || incident.kind === "stalled");
+  }
+
+  /** Returns a finding for each traced tally: errors first, then by kind, then oldest first. */
+  finish(traces: ReadonlyMap<Tally, Trace>, isFailing: (incident: Incident) => boolean): Finding[] {
+    const byLog = groupBy([...traces], ([tally]) => tally.incident.log);
+    const findings = [...byLog].flatMap(([log, traced]) => {
+      const wanted = traced.flatMap(([tally]) => (tally.isStored ? sampleOffsets(tally) : []));
+      const keys =
+        log === null || wanted.length === 0 ? new Map<number, null>() : log.readKeys(wanted);
+      return traced.map(([tally, trace]) =>
+        toFinding(tally, keys, trace, isFailing(tally.incident)),
+      );
+    });
+    return findings.sort(
+      (a, b) =>
+        Number(b.severity === "error") - Number(a.severity === "error") ||
+        FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind) ||
+        a.startMs - b.startMs ||
+        (a.partition ?? 0) - (b.partition ?? 0),
+    );
+  }
+}
+
+function toFinding(
+  tally: Tally,
+  storedKeys: ReadonlyMap<number, string | null>,
+  trace: Trace,
+  isFailing: boolean,
+): Finding {
+  const { kind, severity, log, clientId, group, explanation, describe } = tally.incident;
+  const { lastSeen, sameRecordsAs } = tally.incident;
+  const keys = tally.isStored
+    ? sampleOffsets(tally).flatMap((offset) => storedKeys.get(offset) ?? [])
+    : tally.missingKeys.map(({ key }) => key);
+  return {
+    kind,
+    severity: isFailing ? "error" : severity,
+    message: describe(
+      tally.count,
+      log === null
+        ? "a partition whose log the audit does not have"
+        : `${log.topic}-${log.partition}`,
+    ),
+    topic: log?.topic ?? null,
+    partition: log?.partition ?? null,
+    count: tally.count,
+    offsets: tally.offsets.ranges(),
+    clientId,
+    group,
+    sampleKeys: [...new Set(keys)],
+    startMs: tally.startMs,
+    endMs: tally.endMs,
+    fault: explanation.fault === null ? null : toFaultEvent(explanation.fault),
+    cause: explanation.cause,
+    fix: explanation.fix,
+    trace,
+    ...(tally.ids.length > 0 && { sampleIds: tally.ids }),
+    ...(lastSeen !== undefined && { lastSeen }),
+    ...(sameRecordsAs !== undefined && { sameRecordsAs }),
+  };
+}
+
+function sampleOffsets({ offsets, sampleKeyCount }: Tally): number[] {
+  const sample: number[] = [];
+  for (const { first, last } of offsets.ranges().slice(0, sampleKeyCount)) {
+    for (let offset = first; offset <= last && sample.length < sampleKeyCount; offset += 1) {
+      sample.push(offset);
+    }
+  }
+  return sample;
+}

@@ -1,0 +1,213 @@
+import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import type { FindingKind, LastSeen } from "../types.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { type IdentifiedAttempt, type Journey, journeysOf } from "../evidence/journeys.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
+import type { RunEvidence } from "./check.ts";
+import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
+import { type Sighting, Sightings } from "./last-seen.ts";
+import { explainLoss, severityOfLoss } from "./loss-cause.ts";
+import {
+  explainRejected,
+  explainUnconsumed,
+  explainUnreadable,
+  explainUnsent,
+} from "./missing-cause.ts";
+import { faultNear, isInterruption } from "./nearby-fault.ts";
+import { tallyOfStall } from "./stalled.ts";
+import { agree, list, records } from "./text.ts";
+
+/** The number of arrived ids that are looked up to learn whether records contain their ids as text. */
+const PROBE_COUNT = 20;
+
+/** Completes "They were …", given a partition's name. */
+const WHEREABOUTS: Readonly<Record<LastSeen, (partition: string) => string>> = {
+  "never-sent": () => "not found in any request to a broker",
+  rejected: (partition) => `last seen in a failed request for ${partition}`,
+  acknowledged: (partition) => `last seen when the write to ${partition} was acknowledged`,
+  stored: (partition) => `stored in ${partition} and never fetched`,
+  fetched: (partition) => `fetched from ${partition} and not committed`,
+  committed: (partition) => `fetched from ${partition} and committed`,
+};
+
+/** The stage at which an id was last seen, in the terms of a finding. */
+interface Place extends Pick<Incident, "log" | "clientId" | "group"> {
+  readonly offset: number | null;
+  readonly timeMs: number;
+  /** The finding at the brokers that has the same record. */
+  readonly known: Tally | undefined;
+  readonly explain: () => Explanation;
+}
+
+/**
+ * Accounts for each accepted id that is in no sink, exactly once: as `missing`, as pending in a `stalled`
+ * application, or as an input that the cluster has `lost`.
+ */
+export function findMissing(evidence: Evidence, run: RunEvidence, findings: Findings): void {
+  const { arrivals, failOn } = run;
+  if (arrivals === null || !arrivals.isFinal) return;
+  if (arrivals.absent.length > 0) addAbsentIds(evidence, run, arrivals, findings);
+  // The application had not accepted the other abandoned writes, or has delivered them in another way.
+  if (!failOn.includes("abandoned")) findings.discard("abandoned");
+}
+
+function addAbsentIds(
+  evidence: Evidence,
+  { observations, failOn }: RunEvidence,
+  arrivals: Arrivals,
+  findings: Findings,
+): void {
+  const { delivery, absent, newestArrived } = arrivals;
+  const sightings = new Sightings(evidence, arrivals);
+  const missing = new MissingRecords(evidence, arrivals, findings);
+  const [stall] = observations.stalls;
+  const pending = stall && tallyOfStall(evidence, observations, stall, findings);
+  const isPending = (index: number, journey: Journey, { known }: Place): boolean =>
+    known?.incident.kind !== "lost" &&
+    (index > newestArrived || sightings.isAwaitingCommit(journey));
+  const probes = new Set(delivery.sinks.flatMap(({ indexes }) => indexes.slice(0, PROBE_COUNT)));
+  for (const [index, journey] of journeysOf(evidence, arrivals, [...probes, ...absent])) {
+    missing.areIdsVisible ||= journey.attempts.length > 0 && !evidence.source.hasMissingEvents;
+    if (probes.has(index)) continue;
+    const sighting = sightings.of(journey);
+    if (sighting.lastSeen === "acknowledged" && missing.addIfLostInput(index, sighting.attempt))
+      continue;
+    const place = missing.placeOf(index, sighting);
+    if (pending !== undefined && isPending(index, journey, place))
+      pending.addId(delivery.ids[index], null, place.timeMs);
+    else missing.add(index, sighting.lastSeen, place, failOn);
+  }
+}
+
+/** Adds absent ids to their findings. */
+class MissingRecords {
+  /** Whether the ledger has shown any id, so that its silence about another means something. */
+  areIdsVisible = false;
+  readonly #evidence: Evidence;
+  readonly #arrivals: Arrivals;
+  readonly #findings: Findings;
+  /** The last id so far that was never sent. Ids are added in the order of their acceptance. */
+  #lastUnsent: { readonly index: number; readonly fault: LedgerFault | null } | undefined;
+
+  constructor(evidence: Evidence, arrivals: Arrivals, findings: Findings) {
+    this.#evidence = evidence;
+    this.#arrivals = arrivals;
+    this.#findings = findings;
+  }
+
+  /** Adds an input that the cluster has lost after it had acknowledged the feed's write. */
+  addIfLostInput(index: number, { send, index: position, isMissing }: IdentifiedAttempt): boolean {
+    const log = this.#evidence.logs.of(send);
+    if (send.clientId !== FEED_CLIENT_ID || !isMissing || log === undefined) return false;
+    const { nodeId, acks, resultMs: timeMs } = send;
+    const offset = send.baseOffset + position;
+    const tally = this.#findings.tally({
+      kind: "lost",
+      severity: severityOfLoss(this.#evidence, log, timeMs),
+      isEndToEnd: true,
+      log,
+      clientId: null,
+      group: null,
+      explanation: explainLoss(this.#evidence, { log, offset, nodeId, acks, timeMs }),
+      describe: (count, partition) =>
+        `The cluster lost ${records(count, "acknowledged input")} of ${partition}. No change to the application prevents that.`,
+    });
+    tally.addId(this.#arrivals.delivery.ids[index], offset, send.arrivalMs);
+    return true;
+  }
+
+  placeOf(index: number, sighting: Sighting): Place {
+    const evidence = this.#evidence;
+    const timeMs = this.#arrivals.delivery.acceptedMs[index] ?? 0;
+    if (sighting.lastSeen === "never-sent") {
+      const fault = this.#faultBehindUnsent(index, timeMs);
+      const explain = () =>
+        explainUnsent(evidence, fault, {
+          areIdsVisible: this.areIdsVisible,
+          isAmongLast: index > this.#arrivals.newestArrived,
+        });
+      return {
+        log: null,
+        clientId: null,
+        group: null,
+        offset: null,
+        timeMs,
+        known: undefined,
+        explain,
+      };
+    }
+    if ("attempt" in sighting) return this.#placeOfAttempt(sighting.attempt);
+    const { log, offset, clientId, group } = sighting;
+    const known =
+      this.#findings.tallyAt(log, "skipped", offset) ??
+      this.#findings.tallyAt(log, "unprocessed", offset);
+    const explain = () => explainUnconsumed(evidence, sighting, timeMs);
+    return { log, clientId, group, offset, timeMs, known, explain };
+  }
+
+  add(index: number, lastSeen: LastSeen, place: Place, failOn: readonly FindingKind[]): void {
+    const { log, clientId, group, offset, timeMs, known } = place;
+    const { ids, sinks } = this.#arrivals.delivery;
+    const tally = this.#findings.tally({
+      kind: "missing",
+      severity: "error",
+      isEndToEnd: true,
+      lastSeen,
+      sameRecordsAs: known?.incident.kind,
+      log,
+      clientId,
+      group,
+      explanation: known?.incident.explanation ?? place.explain(),
+      describe: (count, partition) =>
+        `${records(count, "accepted")} never arrived in ${list(sinks.map(({ name }) => name))}. ` +
+        `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](partition)}.`,
+    });
+    tally.addId(ids[index], offset, timeMs);
+    if (known?.incident.kind !== "abandoned" || failOn.includes("abandoned")) return;
+    this.#findings
+      .tally({ ...known.incident, severity: "error", isEndToEnd: true })
+      .addId(ids[index], null, timeMs);
+  }
+
+  /** An application may discard its input long after a fault, so an unbroken series keeps the fault at its start. */
+  #faultBehindUnsent(index: number, acceptedMs: number): LedgerFault | null {
+    const near = faultNear(this.#evidence, acceptedMs);
+    const earlier = this.#lastUnsent?.index === index - 1 ? this.#lastUnsent.fault : null;
+    const fault = near !== null && isInterruption(near) ? near : (earlier ?? near);
+    this.#lastUnsent = { index, fault };
+    return fault;
+  }
+
+  #placeOfAttempt({ send, index, isMissing }: IdentifiedAttempt): Place {
+    const evidence = this.#evidence;
+    const { clientId, arrivalMs: timeMs } = send;
+    const log = evidence.logs.of(send) ?? null;
+    if (send.outcome === "acknowledged") {
+      const offset = send.baseOffset < 0 ? null : send.baseOffset + index;
+      const known = isMissing ? this.#sentBy("lost", log, clientId, timeMs) : undefined;
+      const explain = () => explainUnreadable(evidence, send);
+      return { log, clientId, group: null, offset, timeMs, known, explain };
+    }
+    // Under acks=0, a record that the broker has rejected counts as lost.
+    const known = this.#sentBy(send.acks === 0 ? "lost" : "abandoned", log, clientId, timeMs);
+    const explain = () => explainRejected(evidence, send);
+    return { log, clientId, group: null, offset: null, timeMs, known, explain };
+  }
+
+  /** Returns the finding at the brokers about the records that a client sent at that time. */
+  #sentBy(
+    kind: FindingKind,
+    log: LogIndex | null,
+    clientId: string,
+    timeMs: number,
+  ): Tally | undefined {
+    return this.#findings
+      .talliesOf(log, kind)
+      .find(
+        ({ incident, startMs, endMs }) =>
+          incident.clientId === clientId && startMs <= timeMs && timeMs <= endMs,
+      );
+  }
+}

@@ -1,0 +1,167 @@
+import type { Doubt } from "../types.ts";
+import { getOrCreate } from "../evidence/collections.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { SuspectPass } from "./check.ts";
+import type { Explanation, Findings } from "./findings.ts";
+import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { Send } from "../evidence/sends.ts";
+import { advise } from "./advice.ts";
+import { agree, list, records } from "./text.ts";
+
+/** The first position of a record in the partition to which it was first sent. */
+interface Landing {
+  readonly log: LogIndex;
+  readonly offset: number;
+  readonly first: Send;
+  /** The send that stored it. If several failed and any of them can have, it is the first of those. */
+  readonly stored: Send;
+  /** Whether `first` failed and the record was sent again. */
+  readonly isRetried: boolean;
+}
+
+/**
+ * Finds the records that a retry stored behind records that the same producer sent later. Producers
+ * may share a client id, so only a shared connection shows that two records have the same producer.
+ */
+export function findReordered(
+  evidence: Evidence,
+  { histories, neighbors }: SuspectPass,
+  findings: Findings,
+): void {
+  // A record that seems to be sent later may be the retry of a missing event.
+  if (evidence.source.hasMissingEvents) return;
+  const landings = [
+    ...histories.single.flatMap(landingOf),
+    ...neighbors.flatMap((send) => {
+      const log = evidence.logs.of(send);
+      const isStored = log?.slotAt(send.baseOffset) === "committed";
+      return isStored
+        ? [{ log, offset: send.baseOffset, first: send, stored: send, isRetried: false }]
+        : [];
+    }),
+  ];
+  const lanes = new Map<string, Landing[]>();
+  for (const landing of landings) {
+    const { log, first, stored } = landing;
+    for (const connectionId of new Set([first.connectionId, stored.connectionId])) {
+      getOrCreate(lanes, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(landing);
+    }
+  }
+  for (const { log, offset, first } of new Set(
+    [...lanes.values()].flatMap((lane) => overtakenIn(evidence, lane)),
+  )) {
+    const tally = findings.tally({
+      kind: "reordered",
+      severity: "warning",
+      log,
+      clientId: first.clientId,
+      group: null,
+      explanation: explain(evidence, first),
+      describe: (count, partition) =>
+        `${records(count)} in ${partition} ${agree(count, "is", "are")} stored behind records that ` +
+        "the same producer sent later.",
+    });
+    tally.addStored([{ first: offset, last: offset }], first.arrivalMs);
+  }
+}
+
+/**
+ * Returns why `findReordered` may have missed records. It knows the order of sending only from first attempts,
+ * and an attempt that went to a node that was down or paused is not in the ledger.
+ */
+export function doubtOrder({ producers, cluster, logs }: Evidence): Doubt[] {
+  const topics = producers
+    .all()
+    .filter(
+      ({ hasUnsequencedPipeline, firstSendMs, lastSendMs, topicId, partitions }) =>
+        hasUnsequencedPipeline &&
+        (cluster.mayHaveMissedRequest(firstSendMs, lastSendMs) ||
+          [...partitions].some((partition) => logs.of({ topicId, partition })?.isWhole() !== true)),
+    )
+    .map(({ topic }) => topic);
+  if (topics.length === 0) return [];
+  return [
+    {
+      reason:
+        `The check for reordered records could not be made in ${list([...new Set(topics)].sort())}: a producer ` +
+        "without idempotence had several requests in flight, and a failed node or the removal of records hides their order.",
+      remedy:
+        "Make the producer idempotent, or describe the application with --feed or --accepted, and --expect.",
+    },
+  ];
+}
+
+function landingOf(history: RecordHistory): Landing[] {
+  const first = history.attempts[0]?.send;
+  // After an abort, the application may send a transaction's records in any other order.
+  if (first === undefined || first.transactionalId !== null) return [];
+  const copy = history.copies.find(
+    ({ log }) => log.topicId === first.topicId && log.partition === first.partition,
+  );
+  // Retention or compaction may have removed an earlier copy that was in order.
+  if (copy === undefined || !copy.log.isWhole() || copy.log.slotAt(copy.offset) !== "committed")
+    return [];
+  const stored = attemptBehind(history, copy)?.send;
+  const isRetried = first.hasRequestFailed && history.attempts.length > 1;
+  return stored === undefined ? [] : [{ first, stored, isRetried, ...copy }];
+}
+
+/** Returns the retried records of one connection and partition that a later batch has overtaken. */
+function overtakenIn(evidence: Evidence, lane: Landing[]): Landing[] {
+  // Most recently sent first. Within one send the offsets descend, so its records overtake no other.
+  lane.sort(
+    (a, b) =>
+      b.first.arrivalMs - a.first.arrivalMs ||
+      b.first.requestId - a.first.requestId ||
+      b.offset - a.offset,
+  );
+  const overtaken: Landing[] = [];
+  // Of the landings so far, the one with the min offset: overall, and by the connection of `first`.
+  let lowest: Landing | undefined;
+  const lowestByConnection = new Map<string, Landing>();
+  for (const landing of lane) {
+    const { connectionId } = landing.first;
+    const lowestOnConnection = lowestByConnection.get(connectionId);
+    const candidates = [lowest, lowestOnConnection];
+    if (landing.isRetried && candidates.some((each) => each && overtakes(evidence, each, landing)))
+      overtaken.push(landing);
+    if (landing.offset < (lowest?.offset ?? Infinity)) lowest = landing;
+    if (landing.offset < (lowestOnConnection?.offset ?? Infinity))
+      lowestByConnection.set(connectionId, landing);
+  }
+  return overtaken;
+}
+
+/**
+ * Whether `later`, which arrived after `retried`, was also sent after it and is stored before it. It
+ * may have been sent first, in an attempt that never reached a broker.
+ */
+function overtakes({ cluster }: Evidence, later: Landing, retried: Landing): boolean {
+  if (later.offset >= retried.offset || later.stored === retried.stored) return false;
+  const [a, b] = [later.first, retried.first];
+  const isSameProducer = a.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
+  if (isSameProducer && a.baseSequence < b.baseSequence) return false;
+  return (
+    a.connectionId === b.connectionId || !cluster.mayHaveMissedRequest(b.arrivalMs, b.arrivalMs)
+  );
+}
+
+function explain(evidence: Evidence, first: Send): Explanation {
+  const fault = faultBehindFailure(evidence, first);
+  const overtaken = `The first request ${describeFailure(first)}, and a later batch was stored before the retry.`;
+  if (first.producerId >= 0) {
+    return {
+      fault,
+      cause: `${overtaken} The idempotent producer gave the retry a new sequence number, so the broker could not keep the order.`,
+      fix: advise(evidence, first.clientId, ["one-in-flight"]),
+    };
+  }
+  const canBeIdempotent = evidence.clients.libraryOf(first.clientId) !== "kafka-go";
+  return {
+    fault,
+    cause: `${overtaken} Without idempotence, the broker stores batches in the order in which they arrive.`,
+    fix: advise(evidence, first.clientId, [canBeIdempotent ? "idempotence" : "one-in-flight"]),
+  };
+}

@@ -1,0 +1,219 @@
+import { FEED_CLIENT_ID, type SinkContents } from "../../timeline/observations.ts";
+import type { Advice } from "../types.ts";
+import { type Arrivals, compareOrder, type SinkArrivals } from "../evidence/arrivals.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Copy } from "../evidence/histories.ts";
+import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
+import type { Send } from "../evidence/sends.ts";
+import type { RunEvidence } from "./check.ts";
+import { advise } from "./advice.ts";
+import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import type { Explanation, Findings, Incident } from "./findings.ts";
+import { faultNear, interruptionAfter } from "./nearby-fault.ts";
+import { agree, changeCode, records } from "./text.ts";
+
+// `duplicated` and `reordered` end to end. They replace the findings at the brokers about the same records,
+// and take over their causes.
+
+const DEDUPLICATE = changeCode(
+  "Make the write to the sink idempotent, for example with the id as a unique key. Between topics, write " +
+    "the output and commit the offsets in one transaction.",
+);
+const KEEP_ORDER = changeCode(
+  "Finish each record, including its retries, before you start the next one of its partition or source.",
+);
+
+/** An id that is in a sink at a position where it should not be. */
+interface Arrival {
+  readonly kind: "duplicated" | "reordered";
+  readonly sink: SinkContents;
+  readonly index: number;
+  readonly positions: readonly number[];
+  readonly journey: Journey;
+}
+
+/** Finds every arrival of an id in a sink but the first. */
+export function findRepeatedArrivals(
+  evidence: Evidence,
+  { arrivals }: RunEvidence,
+  findings: Findings,
+): void {
+  if (arrivals === null) return;
+  for (const { sink, repeats } of arrivals.sinks) {
+    for (const [index, journey] of journeysOf(evidence, arrivals, [...repeats.keys()])) {
+      // If the feed has stored an input twice, a correct application delivers it twice.
+      const positions = repeats.get(index)?.slice(Math.max(0, countFedCopies(journey) - 1)) ?? [];
+      report(evidence, arrivals, { kind: "duplicated", sink, index, positions, journey }, findings);
+    }
+  }
+}
+
+/** Finds the ids that first arrived behind an id that was accepted later. */
+export function findLateArrivals(
+  evidence: Evidence,
+  { arrivals }: RunEvidence,
+  findings: Findings,
+): void {
+  if (arrivals === null) return;
+  for (const compared of arrivals.sinks) {
+    const { sink } = compared;
+    const unranked = acceptedAfterRetry(evidence, arrivals, compared);
+    const { latePositions } = compareOrder(arrivals.delivery, compared, unranked);
+    for (const [index, journey] of journeysOf(evidence, arrivals, [...latePositions.keys()])) {
+      const positions = [latePositions.get(index) ?? 0];
+      report(evidence, arrivals, { kind: "reordered", sink, index, positions, journey }, findings);
+    }
+  }
+}
+
+/**
+ * Of the ids that are ahead of a late one, returns those that were accepted only after a retry. Their application
+ * accepts a record when its client confirms it, and a client may confirm a retried batch after a later one that is
+ * stored behind it. Their place in the order of acceptance therefore says nothing about the order of sending.
+ */
+function acceptedAfterRetry(
+  evidence: Evidence,
+  arrivals: Arrivals,
+  { sink, latePositions }: SinkArrivals,
+): Set<number> {
+  const ahead: number[] = [];
+  let minLateIndex = Infinity;
+  for (const index of sink.topic === null ? [] : sink.indexes.toReversed()) {
+    if (index > minLateIndex) ahead.push(index);
+    else if (latePositions.has(index)) minLateIndex = index;
+  }
+  const found = new Set<number>();
+  for (const [index, { attempts }] of journeysOf(evidence, arrivals, ahead)) {
+    const retry = attempts
+      .filter(({ send }) => send.topic === sink.topic)
+      .slice(1)
+      .at(-1);
+    const acceptedMs = arrivals.delivery.acceptedMs[index] ?? 0;
+    if (retry !== undefined && retry.send.arrivalMs <= acceptedMs) found.add(index);
+  }
+  return found;
+}
+
+function countFedCopies({ attempts, copies }: Journey): number {
+  const fed = attempts.filter(({ send }) => send.clientId === FEED_CLIENT_ID);
+  return copies.filter(({ log, offset }) =>
+    fed.some(({ identity }) => identity === log.identityAt(offset)),
+  ).length;
+}
+
+function report(
+  evidence: Evidence,
+  { delivery }: Arrivals,
+  arrival: Arrival,
+  findings: Findings,
+): void {
+  const { kind, sink, index, positions, journey } = arrival;
+  const acceptedMs = delivery.acceptedMs[index] ?? 0;
+  const lastSend = journey.attempts.findLast(({ send }) => send.topic === sink.topic)?.send;
+  const sender = lastSend ?? { arrivalMs: acceptedMs, clientId: null };
+  for (const position of positions) {
+    const log = evidence.logs.all.find(
+      ({ topic, partition }) => topic === sink.topic && partition === sink.lanes[position],
+    );
+    const offset = sink.offsets[position] ?? null;
+    const inSink = log === undefined || offset === null ? [] : [{ log, offset }];
+    const known = replaceAtBrokers(findings, kind, [...journey.copies, ...inSink]);
+    const tally = findings.tally({
+      kind,
+      severity: "warning",
+      isEndToEnd: true,
+      sink: sink.name,
+      log: log ?? null,
+      clientId: (known ?? sender).clientId,
+      group: null,
+      explanation: known?.explanation ?? explain(evidence, arrival, acceptedMs),
+      describe: (count, partition) => {
+        const subject = `${records(count)} in ${log === undefined ? sink.name : partition}`;
+        return kind === "duplicated"
+          ? `${subject} ${agree(count, "repeats an id", "repeat ids")} that had already arrived.`
+          : `${subject} arrived behind records that were accepted later.`;
+      },
+    });
+    tally.addId(delivery.ids[index], offset, sender.arrivalMs);
+  }
+}
+
+/** Takes these copies out of the findings at the brokers, and returns the incident of the last. */
+function replaceAtBrokers(
+  findings: Findings,
+  kind: Arrival["kind"],
+  copies: readonly Copy[],
+): Incident | undefined {
+  let incident: Incident | undefined;
+  for (const { log, offset } of copies) {
+    const tally = findings.tallyAt(log, kind, offset);
+    tally?.replaced.add(offset);
+    incident = tally?.incident ?? incident;
+  }
+  return incident;
+}
+
+function explain(
+  evidence: Evidence,
+  { kind, sink, journey }: Arrival,
+  acceptedMs: number,
+): Explanation {
+  const sends = journey.attempts
+    .map(({ send }) => send)
+    .filter(({ clientId }) => clientId !== FEED_CLIENT_ID);
+  const failed = sends.find(({ outcome }) => outcome === "failed");
+  const fix = kind === "duplicated" ? DEDUPLICATE : KEEP_ORDER;
+  const timeMs = sends[0]?.arrivalMs ?? acceptedMs;
+  if (kind === "duplicated" && mayBeRedelivered(evidence, sink, journey)) {
+    return {
+      fault: interruptionAfter(evidence, timeMs) ?? faultNear(evidence, timeMs),
+      cause:
+        "The application processed these records again. After a restart, a rebalance or a failure, a " +
+        "consumer resumes at its last committed offset, and receives the records after it a second time.",
+      fix: adviseOnRedelivery(evidence, sink, sends.at(-1)),
+    };
+  }
+  if (failed !== undefined) {
+    const effect = kind === "duplicated" ? "although they had been stored" : "after later ones";
+    const cause = `A request ${describeFailure(failed)}, and the application sent its records again ${effect}.`;
+    return { fault: faultBehindFailure(evidence, failed), cause, fix };
+  }
+  const guess = kind === "duplicated" ? "read its source again" : "process records concurrently";
+  const cause = `No request with these records failed, so the cause is not known. The application may ${guess}.`;
+  return { fault: faultBeforeLastSend(evidence, timeMs, sends), cause, fix };
+}
+
+/** A fault that began after a record's last request has not moved or repeated it. */
+function faultBeforeLastSend(
+  evidence: Evidence,
+  timeMs: number,
+  sends: readonly Send[],
+): Explanation["fault"] {
+  const fault = faultNear(evidence, timeMs);
+  const lastMs = sends.at(-1)?.arrivalMs ?? Infinity;
+  return fault !== null && fault.startMs <= lastMs ? fault : null;
+}
+
+function adviseOnRedelivery(evidence: Evidence, sink: SinkContents, send?: Send): Advice {
+  if (sink.topic === null || send === undefined) return DEDUPLICATE;
+  return advise(evidence, send.clientId, ["transactions"]);
+}
+
+/** Whether the id is in a partition from which some records were fetched more than once. */
+function mayBeRedelivered(
+  { consumers }: Evidence,
+  sink: SinkContents,
+  { copies }: Journey,
+): boolean {
+  return copies.some((copy) => {
+    if (copy.log.topic === sink.topic || !isReadable(copy)) return false;
+    const range = { first: copy.offset, last: copy.offset };
+    const readers = consumers
+      .readersOf(copy.log)
+      .filter(({ fetched }) => fetched.within(range).length > 0);
+    return (
+      readers.length > 1 ||
+      readers.some(({ fetched, fetchedCount }) => fetchedCount > fetched.size())
+    );
+  });
+}

@@ -1,0 +1,131 @@
+import type { FaultKind } from "../../faults/faults.ts";
+import { type Commit, commitPast, type GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { GroupCommits } from "./check.ts";
+import type { Explanation, Findings } from "./findings.ts";
+import { advise, consumerOf } from "./advice.ts";
+import { explainLoss } from "./loss-cause.ts";
+import { changeCode, quote, records } from "./text.ts";
+import type { OffsetRange } from "../types.ts";
+
+/** The faults after which a consumer looks up its position again. */
+const REPOSITIONING_FAULTS: readonly FaultKind[] = [
+  "application-crash",
+  "application-restart",
+  "application-freeze",
+  "rebalance",
+  "expire-member",
+  "expire-transaction",
+  "move-coordinator",
+  "kill",
+  "power-off",
+];
+
+/** Finds the records among `passed` that no member of the group fetched. */
+export function findSkipped(
+  evidence: Evidence,
+  { progress, passed }: GroupCommits,
+  findings: Findings,
+): void {
+  // The missing events may include the fetch.
+  if (evidence.source.hasMissingEvents) return;
+  const { log, group, fetched, clientId } = progress;
+  // Records that are older than this cluster may have been consumed before it started.
+  const firstAcknowledged = evidence.firstAcknowledgedOffsets.get(log) ?? Infinity;
+  const first = Math.max(firstAcknowledged, log.retainedFrom());
+  const start = firstPositionOf(evidence, progress);
+  const spans = [
+    { severity: "warning", first, last: start - 1 },
+    { severity: "error", first: Math.max(first, start), last: Infinity },
+  ] as const;
+  for (const span of spans) {
+    for (const gap of passed.within(span).flatMap((range) => fetched.missingFrom(range))) {
+      const skipped = log.select("committed", gap);
+      const commit = skipped[0] === undefined ? undefined : commitPast(progress, skipped[0].first);
+      if (commit === undefined) continue;
+      const tally = findings.tally({
+        kind: "skipped",
+        severity: span.severity,
+        log,
+        clientId,
+        group,
+        explanation: explain(evidence, progress, gap, commit),
+        describe: (count, partition) =>
+          `Group ${quote(group)} committed past ${records(count)} of ${partition} that it never fetched.`,
+      });
+      tally.addStored(skipped, commit.timeMs);
+    }
+  }
+}
+
+/** Returns the offset from which on the group was reading. A new group may leave out the records below it. */
+function firstPositionOf(evidence: Evidence, progress: GroupProgress): number {
+  const { log, commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
+  if (wasAddedAfter(evidence, log, joinedMs)) return 0;
+  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
+  // The fetches and lookups may be those of another group.
+  if (hasSharedReaders) return lowestCommit;
+  return readers
+    .flatMap(({ latestLookups }) => [...latestLookups])
+    .filter(([, timeMs]) => timeMs > joinedMs)
+    .reduce(
+      (lowest, [offset]) => Math.min(lowest, offset),
+      Math.min(lowestCommit, fetched.ranges()[0]?.first ?? Infinity),
+    );
+}
+
+/** Whether a partition was added to its topic after `timeMs`. The first sample of a whole topic may be late. */
+function wasAddedAfter({ cluster, source }: Evidence, log: LogIndex, timeMs: number): boolean {
+  if (timeMs >= (cluster.statesOf(log)[0]?.timeMs ?? -Infinity)) return false;
+  return (
+    !cluster.isSampled ||
+    source.partitionStates.some((state) => state.topicId === log.topicId && state.timeMs <= timeMs)
+  );
+}
+
+function explain(
+  evidence: Evidence,
+  progress: GroupProgress,
+  gap: OffsetRange,
+  commit: Commit,
+): Explanation {
+  const { log, readers, commits } = progress;
+  const replaced = readers
+    .flatMap(({ vanished }) => [...vanished.values()])
+    .find(({ offsets }) => offsets.within(gap).length > 0);
+  if (replaced !== undefined) {
+    const { nodeId, endMs } = replaced;
+    const loss = explainLoss(evidence, { log, offset: gap.first, nodeId, timeMs: endMs, acks: -1 });
+    const cause =
+      "The group had read other records at these offsets. The log was then truncated and the " +
+      "offsets were used again, but the group kept its position.";
+    return { fault: loss.fault, cause, fix: loss.fix };
+  }
+  const lookupMs = readers
+    .map(({ latestLookups }) => latestLookups.get(gap.last + 1))
+    .find((timeMs) => timeMs !== undefined && timeMs <= commit.timeMs);
+  if (lookupMs === undefined) {
+    return {
+      fault: null,
+      cause:
+        "The consumer sought past these records, or committed an offset that it had not reached.",
+      fix: changeCode(
+        "Check the application's calls of seek and commit. Commit the offset of the last processed record plus one.",
+      ),
+    };
+  }
+  const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
+  const hasStartedEarlier = firstPositionOf(evidence, progress) <= gap.first;
+  const reason =
+    previous === undefined
+      ? "The group had no committed offset for the partition, so its offset reset policy started it at the end of the log."
+      : 'The consumer jumped to the end of the log. The offset reset policy "latest" does that when the committed offset is lost or out of range, and so does a seek to the end.';
+  return {
+    fault: hasStartedEarlier
+      ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)
+      : null,
+    cause: reason,
+    fix: advise(evidence, consumerOf(progress), ["earliest"]),
+  };
+}

@@ -1,0 +1,123 @@
+import type { Tally } from "../findings/findings.ts";
+import { getOrCreate } from "../evidence/collections.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
+import type { IdentifiedBatch } from "../evidence/identity.ts";
+import {
+  emptyJourney,
+  fillJourneys,
+  type IdentifiedAttempt,
+  type Journey,
+} from "../evidence/journeys.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import { readSends, type Send } from "../evidence/sends.ts";
+
+/** The record whose trace stands for a finding. */
+export interface Subject {
+  readonly tally: Tally;
+  /** The finding's first offset, if it has one. */
+  readonly offset: number | undefined;
+  /** Its accepted id, if it has one. */
+  id: string | undefined;
+  key: string | null;
+  /** The attempt that the finding is about. A finding with ids needs none. */
+  attempt: IdentifiedAttempt | undefined;
+  journey: Journey;
+}
+
+/** Chooses a record of each finding, and follows it through the ledger in at most two passes. */
+export function findSubjects(
+  evidence: Evidence,
+  tallies: readonly Tally[],
+  arrivals: Arrivals | null,
+): Subject[] {
+  const subjects = tallies.map((tally): Subject => ({
+    tally,
+    offset: tally.offsets.ranges()[0]?.first,
+    id: tally.ids[0],
+    key: null,
+    attempt: undefined,
+    journey: emptyJourney(),
+  }));
+  const unidentified = subjects.filter(
+    ({ id, tally }) => id === undefined && tally.incident.log !== null,
+  );
+  if (unidentified.length > 0) {
+    readSends(evidence.source, (send, records) => {
+      const log = evidence.logs.of(send);
+      if (log === undefined) return;
+      for (const subject of unidentified) {
+        const index =
+          subject.tally.incident.log === log ? indexIn(evidence, subject, log, send, records) : -1;
+        const identity = records.identities[index];
+        if (identity === undefined) continue;
+        subject.attempt = {
+          send,
+          index,
+          identity,
+          isMissing: evidence.isMissing(send, index, identity),
+        };
+        subject.key = records.keyAt(index);
+        subject.id = arrivals?.delivery.ids[arrivals.idsIn(records, index)[0] ?? -1];
+      }
+    });
+  }
+  const byId = new Map<number, Journey>();
+  const byIdentity = new Map<number, Journey>();
+  for (const subject of subjects) {
+    const { id, attempt } = subject;
+    const index = id === undefined ? undefined : arrivals?.matcher.indexOf(id);
+    if (index !== undefined) subject.journey = getOrCreate(byId, index, emptyJourney);
+    else if (attempt !== undefined)
+      subject.journey = getOrCreate(byIdentity, attempt.identity, emptyJourney);
+  }
+  if (byId.size + byIdentity.size > 0) fillJourneys(evidence, arrivals, byId, byIdentity);
+  for (const subject of unidentified) subject.journey = ownJourneyOf(subject);
+  return subjects;
+}
+
+/** Returns the index of the subject's record in a send to its partition, or -1. */
+function indexIn(
+  evidence: Evidence,
+  { tally, offset, attempt }: Subject,
+  log: LogIndex,
+  send: Send,
+  records: IdentifiedBatch,
+): number {
+  if (offset === undefined)
+    return attempt === undefined ? indexOfUnstored(tally, send, records) : -1;
+  const storedIdentity = log.identityAt(offset);
+  if (send.baseOffset < 0) {
+    return tally.isStored && attempt === undefined
+      ? records.identities.indexOf(storedIdentity)
+      : -1;
+  }
+  const index = offset - send.baseOffset;
+  const identity = records.identities[index];
+  if (identity === undefined) return -1;
+  if (tally.isStored) return identity === storedIdentity ? index : -1;
+  return send.arrivalMs <= tally.endMs && evidence.isMissing(send, index, identity) ? index : -1;
+}
+
+/** A record that never had an offset is known by the time of its send, and by its key. */
+function indexOfUnstored(tally: Tally, send: Send, records: IdentifiedBatch): number {
+  if (send.arrivalMs !== tally.startMs) return -1;
+  const keys = new Set(tally.missingKeys.map(({ key }): string | null => key));
+  return Math.max(
+    0,
+    records.identities.findIndex((_, index) => keys.has(records.keyAt(index))),
+  );
+}
+
+/** Leaves out the other records with an equal payload, and adds a stored record that no request shows. */
+function ownJourneyOf({ tally, offset, id, attempt, journey }: Subject): Journey {
+  const { log } = tally.incident;
+  const copies = tally.isStored && log !== null && offset !== undefined ? [{ log, offset }] : [];
+  if (attempt === undefined) return { ...journey, copies };
+  const acknowledged = journey.attempts.filter(({ send }) => send.outcome === "acknowledged");
+  const isRepeated =
+    id === undefined &&
+    journey.omittedCount > 0 &&
+    acknowledged.length > journey.attempts.length / 2;
+  return isRepeated ? { attempts: [attempt], omittedCount: 0, copies } : journey;
+}

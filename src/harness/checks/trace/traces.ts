@@ -1,0 +1,184 @@
+import type { Delivery, OutputLine } from "../../timeline/observations.ts";
+import type { Trace, TraceStep } from "../types.ts";
+import type { Tally } from "../findings/findings.ts";
+import { list, quote } from "../findings/text.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
+import { OutputSelector, stepsOfLines } from "./output.ts";
+import { findSubjects, type Subject } from "./subjects.ts";
+
+/** The max number of faults, and of leader changes, that a trace shows besides the finding's own fault. */
+const MAX_CLUSTER_STEPS = 4;
+/** A new leader this soon after a write may be the reason why the write is gone. */
+const FAILOVER_MS = 30_000;
+
+const SLOT_REMARKS = {
+  committed: "",
+  marker: "",
+  foreign: "",
+  absent: ", until retention or compaction removed it",
+  aborted: ", in an aborted transaction",
+  open: ", in a transaction that is still open",
+} as const;
+
+/** Returns the trace of one record of each finding. */
+export function traceFindings(
+  evidence: Evidence,
+  tallies: readonly Tally[],
+  arrivals: Arrivals | null,
+  outputLines: readonly OutputLine[],
+): Map<Tally, Trace> {
+  if (tallies.length === 0) return new Map();
+  const delivery = arrivals?.delivery ?? null;
+  const subjects = findSubjects(evidence, tallies, arrivals);
+  const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
+  const output = new OutputSelector(outputLines, arrivals?.matcher ?? null);
+  const drafts = subjects.map((subject) => {
+    const index = subject.id === undefined ? undefined : arrivals?.matcher.indexOf(subject.id);
+    const own = [
+      ...acceptanceOf(delivery, index),
+      ...(ledgerSteps.get(subject.journey) ?? []),
+      ...subject.tally.steps,
+    ].sort(byTime);
+    const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
+    const steps = [
+      ...own,
+      ...faultSteps(evidence, subject, own),
+      ...leaderSteps(evidence, subject),
+    ];
+    return { subject, steps, lines, outcome: outcomeOf(evidence, subject, delivery, index) };
+  });
+  const outputSteps = stepsOfLines(
+    evidence.source,
+    new Set(drafts.flatMap(({ lines }) => lines)),
+    new Set(subjects.map(({ id }) => id)),
+  );
+  return new Map(
+    drafts.map(({ subject, steps, lines, outcome }) => [
+      subject.tally,
+      {
+        record: labelOf(subject),
+        steps: [...steps, ...lines.flatMap((line) => outputSteps.get(line) ?? [])].sort(byTime),
+        outcome,
+      },
+    ]),
+  );
+}
+
+function byTime(a: TraceStep, b: TraceStep): number {
+  return a.timeMs - b.timeMs;
+}
+
+function labelOf({ id, key, offset, tally }: Subject): string {
+  const { log } = tally.incident;
+  if (id !== undefined) return `id ${id}`;
+  if (log === null) return "the pending work";
+  const place =
+    offset === undefined ? `for ${nameOf(log)}` : `at offset ${offset} of ${nameOf(log)}`;
+  return `the record ${key === null ? "" : `with key ${quote(key)} `}${place}`;
+}
+
+function acceptanceOf(delivery: Delivery | null, index: number | undefined): TraceStep[] {
+  const timeMs = delivery?.acceptedMs[index ?? -1];
+  if (delivery === null || timeMs === undefined) return [];
+  return [{ kind: "accepted", timeMs, text: `It was accepted (${delivery.source}).` }];
+}
+
+/** Returns the finding's fault, and the last others that were in force during the record's own steps. */
+function faultSteps(
+  { cluster }: Evidence,
+  { tally }: Subject,
+  own: readonly TraceStep[],
+): TraceStep[] {
+  const { fault } = tally.incident.explanation;
+  const fromMs = own[0]?.timeMs ?? tally.startMs;
+  const toMs = own.at(-1)?.timeMs ?? tally.startMs;
+  const others = cluster.faults.filter(
+    (each) => each !== fault && each.startMs <= toMs && fromMs <= (each.endMs ?? Infinity),
+  );
+  return [...(fault === null ? [] : [fault]), ...others.slice(-MAX_CLUSTER_STEPS)].map(
+    ({ description, startMs, endMs }) => {
+      const duration =
+        endMs === null ? "until the audit" : `for ${((endMs - startMs) / 1000).toFixed(1)} s`;
+      const text = endMs === startMs ? `${description}.` : `${description} (${duration}).`;
+      return { kind: "fault", timeMs: startMs, text };
+    },
+  );
+}
+
+/** Returns the election that followed each acknowledged write that is gone. */
+function leaderSteps({ cluster }: Evidence, { journey }: Subject): TraceStep[] {
+  const elections = journey.attempts.flatMap(({ send, isMissing }) => {
+    const epoch = cluster.stateAt(send, send.resultMs)?.leaderEpoch ?? -1;
+    const next = cluster
+      .statesOf(send)
+      .find(
+        ({ leader, leaderEpoch }) =>
+          leader !== null && leaderEpoch > epoch && (!cluster.isSampled || leader !== send.nodeId),
+      );
+    return isMissing && next !== undefined && next.timeMs - send.resultMs <= FAILOVER_MS
+      ? [next]
+      : [];
+  });
+  return [...new Set(elections)].slice(0, MAX_CLUSTER_STEPS).map((state) => ({
+    kind: "election",
+    timeMs: state.timeMs,
+    text: cluster.isSampled
+      ? `The proxy learned that node ${state.leader} was the leader of ${nameOf(state)}.`
+      : `Node ${state.leader} became the leader of ${nameOf(state)}${state.isUnclean ? " in an unclean election" : ""}.`,
+  }));
+}
+
+/** Says where the record is in the end: in the logs, and in the sinks. */
+function outcomeOf(
+  evidence: Evidence,
+  subject: Subject,
+  delivery: Delivery | null,
+  index: number | undefined,
+): string {
+  const { omittedCount } = subject.journey;
+  const { kind } = subject.tally.incident;
+  const sentences = describeLogs(evidence, subject);
+  if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
+  if (delivery !== null && index !== undefined) sentences.push(describeArrivals(delivery, index));
+  if (kind === "stalled") sentences.push("The run stopped waiting for progress.");
+  if (kind === "reordered") sentences.push("A later record is ahead of it.");
+  return [...new Set(sentences)].join(" ");
+}
+
+function describeLogs({ logs }: Evidence, { journey, tally, offset, id }: Subject): string[] {
+  const { attempts, copies } = journey;
+  const sentences = copies.map(
+    (copy) =>
+      `${nameOf(copy.log)} has it at offset ${copy.offset}${SLOT_REMARKS[copy.log.slotAt(copy.offset)]}.`,
+  );
+  for (const { send, index, isMissing } of attempts) {
+    const log = logs.of(send);
+    if (log === undefined || copies.some((copy) => copy.log === log)) continue;
+    sentences.push(
+      isMissing
+        ? describeDisplaced(log, send.baseOffset + index)
+        : `${nameOf(log)} does not have it.`,
+    );
+  }
+  if (sentences.length > 0) return sentences;
+  if (id !== undefined) return attempts.length === 0 ? ["No request to a broker shows it."] : [];
+  const { log } = tally.incident;
+  return log === null || offset === undefined ? [] : [describeDisplaced(log, offset)];
+}
+
+function describeDisplaced(log: LogIndex, offset: number): string {
+  const content = offset < log.endOffset ? "has another record at" : "ends before";
+  return `${nameOf(log)} does not have it: the log ${content} offset ${offset}.`;
+}
+
+function describeArrivals({ sinks }: Delivery, index: number): string {
+  const arrivals = sinks.flatMap(({ name, indexes }) => {
+    const count = indexes.filter((each) => each === index).length;
+    return count === 0 ? [] : `${count === 1 ? "once" : `${count} times`} in ${name}`;
+  });
+  if (arrivals.length > 0) return `It arrived ${list(arrivals)}.`;
+  return `It did not arrive in ${list(sinks.map(({ name }) => name))}.`;
+}

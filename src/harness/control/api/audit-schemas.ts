@@ -1,0 +1,121 @@
+import * as z from "zod";
+import {
+  type AuditReport,
+  FINDING_KINDS,
+  LAST_SEEN,
+  TRACE_STEP_KINDS,
+  VERDICTS,
+} from "../../checks/types.ts";
+import { faultKind } from "../../faults/fault-schemas.ts";
+
+// The runtime form of the audit's report (src/harness/checks/types.ts), for the OpenAPI document.
+
+const texts = z.array(z.string());
+const nodeIds = z.array(z.int());
+const timeMs = z.number().describe("Milliseconds since the epoch");
+
+const advice = z.object({
+  text: z.string(),
+  configs: z.array(
+    z.object({
+      scope: z.enum(["producer", "consumer", "topic"]),
+      name: z.string(),
+      value: z.string(),
+    }),
+  ),
+});
+
+const fault = z.object({
+  kind: faultKind,
+  description: z.string(),
+  scenario: z.string().nullable(),
+  nodeIds,
+  startMs: timeMs,
+  endMs: timeMs.nullable(),
+});
+
+const finding = z.object({
+  kind: z.enum(FINDING_KINDS),
+  severity: z.enum(["error", "warning"]),
+  message: z.string(),
+  topic: z.string().nullable(),
+  partition: z.int().nullable(),
+  count: z.int(),
+  offsets: z.array(z.object({ first: z.int(), last: z.int() })),
+  clientId: z.string().nullable(),
+  group: z.string().nullable(),
+  sampleKeys: texts,
+  startMs: timeMs,
+  endMs: timeMs,
+  fault: fault.nullable(),
+  cause: z.string(),
+  fix: advice,
+  trace: z.object({
+    record: z.string(),
+    steps: z.array(z.object({ kind: z.enum(TRACE_STEP_KINDS), timeMs, text: z.string() })),
+    outcome: z.string(),
+  }),
+  sampleIds: texts.optional(),
+  lastSeen: z.enum(LAST_SEEN).optional(),
+  sameRecordsAs: z.enum(FINDING_KINDS).optional(),
+});
+
+const risk = z.object({
+  kind: z.enum([
+    "acks-below-all",
+    "no-idempotence",
+    "single-replica",
+    "min-isr-1",
+    "no-fsync",
+    "unclean-election",
+    "redelivery",
+  ]),
+  message: z.string(),
+  topics: texts,
+  clientIds: texts,
+  fix: advice,
+});
+
+const partitionChange = z.object({
+  timeMs,
+  topic: z.string(),
+  partition: z.int(),
+  leader: z.int().nullable(),
+  leaderEpoch: z.int(),
+  isr: nodeIds,
+  isUnclean: z.boolean(),
+});
+
+/** The schema of an AuditReport. */
+export const auditReport: z.ZodType<AuditReport> = z.object({
+  verdict: z.enum(VERDICTS),
+  ok: z.boolean().describe("Whether the verdict is passed"),
+  scope: z.enum(["end-to-end", "brokers"]),
+  doubts: z
+    .array(z.object({ reason: z.string(), remedy: z.string() }))
+    .describe("Why the audit cannot pass even without an error"),
+  findings: z.array(finding),
+  risks: z.array(risk),
+  caveats: texts,
+  blindSpots: texts,
+  target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),
+  profile: z.enum(["durable", "kafka"]),
+  totals: z.object({
+    clientIds: texts,
+    sent: z.int(),
+    acknowledged: z.int(),
+    stored: z.int(),
+    delivered: z.int(),
+    accepted: z.int().optional(),
+    arrived: z.int().optional(),
+  }),
+  timeline: z.object({
+    startMs: timeMs,
+    endMs: timeMs,
+    nodeIds,
+    faults: z.array(fault),
+    partitionChanges: z.array(partitionChange),
+    bucketMs: z.number(),
+    acknowledged: z.array(z.int()),
+  }),
+});

@@ -1,0 +1,567 @@
+// The table of control operations. The types, the HTTP routes, the OpenAPI document, the commands of
+// `holdfast cluster` and their documentation follow from it. To add an operation, add an entry here, and a
+// method of the same name to `Supervisor` (../../targets/supervisor/supervisor.ts).
+//
+// This file loads zod. The library, the CLI and the console's pages import only its types, and use catalog.ts.
+import * as z from "zod";
+import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
+import { input, oneOf } from "../../../base/schema-builders.ts";
+import { parse } from "../../../client/validate.ts";
+import { SCENARIO_NAMES } from "../../faults/scenarios/table.ts";
+import { clusterFaultShapes, selector } from "../../faults/fault-schemas.ts";
+import { auditReport } from "./audit-schemas.ts";
+import {
+  addresses,
+  affectedNodes,
+  clusterInfo,
+  config,
+  count,
+  faultInfo,
+  links,
+  loggedRequest,
+  name,
+  nodeInfo,
+  positive,
+  processedOffset,
+  requestFaultRule,
+  requestMatch,
+  status,
+  topicOptions,
+  wait,
+} from "./schemas.ts";
+import { CERTIFICATE_KINDS } from "./security-names.ts";
+import { acl, userCredentials } from "./security-schemas.ts";
+
+/** The definition of one operation. It takes and returns one JSON object, and rejects with a ClusterError. */
+export interface Operation {
+  /** The heading under which the CLI's help lists the command. */
+  readonly group: string;
+  /**
+   * How a call is ordered among the others.
+   *
+   * - `query`: changes nothing. It runs concurrently, and never delays a mutation.
+   * - `mutation`: takes effect in the order of the calls, and resolves when the effect is in force.
+   * - `waiting-mutation`: may then wait for a later mutation, as a starting node waits for a quorum.
+   */
+  readonly kind: "query" | "mutation" | "waiting-mutation";
+  readonly summary: string;
+  /** Each property needs a description, which is also its help in the CLI. */
+  readonly input: z.ZodType;
+  readonly output: z.ZodType;
+  /** The properties of the input that are positional arguments in the CLI. All others are options. */
+  readonly arguments?: readonly string[];
+  /** Values that the CLI supplies for an argument or option that the user omits. */
+  readonly commandDefaults?: Readonly<Record<string, string | number>>;
+  /** Whether the route also responds to GET, for curl and browsers. Only for a query without input or secrets. */
+  readonly allowsGet?: boolean;
+  /** The max size of the HTTP request's body. Default: 64 KiB. */
+  readonly maxBodyBytes?: number;
+  /** A valid input, for docs/testing/control-api.md. Required unless `{}` is valid. */
+  readonly example?: object;
+}
+
+const nodes = z.array(selector).min(1).describe("The nodes");
+const FAULTS = clusterFaultShapes(selector, nodes);
+const nothing = input({});
+const brokers = nodes.optional().describe("Default: all brokers");
+const faultId = count.describe("The fault's id, from the result of its injection");
+const successor = selector.optional().describe("The node to move to; default any other");
+const startInput = input({ ...FAULTS.start, config: config.optional(), ...wait });
+const scenarioInput = input({
+  name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
+  topic: name.optional().describe("Aim only at this topic"),
+  group: name.optional().describe("Aim only at this consumer group"),
+  seed: z.int().optional().describe("Chooses the details; default 1"),
+  timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
+  outageMs: count.optional().describe("How long a long outage lasts; default 130000"),
+});
+const scenarioResult = z.object({
+  name: z.string(),
+  metTraffic: z.boolean(),
+  isSkipped: z
+    .literal(true)
+    .optional()
+    .describe("Present if the scenario met a request but could not act; the last step says why"),
+  steps: z.array(z.string()),
+});
+
+const TABLE = {
+  close: {
+    group: "Cluster",
+    kind: "mutation",
+    summary: "Shut down all nodes and the control API; only a temporary data directory is removed",
+    input: nothing,
+    output: nothing,
+  },
+  info: {
+    group: "Cluster",
+    kind: "query",
+    summary: "List the nodes with their addresses and process states",
+    input: nothing,
+    output: clusterInfo,
+    allowsGet: true,
+  },
+  status: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Show the nodes, leaders, in-sync replicas and active faults",
+    input: nothing,
+    output: status,
+    allowsGet: true,
+  },
+  waitUntilHealthy: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Wait until all nodes run and every partition has a leader and a full ISR",
+    input: input(wait),
+    output: status,
+    example: { timeoutMs: 10_000 },
+  },
+  findNode: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Find the node that a selector names, waiting for an election if necessary",
+    input: input({ node: selector, ...wait }),
+    output: nodeInfo,
+    arguments: ["node"],
+    example: { node: "leader:orders/0" },
+  },
+  logs: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Read a node's log output",
+    input: input({ node: selector }),
+    output: z.object({ text: z.string() }),
+    arguments: ["node"],
+    example: { node: 1 },
+  },
+  audit: {
+    group: "Cluster",
+    kind: "query",
+    summary: "Report which records of the application were lost, duplicated, abandoned or skipped",
+    input: input({
+      failOn: z
+        .array(oneOf("kind of finding", FINDING_KINDS))
+        .optional()
+        .describe("The kinds of finding that are errors although they are warnings by default"),
+      guarantee: z
+        .array(oneOf("guarantee", GUARANTEES))
+        .optional()
+        .describe(
+          "The application's promises: exactly-once makes duplicates errors, and ordered reordering",
+        ),
+      processed: z
+        .array(processedOffset)
+        .optional()
+        .describe("The records that the application has processed"),
+      ...wait,
+    }),
+    output: auditReport,
+    // Enough for the offsets of about a million processed records.
+    maxBodyBytes: 128 * 1024 * 1024,
+    example: { failOn: ["duplicated"], processed: [{ topic: "orders", partition: 0, offset: 7 }] },
+  },
+  kill: onNodes("Crash nodes with SIGKILL; written data survives, fsynced or not", FAULTS.kill),
+  powerOff: onNodes(
+    "Simulate a power loss; data that was not fsynced is lost",
+    FAULTS["power-off"],
+  ),
+  pause: onNodes("Freeze nodes with SIGSTOP, like a long GC pause", FAULTS.pause),
+  resume: onNodes("Resume paused nodes", FAULTS.resume),
+  stop: onNodes("Shut nodes down cleanly", FAULTS.stop),
+  start: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Start nodes and wait until they serve clients",
+    input: startInput,
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: ["all"] },
+  },
+  restart: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Shut nodes down cleanly, then start them",
+    input: startInput,
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1], config: { "log.retention.ms": 60_000 } },
+  },
+  wipeDisk: onNodes(
+    "Kill nodes and delete their data, as if their disks were replaced",
+    FAULTS["wipe-disk"],
+  ),
+  skewClock: {
+    group: "Nodes",
+    kind: "mutation",
+    summary: "Set the nodes' wall clocks ahead of the real time, or behind it",
+    input: input(FAULTS["skew-clock"]),
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1], ms: 60_000 },
+  },
+  advertise: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Change the addresses that brokers advertise to clients",
+    input: input({ addresses }),
+    output: affectedNodes,
+    arguments: ["addresses"],
+    example: { addresses: { 1: "localhost:32771" } },
+  },
+  changeAddress: {
+    group: "Nodes",
+    kind: "waiting-mutation",
+    summary: "Restart a broker with another client port; a second call moves it back",
+    input: input({ ...FAULTS["change-address"], ...wait }),
+    output: affectedNodes,
+    arguments: ["node"],
+    example: { node: 3 },
+  },
+  partitionNetwork: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Block traffic between groups of nodes; clients still reach every node",
+    input: input(FAULTS["partition-network"]),
+    output: links,
+    arguments: ["groups"],
+    example: { groups: [[1], [2, 3]] },
+  },
+  isolate: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Block traffic between one node and all others; clients still reach it",
+    input: input(FAULTS.isolate),
+    output: links,
+    arguments: ["node"],
+    example: { node: "controller" },
+  },
+  degrade: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Delay the traffic from one node to another",
+    input: input(FAULTS.degrade),
+    output: links,
+    arguments: ["from", "to"],
+    example: { from: 1, to: "all", latencyMs: 200 },
+  },
+  heal: {
+    group: "Network between nodes",
+    kind: "mutation",
+    summary: "Remove all network partitions and delays between nodes",
+    input: input(FAULTS.heal),
+    output: links,
+  },
+  injectRequestFault: {
+    group: "Request and disk faults",
+    kind: "mutation",
+    summary: "Fail, drop or delay client requests that match a rule",
+    input: requestFaultRule,
+    output: faultInfo,
+    arguments: ["action"],
+    example: { api: "Produce", topic: "orders", action: "drop-response", times: 1 },
+  },
+  injectDiskFault: {
+    group: "Request and disk faults",
+    kind: "mutation",
+    summary: "Fail, delay or corrupt a node's file system calls that match a rule",
+    input: input(FAULTS["disk-fault"]),
+    output: faultInfo,
+    arguments: ["node", "kind"],
+    example: { node: 1, operation: "datasync", fault: { kind: "error" } },
+  },
+  faults: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "List the request and disk faults that are in force",
+    input: nothing,
+    output: z.object({ faults: z.array(faultInfo) }),
+  },
+  fault: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "Show a fault and how often it has struck",
+    input: input({ id: faultId }),
+    output: faultInfo,
+    arguments: ["id"],
+    example: { id: 1 },
+  },
+  waitForHit: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "Wait until a fault has struck",
+    input: input({
+      id: faultId,
+      count: positive.optional().describe("The number of hits to wait for; default 1"),
+      ...wait,
+    }),
+    output: faultInfo,
+    arguments: ["id"],
+    example: { id: 1, count: 2 },
+  },
+  removeFault: {
+    group: "Request and disk faults",
+    kind: "mutation",
+    summary: "Remove a request fault or a disk fault",
+    input: input({ id: faultId }),
+    output: faultInfo,
+    arguments: ["id"],
+    example: { id: 1 },
+  },
+  requests: {
+    group: "Request and disk faults",
+    kind: "query",
+    summary: "List the most recent client requests",
+    input: input({
+      ...requestMatch,
+      fault: count.optional().describe("Only requests that got the fault with this id"),
+      limit: positive.optional().describe("Max number of requests"),
+    }),
+    output: z.object({ requests: z.array(loggedRequest) }),
+    commandDefaults: { limit: 50 },
+    example: { api: "Produce", limit: 10 },
+  },
+  // Scenarios run one at a time. Other mutations take effect between their steps.
+  scenario: {
+    group: "Scenarios",
+    kind: "mutation",
+    summary: "Aim a named sequence of faults at the clients' traffic, then restore the cluster",
+    input: scenarioInput,
+    output: scenarioResult,
+    arguments: ["name"],
+    example: { name: "unreplicated-tail", topic: "orders" },
+  },
+  startScenario: {
+    group: "Scenarios",
+    kind: "mutation",
+    summary: "Start a scenario, and respond as soon as no request of a client can miss it",
+    input: scenarioInput,
+    output: z.object({ id: z.int().describe("The id to pass to wait-for-scenario") }),
+    arguments: ["name"],
+    example: { name: "lost-ack", topic: "orders" },
+  },
+  waitForScenario: {
+    group: "Scenarios",
+    kind: "query",
+    summary: "Wait until a started scenario has ended, and show what it did",
+    input: input({ id: z.int().describe("The id from start-scenario") }),
+    output: scenarioResult,
+    arguments: ["id"],
+    example: { id: 1 },
+  },
+  cancelScenarios: {
+    group: "Scenarios",
+    kind: "mutation",
+    summary: "Stop the scenarios that wait for traffic, and wait for the one in progress",
+    input: nothing,
+    output: nothing,
+  },
+  createTopic: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Create a topic and wait until its partitions have leaders",
+    input: input({ topic: name.describe("The topic's name"), ...topicOptions, ...wait }),
+    output: nothing,
+    arguments: ["topic"],
+    example: { topic: "orders", partitions: 3 },
+  },
+  moveLeader: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Move a partition's leadership to another in-sync replica",
+    input: input({ ...FAULTS["move-leader"], to: successor, ...wait }),
+    output: nodeInfo,
+    arguments: ["topic", "partition"],
+    commandDefaults: { partition: 0 },
+    example: { topic: "orders", partition: 0, to: 2 },
+  },
+  moveCoordinator: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Move the coordinator of either a group or a transactional id to another broker",
+    input: input({ ...FAULTS["move-coordinator"], to: successor, ...wait }),
+    output: nodeInfo,
+    arguments: ["group"],
+    example: { group: "billing" },
+  },
+  rebalance: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Make a consumer group rebalance",
+    input: input({ ...FAULTS.rebalance, ...wait }),
+    output: nothing,
+    arguments: ["group"],
+    example: { group: "billing" },
+  },
+  addPartitions: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Add partitions to a topic",
+    input: input({ ...FAULTS["add-partitions"], ...wait }),
+    output: z.object({ partitionCount: count }),
+    arguments: ["topic"],
+    example: { topic: "orders", count: 2 },
+  },
+  configureTopic: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Set or remove configs of a topic",
+    input: input({ ...FAULTS["configure-topic"], ...wait }),
+    output: z.object({ previous: FAULTS["configure-topic"].config }),
+    arguments: ["topic"],
+    example: { topic: "orders", config: { "min.insync.replicas": "1" } },
+  },
+  reassign: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Move a partition to other replicas and wait until that is complete",
+    input: input({ ...FAULTS.reassign, ...wait }),
+    output: z.object({ previous: z.array(count) }),
+    arguments: ["topic", "partition", "replicas"],
+    example: { topic: "orders", partition: 0, replicas: [2, 3] },
+  },
+  electUnclean: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Elect any running replica of an offline partition, even if that loses records",
+    input: input({ ...FAULTS["elect-unclean"], ...wait }),
+    output: nodeInfo,
+    arguments: ["topic", "partition"],
+    example: { topic: "orders", partition: 0 },
+  },
+  expireProducers: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Make a partition forget its producers, as after producer.id.expiration.ms",
+    input: input({ ...FAULTS["expire-producers"], ...wait }),
+    output: nothing,
+    arguments: ["topic", "partition"],
+    example: { topic: "orders", partition: 0 },
+  },
+  expireTransactionalId: {
+    group: "Topics and groups",
+    kind: "waiting-mutation",
+    summary: "Make the coordinator forget a transactional id once it has no open transaction",
+    input: input({ ...FAULTS["expire-transactional-id"], ...wait }),
+    output: nothing,
+    arguments: ["transactionalId"],
+    example: { transactionalId: "billing-1" },
+  },
+  // This and `clientConfig` are the only operations that return secrets.
+  credentials: {
+    group: "Security",
+    kind: "query",
+    summary: "Read the certificate authority, and each user's password and client certificate",
+    input: nothing,
+    output: z.object({ ca: z.string().nullable(), users: z.array(userCredentials) }),
+  },
+  clientConfig: {
+    group: "Security",
+    kind: "query",
+    summary: "Read the properties with which a client connects, including its secrets",
+    input: input({
+      client: oneOf("client", ["librdkafka", "java"]).describe("The kind of client"),
+      user: name.optional().describe("Default: the first user"),
+    }),
+    output: z.record(z.string(), z.string()),
+    example: { client: "librdkafka", user: "shop" },
+  },
+  expireSessions: {
+    group: "Security",
+    kind: "mutation",
+    summary: "Expire SASL sessions, so that their clients must reconnect and authenticate",
+    input: input({ user: name.optional().describe("Only this user's sessions"), nodes: brokers }),
+    output: z.object({ count }),
+    arguments: ["nodes"],
+    example: { user: "shop" },
+  },
+  rotateCertificate: {
+    group: "Security",
+    kind: "mutation",
+    summary: "Give brokers a new TLS certificate; open connections are kept",
+    input: input({
+      to: oneOf("kind of certificate", CERTIFICATE_KINDS)
+        .optional()
+        .describe("The new certificate; default valid"),
+      nodes: brokers,
+    }),
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1], to: "expired" },
+  },
+  grantAcl: {
+    group: "Security",
+    kind: "waiting-mutation",
+    summary: "Add an ACL and wait until the brokers enforce it",
+    input: acl.safeExtend(wait),
+    output: nothing,
+    arguments: ["user", "operations"],
+    example: { user: "shop", operations: ["Write"], topic: "orders" },
+  },
+  revokeAcl: {
+    group: "Security",
+    kind: "waiting-mutation",
+    summary: "Remove an ACL; open connections lose the right too",
+    input: acl.safeExtend(wait),
+    output: nothing,
+    arguments: ["user", "operations"],
+    example: { user: "shop", operations: ["Write"], topic: "orders" },
+  },
+} satisfies Record<string, Operation>;
+
+export type OperationName = keyof typeof TABLE;
+export type InputOf<Name extends OperationName> = DeepReadonly<
+  z.infer<(typeof TABLE)[Name]["input"]>
+>;
+export type OutputOf<Name extends OperationName> = DeepReadonly<
+  z.infer<(typeof TABLE)[Name]["output"]>
+>;
+type DeepReadonly<T> = { readonly [Key in keyof T]: DeepReadonly<T[Key]> };
+
+/**
+ * Everything that can be done to a running cluster. The supervisor implements these operations; the
+ * TypeScript API, the HTTP control API and the CLI call them.
+ */
+export type Operations = {
+  readonly [Name in OperationName]: (input: InputOf<Name>) => Promise<OutputOf<Name>>;
+};
+
+/** The state of the nodes that an operation acted on, after it. */
+export type AffectedNodes = DeepReadonly<z.infer<typeof affectedNodes>>;
+
+export const OPERATIONS: Readonly<Record<OperationName, Operation>> = TABLE;
+
+export const OPERATION_NAMES = Object.keys(TABLE).filter(
+  (key): key is OperationName => key in TABLE,
+);
+
+/** Validates an operation's input. Throws ClusterError with the code INVALID_ARGUMENT. */
+export function parseInput<Name extends OperationName>(
+  operation: Name,
+  value: unknown,
+): InputOf<Name> {
+  // `InputOf` is inferred from this schema.
+  return parse(operation, OPERATIONS[operation].input, value) as InputOf<Name>;
+}
+
+/** Validates the input and calls the operation, synchronously so that calls keep their order. */
+export async function invoke<Name extends OperationName>(
+  operations: Operations,
+  operation: Name,
+  value: unknown,
+): Promise<OutputOf<Name>> {
+  return operations[operation](parseInput(operation, value));
+}
+
+/** Defines a mutation that takes only nodes. */
+function onNodes(summary: string, shape: { nodes: typeof nodes }) {
+  return {
+    group: "Nodes",
+    kind: "mutation",
+    summary,
+    input: input(shape),
+    output: affectedNodes,
+    arguments: ["nodes"],
+    example: { nodes: [1, 2] },
+  } satisfies Operation;
+}

@@ -1,0 +1,242 @@
+import * as z from "zod";
+import { ClusterError } from "../../../client/errors.ts";
+import { parse } from "../../../client/validate.ts";
+import { ACTION_NAMES } from "../../../intercept/faults/actions.ts";
+import { APIS } from "../../../protocol/apis.ts";
+import { diskRule, requestActionWith } from "../../faults/fault-schemas.ts";
+import { PROFILES } from "../../../server/config/profiles.ts";
+import { input, oneOf } from "../../../base/schema-builders.ts";
+import { securityInfo, securityOptions } from "./security-schemas.ts";
+import type {
+  ClusterInfo,
+  ClusterSpec,
+  ClusterStatus,
+  FaultInfo,
+  LoggedRequest,
+  NodeInfo,
+  RequestFaultRule,
+} from "./types.ts";
+
+// The runtime form of types.ts. Those types are written by hand, because the package's declarations must not
+// refer to zod. The annotations here keep the two in agreement.
+
+export const DEFAULT_NODE_COUNT = 3;
+
+export const count = z.int32().min(0);
+export const positive = z.int32().min(1);
+const bytes = z.int().min(0);
+const nodeId = count.describe("A node id");
+export const name = z.string().min(1);
+const port = z.int().min(1).max(65_535);
+const role = oneOf("role", ["broker", "controller"]);
+
+export const config = z
+  .record(
+    z.string(),
+    z.union([z.string(), z.number(), z.boolean()], "must be a string, a number or a boolean"),
+  )
+  .describe("Configs by their Kafka names");
+
+export const addresses = z
+  .record(
+    z.string().regex(/^\d+$/),
+    z.string().regex(/^(\[[\da-fA-F:.]+\]|[\w.-]+):\d{1,5}$/, "must be host:port"),
+  )
+  .describe("The host:port to advertise to clients, by node id");
+
+export const wait = {
+  timeoutMs: count.optional().describe("Time limit in milliseconds; default 30000"),
+};
+export const topicOptions = {
+  partitions: positive.optional().describe("Number of partitions"),
+  replicationFactor: positive.max(32_767).optional().describe("Number of replicas"),
+  config: config.optional(),
+};
+
+const nodeOptions = input({
+  id: nodeId.optional(),
+  roles: z.array(role).min(1).optional(),
+  rack: name.optional(),
+  config: config.optional(),
+});
+
+const profile = oneOf("profile", PROFILES);
+
+/** The schema of a ClusterSpec. */
+export const clusterSpec = input({
+  target: name.optional(),
+  kafkaHome: name.optional(),
+  kafkaVersion: name.optional(),
+  commandConfig: name.optional(),
+  nodes: z
+    .union(
+      [positive, z.array(nodeOptions).min(1)],
+      "must be a number of nodes or a list of node options",
+    )
+    .optional(),
+  config: config.optional(),
+  topics: z.record(z.string(), input(topicOptions)).optional(),
+  profile: profile.optional(),
+  security: securityOptions.optional(),
+  dataDir: name.optional(),
+  basePort: port.optional(),
+  host: name.optional(),
+  advertise: addresses.optional(),
+  control: input({
+    host: name.optional(),
+    port: port.or(z.literal(0)).optional(),
+    token: name.optional(),
+  }).optional(),
+  ledger: z
+    .union(
+      [z.boolean(), input({ maxBytes: z.int().min(0).optional() })],
+      "must be a boolean or an object with maxBytes",
+    )
+    .optional(),
+  ...wait,
+});
+
+/** Other properties are ignored, so that a test can pass the messages that it has consumed. */
+export const processedOffset = z.object({
+  topic: name,
+  partition: count,
+  offset: z.union([z.int().min(0), z.string().regex(/^\d{1,15}$/)], "must be an offset"),
+  group: z.string().optional(),
+});
+
+export const requestMatch = {
+  api: oneOf<string>(
+    "API",
+    Object.values(APIS).map((api) => api.name),
+  )
+    .optional()
+    .describe("Only requests of this API, such as Produce"),
+  topic: name.optional().describe("Only requests for this topic"),
+  partition: count.optional().describe("Only requests for this partition"),
+  group: z.string().optional().describe("Only requests for this consumer group"),
+  transactionalId: z.string().optional().describe("Only requests for this transactional id"),
+  clientId: z.string().optional().describe("Only requests from this client"),
+  node: nodeId.optional().describe("Only requests to the node with this id"),
+};
+
+const requestRule = {
+  ...requestMatch,
+  skip: count.optional().describe("Matching requests to let through first; default 0"),
+  times: positive.optional().describe("Max requests that get the fault; default all"),
+  probability: z
+    .number()
+    .min(0)
+    .max(1)
+    .optional()
+    .describe("The chance that a request gets the fault, 0 to 1"),
+  seed: z.int().optional().describe("The seed for the probability; default 1"),
+};
+
+export const requestFaultRule: z.ZodType<RequestFaultRule> = requestActionWith(requestRule);
+
+const nodeIds = z.array(nodeId);
+
+export const nodeInfo: z.ZodType<NodeInfo> = z.object({
+  id: nodeId,
+  roles: z.array(role),
+  state: z.enum(["starting", "running", "paused", "stopped", "killed", "powered-off", "crashed"]),
+  pid: count.nullable(),
+  address: z.string().nullable(),
+  advertisedAddress: z.string().nullable(),
+  controllerAddress: z.string(),
+  adminUrl: z.string(),
+  dataDir: z.string(),
+});
+
+export const affectedNodes = z.object({ nodes: z.array(nodeInfo) });
+
+export const links = z.object({
+  links: z.array(z.object({ from: nodeId, to: nodeId, isBlocked: z.boolean(), latencyMs: count })),
+});
+
+export const faultInfo: z.ZodType<FaultInfo> = z.discriminatedUnion("kind", [
+  z.object({ id: count, hits: bytes, kind: z.literal("request"), rule: requestFaultRule }),
+  z.object({
+    id: count,
+    hits: bytes,
+    kind: z.literal("disk"),
+    node: nodeId,
+    rule: z.object(diskRule),
+  }),
+]);
+
+export const clusterInfo: z.ZodType<ClusterInfo> = z.object({
+  target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),
+  controlUrl: z.string(),
+  dataDir: z.string(),
+  profile,
+  security: securityInfo,
+  ...affectedNodes.shape,
+});
+
+export const status: z.ZodType<ClusterStatus> = z.object({
+  profile,
+  ...affectedNodes.shape,
+  controller: nodeId.nullable(),
+  partitions: z.array(
+    z.object({
+      topic: z.string(),
+      partition: count,
+      leader: nodeId.nullable(),
+      replicas: nodeIds,
+      isr: nodeIds,
+      elr: nodeIds,
+      highWatermark: z.number().nullable(),
+      unsyncedBytes: z.number().nullable(),
+    }),
+  ),
+  ...links.shape,
+  faults: z.array(faultInfo),
+  problems: z.array(z.string()).describe("Why the cluster is not healthy; empty if it is"),
+});
+
+export const loggedRequest: z.ZodType<LoggedRequest> = z.object({
+  timestampMs: z.number(),
+  node: nodeId,
+  api: z.string(),
+  apiVersion: z.int(),
+  clientId: z.string().nullable(),
+  correlationId: z.int(),
+  topics: z.array(z.object({ topic: z.string(), partitions: z.array(z.int()) })),
+  groups: z.array(z.string()),
+  transactionalIds: z.array(z.string()),
+  errors: z.array(z.string()).nullable(),
+  fault: z.object({ id: count, action: z.enum(ACTION_NAMES) }).nullable(),
+});
+
+/** Validates the options of a new cluster. Throws ClusterError with the code INVALID_ARGUMENT. */
+export function parseSpec(value: unknown): ClusterSpec {
+  const spec = parse("startCluster", clusterSpec, value);
+  const problem = targetProblemOf(spec);
+  if (problem === null) return spec;
+  throw new ClusterError("INVALID_ARGUMENT", problem);
+}
+
+/** Returns why the options do not fit their target, or null if they do. */
+function targetProblemOf(spec: ClusterSpec): string | null {
+  const { target = "holdfast", kafkaHome, kafkaVersion } = spec;
+  if (target !== "kafka" && (kafkaHome ?? kafkaVersion) !== undefined)
+    return "kafkaHome and kafkaVersion apply only to the target kafka. Remove them, or set that target.";
+  if (["holdfast", "kafka"].includes(target) && spec.commandConfig !== undefined)
+    return "commandConfig applies only to a target HOST:PORT. Remove it, or set such a target.";
+  return target === "kafka" ? kafkaProblemOf(spec) : null;
+}
+
+function kafkaProblemOf(spec: ClusterSpec): string | null {
+  if (spec.kafkaHome !== undefined && spec.kafkaVersion !== undefined)
+    return "kafkaHome and kafkaVersion exclude each other. Give only one of them.";
+  if (spec.profile === "durable")
+    return 'Apache Kafka has no profile "durable". Remove the profile, or use the target holdfast.';
+  if (spec.security !== undefined) {
+    return (
+      "The target kafka starts Apache Kafka without TLS, SASL and ACLs. Remove the security options, " +
+      "or give the HOST:PORT of a secured cluster as the target."
+    );
+  }
+  return null;
+}

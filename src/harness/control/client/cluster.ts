@@ -1,0 +1,468 @@
+import type { AuditOptions, AuditReport } from "../../checks/types.ts";
+import { type ScenarioName, isCrashScenario } from "../../faults/scenarios/table.ts";
+import type { NodeSelector } from "../../faults/faults.ts";
+import { clientConfigOf } from "../api/client-config.ts";
+import { coordinatorKeyOf } from "../api/coordinator-key.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import type { ScenarioAim, ScenarioResult } from "../../faults/types.ts";
+import type {
+  Acl,
+  CertificateKind,
+  ClientConfigs,
+  Credentials,
+  SecurityInfo,
+} from "../api/security.ts";
+import type {
+  ClusterProfile,
+  ClusterStatus,
+  CoordinatorKey,
+  LoggedRequest,
+  RequestFaultRule,
+  RequestFilter,
+  StartOptions,
+  TopicOptions,
+  WaitOptions,
+} from "../api/types.ts";
+import { checked, checkNoArguments } from "./arguments.ts";
+import type { Connection } from "./connection.ts";
+import { Fault } from "./fault.ts";
+import { ClusterNode } from "./node.ts";
+
+/** A node, or a selector such as `2` or `"leader:orders/0"`. */
+export type NodeReference = ClusterNode | NodeSelector;
+
+/** The options for moving a leader or a coordinator. */
+export interface MoveOptions extends WaitOptions {
+  /** The new leader, which must be an in-sync replica. Default: any other in-sync replica. */
+  readonly to?: NodeReference | undefined;
+}
+
+/** The options of {@link Cluster.scenario}. */
+export interface ScenarioOptions extends ScenarioAim {
+  /** Kills and restarts the application. The scenarios that kill it require this, and the others ignore it. */
+  readonly crash?: (() => void | Promise<void>) | undefined;
+}
+
+/** The options of {@link Cluster.expireSessions}. */
+export interface ExpireSessionsOptions {
+  /** Default: all users. */
+  readonly user?: string | undefined;
+  /** Default: all brokers. */
+  readonly nodes?: readonly NodeReference[] | undefined;
+}
+
+/** The options of {@link Cluster.rotateCertificate}. */
+export interface RotateCertificateOptions {
+  /** Default: `"valid"`. */
+  readonly to?: CertificateKind | undefined;
+  /** Default: all brokers. */
+  readonly nodes?: readonly NodeReference[] | undefined;
+}
+
+/**
+ * A running cluster of real broker processes, from {@link startCluster} or {@link connectCluster}.
+ *
+ * Each method resolves when its effect is in force, and rejects with {@link ClusterError}. Mutations
+ * take effect in the order of the calls; waits and queries never delay them.
+ *
+ * @group Classes
+ */
+export class Cluster {
+  readonly #nodes: ClusterNode[] = [];
+  readonly #connection: Connection;
+  readonly #credentials: Credentials;
+  #closing: Promise<void> | null = null;
+
+  private constructor(connection: Connection, credentials: Credentials) {
+    this.#credentials = credentials;
+    this.#connection = connection;
+  }
+
+  /** @internal */
+  static async open(connection: Connection): Promise<Cluster> {
+    return new Cluster(connection, await connection.call("credentials", {}));
+  }
+
+  /** All nodes, in the order of the `nodes` option. On the target `HOST:PORT`, a broker that joins is added. */
+  get nodes(): readonly ClusterNode[] {
+    for (const { id } of this.#connection.info.nodes.slice(this.#nodes.length))
+      this.#nodes.push(new ClusterNode(this.#connection, id));
+    return this.#nodes;
+  }
+
+  /** The advertised `host:port` of each broker, as kafkajs's `brokers` option takes them. */
+  get brokers(): string[] {
+    return this.#connection.info.nodes.flatMap(({ advertisedAddress }) => advertisedAddress ?? []);
+  }
+
+  /** The brokers as one comma-separated string, for `bootstrap.servers`. */
+  get bootstrapServers(): string {
+    return this.brokers.join(",");
+  }
+
+  /** The base URL of the HTTP control API, which offers these operations to any language. */
+  get controlUrl(): string {
+    return this.#connection.info.controlUrl;
+  }
+
+  /** The directory that holds the nodes' data directories and log files. */
+  get dataDir(): string {
+    return this.#connection.info.dataDir;
+  }
+
+  /** The profile with which the cluster was started. */
+  get profile(): ClusterProfile {
+    return this.#connection.info.profile;
+  }
+
+  /** The cluster's security protocol, SASL mechanism and user names. */
+  get security(): SecurityInfo {
+    return this.#connection.info.security;
+  }
+
+  /** The certificate authority and the users' secrets, for a client that `clientConfig` does not know. */
+  get credentials(): Credentials {
+    return this.#credentials;
+  }
+
+  /**
+   * Returns the config with which a client connects: the brokers and, on a secured cluster, the
+   * certificates and the credentials of `user`, by default the first. Throws `NOT_FOUND`.
+   *
+   * @example const kafka = new Kafka(cluster.clientConfig("kafkajs", { user: "billing" }));
+   */
+  clientConfig<Client extends keyof ClientConfigs>(
+    client: Client,
+    options: { readonly user?: string | undefined } = {},
+  ): ClientConfigs[Client] {
+    const { user, ...others } = checked(options);
+    // A misspelled option would select the first user, who may have more rights.
+    const [unknown] = Object.keys(others);
+    if (unknown !== undefined) {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `clientConfig: unknown option "${unknown}"; the only option is user`,
+      );
+    }
+    return clientConfigOf(this.#connection.info, this.#credentials, { client, user });
+  }
+
+  /** Returns the node with this id. Throws `NOT_FOUND`. */
+  node(id: number): ClusterNode {
+    const node = this.nodes.find((each) => each.id === id);
+    if (node !== undefined) return node;
+    const ids = this.nodes.map((each) => each.id).join(", ");
+    throw new ClusterError("NOT_FOUND", `Unknown node ${JSON.stringify(id)}; the nodes are ${ids}`);
+  }
+
+  /** Returns the partition's leader. If it has none that is running, waits for an election. */
+  leaderOf(topic: string, partition = 0, options: WaitOptions = {}): Promise<ClusterNode> {
+    return this.#findNode(`leader:${topic}/${partition}`, options);
+  }
+
+  /** Returns the broker that coordinates a consumer group or a transactional id, whether or not it exists yet. */
+  async coordinatorOf(options: CoordinatorKey & WaitOptions): Promise<ClusterNode> {
+    const key = coordinatorKeyOf("coordinatorOf", checked(options));
+    return this.#findNode(
+      "group" in key
+        ? `coordinator:${key.group}`
+        : `transaction-coordinator:${key.transactionalId}`,
+      { timeoutMs: options.timeoutMs },
+    );
+  }
+
+  /** Returns the active controller. If there is none, waits for an election. */
+  controller(options: WaitOptions = {}): Promise<ClusterNode> {
+    return this.#findNode("controller", options);
+  }
+
+  /** Returns the nodes' states, each partition's leader and ISR, and the active faults. */
+  status(): Promise<ClusterStatus> {
+    return this.#connection.call("status", {});
+  }
+
+  /**
+   * Resolves when all nodes are running, all controllers are voters and one is active, and every
+   * partition has a leader and a full ISR. A timeout's message says which of these does not hold.
+   */
+  async waitUntilHealthy(options: WaitOptions = {}): Promise<void> {
+    await this.#connection.call("waitUntilHealthy", options);
+  }
+
+  /** Creates a topic, and resolves when its partitions have leaders that all brokers know. */
+  async createTopic(topic: string, options: TopicOptions & WaitOptions = {}): Promise<void> {
+    await this.#connection.call("createTopic", { ...checked(options), topic });
+  }
+
+  /** Moves a partition's leadership without a failure, as a rebalancing tool would. Returns the new leader. */
+  async moveLeader(topic: string, partition = 0, options: MoveOptions = {}): Promise<ClusterNode> {
+    const to = options.to === undefined ? undefined : selectorOf(options.to);
+    const { id } = await this.#connection.call("moveLeader", {
+      ...checked(options),
+      topic,
+      partition,
+      to,
+    });
+    return this.node(id);
+  }
+
+  /** Moves the coordinator of a consumer group or a transactional id to another broker, and returns that broker. */
+  async moveCoordinator(options: CoordinatorKey & MoveOptions): Promise<ClusterNode> {
+    const to = options.to === undefined ? undefined : selectorOf(options.to);
+    const { id } = await this.#connection.call("moveCoordinator", { ...checked(options), to });
+    return this.node(id);
+  }
+
+  /**
+   * Makes a consumer group rebalance, and resolves when it is stable again. In a classic group, all
+   * members rejoin. With `group.protocol=consumer`, they hand over the share of a temporary member
+   * and then get it back, which takes about two heartbeat intervals (10 s by default). That share may be
+   * empty unless the group has more partitions than members.
+   */
+  async rebalance(group: string, options: WaitOptions = {}): Promise<void> {
+    await this.#connection.call("rebalance", { ...checked(options), group });
+  }
+
+  /** Adds `count` partitions to a topic, and returns its partition count when all brokers know their leaders. */
+  async addPartitions(topic: string, count = 1, options: WaitOptions = {}): Promise<number> {
+    const input = { ...checked(options), topic, count };
+    return (await this.#connection.call("addPartitions", input)).partitionCount;
+  }
+
+  /**
+   * Sets configs of a topic, or removes those whose value is null. Returns the configs that undo the change.
+   *
+   * @example await cluster.configureTopic("orders", { "min.insync.replicas": "1" });
+   */
+  async configureTopic(
+    topic: string,
+    config: Readonly<Record<string, string | null>>,
+    options: WaitOptions = {},
+  ): Promise<Record<string, string | null>> {
+    const input = { ...checked(options), topic, config };
+    return (await this.#connection.call("configureTopic", input)).previous;
+  }
+
+  /** Moves a partition to the nodes with these ids. Returns the previous ids when the reassignment is complete. */
+  async reassign(
+    topic: string,
+    partition: number,
+    replicas: readonly number[],
+    options: WaitOptions = {},
+  ): Promise<readonly number[]> {
+    const input = { ...checked(options), topic, partition, replicas };
+    return (await this.#connection.call("reassign", input)).previous;
+  }
+
+  /** Elects any running replica of an offline partition, even if that loses records. Returns the leader. */
+  async electUnclean(
+    topic: string,
+    partition = 0,
+    options: WaitOptions = {},
+  ): Promise<ClusterNode> {
+    const input = { ...checked(options), topic, partition };
+    return this.node((await this.#connection.call("electUnclean", input)).id);
+  }
+
+  /** Makes a partition forget the producers without an open transaction, as after `producer.id.expiration.ms`. */
+  async expireProducers(topic: string, partition = 0, options: WaitOptions = {}): Promise<void> {
+    await this.#connection.call("expireProducers", { ...checked(options), topic, partition });
+  }
+
+  /**
+   * Makes the coordinator forget a transactional id, as after `transactional.id.expiration.ms`. It waits until the
+   * id has no open transaction.
+   */
+  async expireTransactionalId(transactionalId: string, options: WaitOptions = {}): Promise<void> {
+    await this.#connection.call("expireTransactionalId", { ...checked(options), transactionalId });
+  }
+
+  /**
+   * Expires SASL sessions, and returns their number. As in Kafka (KIP-368), the broker closes each
+   * connection at its next request, unless that request starts a re-authentication.
+   */
+  async expireSessions(options: ExpireSessionsOptions = {}): Promise<number> {
+    return (await this.#connection.call("expireSessions", withSelectors(options))).count;
+  }
+
+  /**
+   * Gives brokers a new key and certificate without a restart. Open connections are kept.
+   *
+   * @example await cluster.rotateCertificate({ nodes: ["leader:orders/0"], to: "expired" });
+   */
+  async rotateCertificate(options: RotateCertificateOptions = {}): Promise<void> {
+    await this.#connection.call("rotateCertificate", withSelectors(options));
+  }
+
+  /** Adds an ACL, and resolves when all brokers that reach the active controller enforce it. */
+  async grantAcl(acl: Acl & WaitOptions): Promise<void> {
+    await this.#connection.call("grantAcl", acl);
+  }
+
+  /**
+   * Removes an ACL from all brokers that reach the active controller. Open connections lose the right
+   * too. Rejects with `NOT_FOUND` unless the cluster has exactly this ACL.
+   */
+  async revokeAcl(acl: Acl & WaitOptions): Promise<void> {
+    await this.#connection.call("revokeAcl", acl);
+  }
+
+  /** Crashes all nodes at once with SIGKILL. Everything that they have written survives. */
+  async kill(): Promise<void> {
+    checkNoArguments("kill", arguments.length);
+    await this.#connection.call("kill", { nodes: ["all"] });
+  }
+
+  /** Simulates a power loss on all nodes at once. What they have not fsynced is lost. */
+  async powerOff(): Promise<void> {
+    checkNoArguments("powerOff", arguments.length);
+    await this.#connection.call("powerOff", { nodes: ["all"] });
+  }
+
+  /** Starts all nodes that are not running, and resolves when they serve clients. */
+  async start(options: StartOptions = {}): Promise<void> {
+    await this.#connection.call("start", { ...checked(options), nodes: ["all"] });
+  }
+
+  /**
+   * Blocks all traffic between nodes of different groups, in addition to earlier partitions.
+   * Clients still reach every node.
+   *
+   * @example await cluster.partitionNetwork([1], [2, 3]);
+   */
+  async partitionNetwork(...groups: readonly (readonly NodeReference[])[]): Promise<void> {
+    await this.#connection.call("partitionNetwork", { groups: groups.map(selectorsOf) });
+  }
+
+  /** Blocks traffic in one direction only: from one node to another. */
+  async blockLink(link: {
+    readonly from: NodeReference;
+    readonly to: NodeReference;
+  }): Promise<void> {
+    const { from, to } = checked(link);
+    const groups = [[selectorOf(from)], [selectorOf(to)]];
+    await this.#connection.call("partitionNetwork", { groups, oneWay: true });
+  }
+
+  /** Blocks all traffic between one node and the others. Clients still reach it. */
+  async isolate(node: NodeReference): Promise<void> {
+    await this.#connection.call("isolate", { node: selectorOf(node) });
+  }
+
+  /** Delays each message from one node to another by `latencyMs`. Either may be `"all"`. */
+  async degrade(link: {
+    readonly from: NodeReference;
+    readonly to: NodeReference;
+    readonly latencyMs: number;
+  }): Promise<void> {
+    await this.#connection.call("degrade", {
+      ...checked(link),
+      from: selectorOf(link.from),
+      to: selectorOf(link.to),
+    });
+  }
+
+  /** Undoes `partitionNetwork`, `blockLink`, `isolate` and `degrade`, and nothing else. */
+  async heal(): Promise<void> {
+    await this.#connection.call("heal", {});
+  }
+
+  /**
+   * Fails, drops or delays the client requests that match the rule.
+   *
+   * @example await cluster.injectRequestFault({ api: "Produce", topic: "orders", action: "drop-response", times: 1 });
+   */
+  async injectRequestFault(rule: RequestFaultRule): Promise<Fault> {
+    const { id } = await this.#connection.call("injectRequestFault", rule);
+    return new Fault(this.#connection, id);
+  }
+
+  /**
+   * Waits for a request of the application, aims a sequence of faults at the partition or coordinator
+   * that it uses, and restores the cluster. Scenarios run one at a time, in the order of the calls.
+   *
+   * @example const { metTraffic } = await cluster.scenario("unreplicated-tail", { topic: "orders" });
+   */
+  async scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
+    const { crash, ...aim } = checked(options);
+    const isCrash = isCrashScenario(name);
+    if (isCrash && typeof crash !== "function") {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `scenario: ${name} needs the option crash, a function that kills and restarts the application`,
+      );
+    }
+    const result = await this.#connection.call("scenario", { ...aim, name });
+    if (!isCrash || !result.metTraffic) return result;
+    await crash?.();
+    return { ...result, steps: [...result.steps, "The application crashed."] };
+  }
+
+  /** Ends the scenarios that wait for a request, and resolves when the one in progress has restored the cluster. */
+  async cancelScenarios(): Promise<void> {
+    await this.#connection.call("cancelScenarios", {});
+  }
+
+  /** Returns the client requests that the nodes have received and that match the filter, oldest first. */
+  async requests(filter: RequestFilter = {}): Promise<readonly LoggedRequest[]> {
+    return (await this.#connection.call("requests", filter)).requests;
+  }
+
+  /**
+   * Compares everything that clients have sent and received so far with the logs, and reports the
+   * records that were lost, duplicated, abandoned or skipped. It changes nothing in the cluster.
+   *
+   * It waits up to `timeoutMs` for each partition to have a leader that has committed its records, and
+   * is otherwise inconclusive. Nodes may be down and clients may still be running.
+   *
+   * @example expect((await cluster.audit()).findings).toEqual([]);
+   */
+  audit(options: AuditOptions & WaitOptions = {}): Promise<AuditReport> {
+    return this.#connection.call("audit", options);
+  }
+
+  /**
+   * Changes the `host:port` that brokers advertise to clients, by node id. Use it when a proxy's or
+   * a container's ports are known only after the start. It restarts the brokers whose address changes.
+   */
+  async advertise(addresses: Readonly<Record<number, string>>): Promise<void> {
+    await this.#connection.call("advertise", { addresses });
+  }
+
+  /** Ends all nodes, frees their ports, and removes a temporary data directory. Idempotent. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  /** Closes the cluster at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.#connection.call("close", {});
+    } catch (error) {
+      if (!(error instanceof ClusterError && error.code === "CLOSED")) throw error;
+    }
+  }
+
+  async #findNode(node: NodeSelector, options: WaitOptions): Promise<ClusterNode> {
+    const { id } = await this.#connection.call("findNode", { ...checked(options), node });
+    return this.node(id);
+  }
+}
+
+function selectorOf(node: NodeReference): NodeSelector {
+  return node instanceof ClusterNode ? node.id : node;
+}
+
+function selectorsOf(nodes: readonly NodeReference[]): readonly NodeSelector[] {
+  // Leave a value that is not a list to the supervisor's validation.
+  return Array.isArray(nodes) ? nodes.map(selectorOf) : (nodes as readonly NodeSelector[]);
+}
+
+function withSelectors<Options extends Pick<ExpireSessionsOptions, "nodes">>(options: Options) {
+  const { nodes, ...others } = checked(options);
+  return { nodes: nodes && selectorsOf(nodes), ...others };
+}

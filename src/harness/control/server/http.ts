@@ -1,0 +1,181 @@
+import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
+import { isIPv6 } from "node:net";
+import { assert } from "../../../base/assert.ts";
+import { ClusterError, errorBodyOf } from "../../../client/errors.ts";
+import type { ControlOptions } from "../api/types.ts";
+import {
+  checkHostIsLoopback,
+  checkSameOrigin,
+  checkToken,
+  isLoopback,
+  type ServerName,
+} from "./access.ts";
+import { ERROR_STATUSES } from "./routes.ts";
+
+declare module "fastify" {
+  interface FastifyContextConfig {
+    /** Whether the route needs no token, because it reveals nothing about the cluster's data or nodes. */
+    readonly isPublic?: boolean;
+  }
+}
+
+/** A running HTTP server. */
+export interface HttpServer {
+  /** The base URL. For a server on all interfaces, it names the loopback address. */
+  readonly url: string;
+  /**
+   * Stops listening, lets the requests in flight finish, and closes all connections. Requests that
+   * take more than a second are disconnected, so reject pending waits first. Do not await this
+   * inside `Operations.close`: the request for that operation is itself in flight. Idempotent.
+   */
+  close(): Promise<void>;
+}
+
+/** The options of a route that needs no token. */
+export const PUBLIC_ROUTE = { config: { isPublic: true } } as const;
+
+export const MAX_BODY_BYTES = 64 * 1024;
+/** Further connections are closed at once. Open ones are never evicted: they may carry a long wait. */
+export const MAX_CONNECTIONS = 256;
+/** Max time that a client may take to send a request. The time to respond has no limit. */
+const REQUEST_TIMEOUT_MS = 10_000;
+const CLOSE_GRACE_MS = 1000;
+
+/**
+ * Starts a server with the limits and access checks of the control API, and with the routes that
+ * `addRoutes` adds. The caller must have required a token for an address that is not a loopback
+ * address. Rejects with START_FAILED if the address cannot be bound.
+ */
+export async function startHttpServer(
+  name: ServerName,
+  { host = "127.0.0.1", port = 0, token }: ControlOptions,
+  addRoutes: (app: FastifyInstance) => void,
+): Promise<HttpServer> {
+  assert(isLoopback(host) || (token ?? "") !== "", "a server that is not on loopback has a token");
+  const app = fastify({
+    bodyLimit: MAX_BODY_BYTES,
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    http: { headersTimeout: REQUEST_TIMEOUT_MS, connectionsCheckingInterval: REQUEST_TIMEOUT_MS },
+    // Fastify's own responses do not have the form of a ClusterErrorBody.
+    return503OnClosing: false,
+    frameworkErrors: sendError,
+  });
+  app.server.maxConnections = MAX_CONNECTIONS;
+  restrictAccess(app, name, host, token);
+  acceptOnlyJson(app);
+  addRoutes(app);
+  app.setErrorHandler(sendError);
+  const close = gracefulCloseOf(app);
+  // Given "localhost", Fastify would add a second server for IPv6, without the limits above.
+  return { url: await listen(app, name, host === "localhost" ? "127.0.0.1" : host, port), close };
+}
+
+function restrictAccess(
+  app: FastifyInstance,
+  name: ServerName,
+  host: string,
+  token: string | undefined,
+): void {
+  const isLocal = isLoopback(host);
+  app.addHook("onRequest", ({ headers, routeOptions }, _reply, done) => {
+    // Off loopback, clients use names that the server cannot know, such as a container's. The token
+    // protects against DNS rebinding there.
+    if (isLocal) checkHostIsLoopback(name, headers.host);
+    checkSameOrigin(name, headers.origin, headers.host);
+    if (token !== undefined && routeOptions.config.isPublic !== true) {
+      checkToken(name, headers.authorization, token);
+    }
+    done();
+  });
+}
+
+/**
+ * Accepts an empty body or a JSON one. A web page can send text and forms to another origin without
+ * a CORS preflight, but not JSON.
+ */
+function acceptOnlyJson(app: FastifyInstance): void {
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser("*", { parseAs: "string" }, (_request, text, done) => done(null, text));
+}
+
+/** Returns the parsed body of a request. Throws INVALID_ARGUMENT if it is not JSON. */
+export function inputOf({ body, headers }: FastifyRequest): unknown {
+  if (typeof body !== "string" || body === "") return {};
+  const type = headers["content-type"] ?? "";
+  if (!/^application\/json\s*(;|$)/i.test(type)) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `The request body has the Content-Type "${type}". Send "Content-Type: application/json", as curl --json does.`,
+    );
+  }
+  try {
+    return JSON.parse(body);
+  } catch (error) {
+    throw new ClusterError("INVALID_ARGUMENT", `The request body is not JSON: ${messageOf(error)}`);
+  }
+}
+
+function sendError(error: unknown, _request: FastifyRequest, reply: FastifyReply): void {
+  // Fastify reports a malformed request, such as an oversized body, as an error with a 4xx status.
+  const status: unknown = error instanceof Error ? Reflect.get(error, "statusCode") : undefined;
+  if (typeof status === "number" && status < 500) {
+    void reply.code(status).send({ code: "INVALID_ARGUMENT", message: messageOf(error) });
+    return;
+  }
+  const body = errorBodyOf(error);
+  void reply.code(ERROR_STATUSES[body.code]).send(body);
+}
+
+/** Returns the function that implements {@link HttpServer.close}. */
+function gracefulCloseOf(app: FastifyInstance): () => Promise<void> {
+  const { server } = app;
+  let closing: Promise<void> | undefined;
+  let inFlightCount = 0;
+  const maybeDisconnect = (): void => {
+    if (closing !== undefined && inFlightCount === 0) server.closeAllConnections();
+  };
+  server.prependListener("request", (_request, response) => {
+    inFlightCount += 1;
+    response.once("close", () => {
+      inFlightCount -= 1;
+      maybeDisconnect();
+    });
+  });
+  return () => {
+    closing ??= new Promise((resolve) => {
+      const timer = setTimeout(() => server.closeAllConnections(), CLOSE_GRACE_MS);
+      server.close(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+    });
+    maybeDisconnect();
+    return closing;
+  };
+}
+
+/** Binds the address and returns the base URL. */
+async function listen(
+  app: FastifyInstance,
+  name: ServerName,
+  host: string,
+  port: number,
+): Promise<string> {
+  try {
+    await app.listen({ host, port });
+  } catch (error) {
+    throw new ClusterError(
+      "START_FAILED",
+      `The ${name} cannot listen on ${host}:${port} (${messageOf(error)}). Choose another host or port.`,
+      { cause: error },
+    );
+  }
+  const bound = app.server.address();
+  assert(bound !== null && typeof bound === "object", "the server is bound to a TCP port");
+  const address = ["0.0.0.0", "::"].includes(bound.address) ? "127.0.0.1" : bound.address;
+  return `http://${isIPv6(address) ? `[${address}]` : address}:${bound.port}`;
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

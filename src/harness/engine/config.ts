@@ -1,0 +1,346 @@
+// Turns the options of a run into its configuration: validated, with defaults, and with its files loaded.
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import * as z from "zod";
+import { FINDING_KINDS, GUARANTEES } from "../checks/types.ts";
+import { randomBelow, SystemRandom } from "../../base/random.ts";
+import { input, oneOf } from "../../base/schema-builders.ts";
+import { ClusterError, messageOf } from "../../client/errors.ts";
+import { parse } from "../../client/validate.ts";
+import { within } from "../../client/wait.ts";
+import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
+import type { ClusterSpec } from "../control/api/types.ts";
+import { bootstrapServersOf, externalTargetOf } from "../targets/external/options.ts";
+import type { Reporter } from "../report/reporter.ts";
+import { SCENARIOS } from "../faults/scenarios/table.ts";
+import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
+import type { Plan } from "../faults/plan.ts";
+import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../faults/rounds.ts";
+import { unsupportedScenariosOf } from "../faults/target-limits.ts";
+import type { TargetInfo } from "../faults/target.ts";
+import type { Scenario, Situation } from "../faults/types.ts";
+import { deliverySpecOf, inputTopicOf } from "../application/delivery/spec.ts";
+import type { RunOptions } from "./options.ts";
+import {
+  DEFAULT_START_TIMEOUT_MS,
+  instancesOf,
+  isService,
+  processesOf,
+} from "../application/processes/spec.ts";
+
+const DEFAULT_COMMAND_TIMEOUT_MS = 60_000;
+const MAX_INSTANCE_COUNT = 100;
+const DEFAULT_SCENARIO_TIMEOUT_MS = 120_000;
+const MAX_RANDOM_SEED = 100_000;
+
+/** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
+export type Schedule =
+  | { readonly kind: "plan"; readonly plan: Plan }
+  | { readonly kind: "rounds"; readonly names: readonly string[]; readonly seed: number };
+
+export interface RunConfig {
+  readonly options: RunOptions;
+  readonly spec: ClusterSpec;
+  /** The target as the options name it. The cluster knows more once it has started, such as its version. */
+  readonly target: TargetInfo;
+  /** The names of the scenarios that the target cannot do. */
+  readonly unsupportedScenarios: readonly string[];
+  /** The built-in scenarios and the user's. */
+  readonly scenarios: Scenarios;
+  readonly schedule: Schedule;
+  /** Whether the application runs until it is stopped, and may be restarted. */
+  readonly isService: boolean;
+  /** The value of `Plan.catchUp`: whether each pause lasts until all input has reached the sink. False without a plan. */
+  readonly catchUp: boolean;
+  readonly situation: Situation;
+  readonly durationMs: number;
+  readonly startTimeoutMs: number;
+  readonly commandTimeoutMs: number;
+}
+
+const path = z.string().min(1, "must not be empty");
+const timeMs = z.custom<number>(
+  (value) => typeof value === "number" && value >= 0,
+  "must be a number of milliseconds, or Infinity",
+);
+const object = z.custom<object>((value) => typeof value === "object" && value !== null);
+const COMMAND = 'must be a list of a program and its arguments, such as ["node", "app.js"]';
+const REPORTER = "must be an object with methods such as onEnd";
+
+const command = z.array(z.string(), COMMAND).refine(([program = ""]) => program !== "", COMMAND);
+const strings = z.record(z.string(), z.string());
+const instances = z.int().min(1).max(MAX_INSTANCE_COUNT);
+const processName = z.string().regex(/^[\w.-]+$/, "a name may have only letters, digits and _.-");
+const processOptions = input({
+  command,
+  env: strings.optional(),
+  instances: instances.optional(),
+  ready: z.string().optional(),
+  driver: z.boolean().optional(),
+});
+
+const schema = input({
+  command: command.optional(),
+  instances: instances.optional(),
+  processes: z
+    .record(processName, processOptions)
+    .refine(
+      (all) => Object.values(all).some(({ driver }) => driver !== true),
+      "must have a process that is not a driver",
+    )
+    .optional(),
+  compose: z.array(path, 'must be a list of files, such as ["compose.yaml"]').min(1).optional(),
+  service: z.boolean().optional(),
+  repeat: z.boolean().optional(),
+  reset: path.optional(),
+  feed: z.string().optional(),
+  key: z.string().optional(),
+  value: z.string().optional(),
+  headers: strings.optional(),
+  rate: z.number().positive().optional(),
+  accepted: z.string().optional(),
+  expect: z.array(z.string()).optional(),
+  guarantee: z.array(oneOf("guarantee", GUARANTEES)).optional(),
+  env: strings.optional(),
+  stdio: oneOf("stdio", ["pipe", "inherit", "stderr"]).optional(),
+  faults: z.array(z.string()).optional(),
+  seed: z.int().optional(),
+  plan: z.union([path, object], "must be a plan, or the path of a JSON file").optional(),
+  scenarios: z
+    .union([z.array(path), object], "must be scenarios by name, or a list of paths")
+    .optional(),
+  scenarioTimeoutMs: timeMs.optional(),
+  outageMs: z.int32("must be a whole number of milliseconds, below 24 days").min(0).optional(),
+  durationMs: timeMs.optional(),
+  startTimeoutMs: timeMs.optional(),
+  recoveryTimeoutMs: timeMs.optional(),
+  commandTimeoutMs: timeMs.optional(),
+  failOn: z.array(oneOf("kind of finding", FINDING_KINDS)).optional(),
+  processed: path.optional(),
+  report: path.optional(),
+  maxEvidenceBytes: z.int().min(0).optional(),
+  reporters: z
+    .array(z.custom<Reporter>((each) => object.safeParse(each).success, REPORTER))
+    .optional(),
+  signal: z.instanceof(AbortSignal, { error: "must be an AbortSignal" }).optional(),
+  ...clusterSpec.shape,
+})
+  .refine((options) => (options.command ?? options.processes ?? options.compose) !== undefined, {
+    error: "there is no application to run. Pass command, processes or compose.",
+  })
+  .refine((options) => options.command === undefined || options.processes === undefined, {
+    error: "command and processes exclude each other. Pass only one of them.",
+  })
+  .refine((options) => options.instances === undefined || options.processes === undefined, {
+    error: "instances applies only to command. Set the instances of each process instead.",
+  })
+  .refine((options) => options.service !== false || !isService(options), {
+    error: "feed, instances and processes describe a service. Remove service: false.",
+  })
+  .refine((options) => options.repeat !== true || !isService(options), {
+    error:
+      "repeat is for a command that ends by itself, but service, feed, instances and processes describe a service. Remove one of them.",
+  })
+  .refine(({ plan, faults }) => plan === undefined || faults === undefined, {
+    error: "plan and faults exclude each other. Pass only one of them.",
+  })
+  .refine(({ plan, seed }) => plan === undefined || seed === undefined, {
+    error: "seed has no effect on a plan, whose steps have their own. Remove one of them.",
+  })
+  .refine(({ ledger }) => ledger !== false, {
+    error: "the audit needs the ledger. Remove ledger: false.",
+  });
+
+/** Checks the shape of the options. Throws INVALID_ARGUMENT with a message that starts with `subject`. */
+export function checkOptions(subject: string, options: unknown): asserts options is RunOptions {
+  parse(subject, schema, options);
+}
+
+/** Throws INVALID_ARGUMENT if an option, the plan or a scenario is invalid. */
+export function configOf(options: RunOptions): RunConfig {
+  checkOptions("run", options);
+  // These are called for their errors, which must come before anything starts.
+  if (targetOf(options).kind === "external") bootstrapServersOf(options);
+  checkComposeOptions(options);
+  deliverySpecOf(options);
+  instancesOf(options, "", {});
+  const { durationMs = 0, scenarioTimeoutMs = DEFAULT_SCENARIO_TIMEOUT_MS } = options;
+  const own = ownScenariosOf(options.scenarios ?? {});
+  const scenarios = new Map<string, Scenario>(Object.entries(SCENARIOS));
+  for (const [name, scenario] of own) {
+    if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
+      throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);
+    }
+    scenarios.set(name, guarded(name, scenario, scenarioTimeoutMs));
+  }
+  const schedule = scheduleOf(
+    options,
+    scenarios,
+    own.map(([name]) => name),
+  );
+  const target = targetOf(options);
+  return {
+    options,
+    spec: specOf(options),
+    target,
+    unsupportedScenarios: unsupportedScenariosOf(target.kind, scenarios),
+    scenarios,
+    schedule,
+    catchUp: schedule.kind === "plan" && schedule.plan.catchUp === true,
+    isService: isService(options),
+    situation: situationOf(options),
+    durationMs,
+    startTimeoutMs: options.startTimeoutMs ?? DEFAULT_START_TIMEOUT_MS,
+    commandTimeoutMs: options.commandTimeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS,
+  };
+}
+
+/** Returns the target that the options name. Throws INVALID_ARGUMENT if it is neither a name nor an address. */
+export function targetOf({ target = "holdfast", kafkaVersion }: ClusterSpec): TargetInfo {
+  if (target === "holdfast") return { kind: target, name: "Holdfast" };
+  if (target === "kafka")
+    return { kind: target, name: `Apache Kafka ${kafkaVersion ?? ""}`.trim() };
+  return externalTargetOf(target);
+}
+
+/** Whether the option `scenarios` lists modules. */
+export function isModuleList(scenarios: RunOptions["scenarios"]): scenarios is readonly string[] {
+  return Array.isArray(scenarios);
+}
+
+/** Reads a JSON file. Throws INVALID_ARGUMENT with a message that ends in `remedy`. */
+export function readJsonFile(file: string, remedy: string): unknown {
+  try {
+    return JSON.parse(readFileSync(file, "utf8"));
+  } catch (cause) {
+    const problem =
+      cause instanceof SyntaxError ? `${file} is not valid JSON` : `Cannot read ${file}`;
+    throw invalid(`${problem} (${messageOf(cause)}). ${remedy}`, cause);
+  }
+}
+
+/** Throws INVALID_ARGUMENT if an option cannot apply to containers. */
+function checkComposeOptions(options: RunOptions): void {
+  const { compose, command, processes, repeat, advertise, security, feed = "" } = options;
+  if (compose === undefined) return;
+  const excluded = { "a command": command, processes, repeat, advertise, "TLS and SASL": security };
+  const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
+  if (name !== undefined) throw invalid(`--compose cannot be combined with ${name}. Remove one.`);
+  if (targetOf(options).kind === "external")
+    throw invalid("--compose starts its own cluster. Use --target holdfast or --target kafka.");
+  // Docker's port proxy accepts a connection even if nothing listens in the container, and then drops its data.
+  if (/^(stdin$|tcp:)/.test(feed)) {
+    throw invalid(
+      `--feed ${feed} cannot tell whether a container has received an input. Feed a topic, an HTTP URL or a file.`,
+    );
+  }
+}
+
+function specOf(options: RunOptions): ClusterSpec {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape));
+}
+
+function situationOf(options: RunOptions): Situation {
+  const { profile = "durable", feed } = options;
+  const processes = processesOf(options).map(([, each]) => each);
+  const targets = processes.filter(({ driver }) => driver !== true);
+  return {
+    profile: targetOf(options).kind === "holdfast" ? profile : "kafka",
+    isService: isService(options),
+    instanceCount: Math.max(...targets.map((each) => each.instances ?? 1)),
+    // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.
+    survivesKill:
+      feed === undefined ? targets.length < processes.length : /^(topic|file|https?):/.test(feed),
+    ...clusterSituationOf(options),
+  };
+}
+
+function clusterSituationOf(options: RunOptions) {
+  const { nodes = DEFAULT_NODE_COUNT, topics, config, basePort, advertise, security } = options;
+  const inputTopic = inputTopicOf(options.feed);
+  const inputConfig = { ...config, ...topics?.[inputTopic ?? ""]?.config };
+  return {
+    brokerCount:
+      typeof nodes === "number"
+        ? nodes
+        : nodes.filter(({ roles }) => roles?.includes("broker") ?? true).length,
+    hasTopicFeed: inputTopic !== null,
+    allowsUncleanElection: String(inputConfig["unclean.leader.election.enable"]) === "true",
+    hasFixedAddresses: (basePort ?? advertise ?? options.compose) !== undefined,
+    hasSasl: security?.sasl !== undefined,
+  };
+}
+
+function scheduleOf(
+  options: RunOptions,
+  scenarios: Scenarios,
+  ownNames: readonly string[],
+): Schedule {
+  const { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) } = options;
+  if (typeof plan === "string") {
+    const value = readJsonFile(plan, "Pass a JSON file with a plan.");
+    return { kind: "plan", plan: withOutage(parsePlan(plan, value), options) };
+  }
+  if (plan !== undefined)
+    return { kind: "plan", plan: withOutage(parsePlan("run: plan", plan), options) };
+  const names = faults ?? (ownNames.length > 0 ? ownNames : ["default"]);
+  // This only validates the names. The members of a set depend on the application's traffic.
+  selectScenarios(names, scenarios, situationOf(options));
+  return { kind: "rounds", names, seed };
+}
+
+/** Gives the option `outageMs` to the scenarios that have no value of their own. */
+function withOutage(plan: Plan, { outageMs }: RunOptions): Plan {
+  if (outageMs === undefined) return plan;
+  const steps = plan.steps.map((step) =>
+    "scenario" in step ? { ...step, outageMs: step.outageMs ?? outageMs } : step,
+  );
+  return { ...plan, steps };
+}
+
+function ownScenariosOf(option: NonNullable<RunOptions["scenarios"]>): [string, Scenario][] {
+  if (!isModuleList(option)) return Object.entries(parseScenarios("run: scenarios", option));
+  return option.flatMap((file) => {
+    const entries = Object.entries(
+      parseScenarios(`${file}: default export`, defaultExportOf(file)),
+    );
+    if (entries.length > 0) return entries;
+    throw invalid(`${file} exports no scenario. Export an object with a scenario for each name.`);
+  });
+}
+
+/** Uses `require`, which also loads ES modules, because the library's CommonJS bundle has no `import()`. */
+function defaultExportOf(file: string): unknown {
+  try {
+    const exported: unknown = createRequire(import.meta.url)(resolve(file));
+    const { default: value = exported }: { readonly default?: unknown } = new Object(exported);
+    return value;
+  } catch (cause) {
+    const [reason] = messageOf(cause).split("\n");
+    throw invalid(`Cannot load scenarios from ${file}: ${reason}`, cause);
+  }
+}
+
+/** Gives a user's scenario a time limit. It holds the application's requests, so a hang would stall the run. */
+function guarded(name: string, scenario: Scenario, timeoutMs: number): Scenario {
+  const play: Scenario["play"] = async (run, request) => {
+    const playing = async (): Promise<true> => {
+      await scenario.play(run, request);
+      return true;
+    };
+    const hasFinished = await within(timeoutMs, playing()).catch((cause: unknown) => {
+      throw invalid(`The scenario "${name}" failed: ${messageOf(cause)}`, cause);
+    });
+    if (hasFinished) return;
+    throw new ClusterError(
+      "TIMEOUT",
+      `The scenario "${name}" did not finish within ${timeoutMs} ms. If it needs longer, raise --scenario-timeout (scenarioTimeoutMs).`,
+    );
+  };
+  return { ...scenario, play };
+}
+
+function invalid(message: string, cause?: unknown): ClusterError {
+  return new ClusterError("INVALID_ARGUMENT", message, { cause });
+}

@@ -1,0 +1,234 @@
+// Turns the options of an exploration into its configuration.
+import { createHash } from "node:crypto";
+import { accessSync, constants, readFileSync, statSync } from "node:fs";
+import { availableParallelism, totalmem } from "node:os";
+import { resolve } from "node:path";
+import * as z from "zod";
+import type { Doubt } from "../../checks/types.ts";
+import { input } from "../../../base/schema-builders.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import { parse } from "../../../client/validate.ts";
+import type { ExplorationReporter } from "../../report/exploration/types.ts";
+import type { TargetKind } from "../../faults/faults.ts";
+import { PLAN_VERSION } from "../../faults/plan.ts";
+import { describeUnsupported } from "../../faults/target-limits.ts";
+import { checkOptions, configOf, isModuleList, type RunConfig, targetOf } from "../config.ts";
+import { deliverySpecOf } from "../../application/delivery/spec.ts";
+import type { RunOptions } from "../options.ts";
+import { processesOf } from "../../application/processes/spec.ts";
+import { redactorOf } from "../secrets.ts";
+import type { ExploreOptions } from "./options.ts";
+import { isRequestName, stepsOfOutcome } from "./selection.ts";
+import type { Fingerprint, Settings } from "./state.ts";
+
+const DEFAULT_BUDGET_MS = 600_000;
+/** A job mostly waits for the application's timers, and needs about 400 MiB. */
+const DEFAULT_JOBS = { perCore: 2, max: 4 };
+/** With Apache Kafka, a job also has three JVMs. This includes a margin for the rest of the machine. */
+const KAFKA_JOB = { cores: 2, bytes: 4 * 1024 ** 3 };
+const MAX_JOBS = 64;
+/** A larger file is data rather than a program. */
+const MAX_HASHED_BYTES = 512 * 1024 ** 2;
+
+export interface ExploreConfig {
+  /** The configuration that all runs share. */
+  readonly run: RunConfig;
+  readonly settings: Settings;
+  readonly fingerprint: Fingerprint;
+  /** Why the target cannot do a fault that the option `faults` names, or null. */
+  readonly unsupported: Doubt | null;
+  readonly jobs: number;
+  readonly budgetMs: number;
+  readonly bail: boolean;
+  readonly reporters: readonly ExplorationReporter[];
+  readonly signal: AbortSignal;
+}
+
+const excluded = (remedy: string) =>
+  z.undefined(`is not an option of an exploration. ${remedy}`).optional();
+const schema = z.looseObject({
+  report: z.string().min(1, "must not be empty"),
+  faults: z.array(z.string()).min(1).optional(),
+  budgetMs: z
+    .custom<number>(
+      (value) => typeof value === "number" && value > 0,
+      "must be a positive number of milliseconds, or Infinity",
+    )
+    .optional(),
+  jobs: z.int().min(1).max(MAX_JOBS).optional(),
+  depth: z.literal([1, 2]).optional(),
+  shard: input({ index: z.int().min(1), count: z.int().min(1) })
+    .refine(({ index, count }) => index <= count, "the index must not exceed the count")
+    .optional(),
+  bail: z.boolean().optional(),
+  fresh: z.boolean().optional(),
+  plan: excluded("Pass it to run instead"),
+  durationMs: excluded("Use budgetMs instead"),
+  stdio: excluded("Take the output with a reporter's onRun instead"),
+});
+
+/** Throws INVALID_ARGUMENT if an option is invalid. */
+export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
+  parse("explore", schema, options);
+  const {
+    faults,
+    budgetMs = DEFAULT_BUDGET_MS,
+    jobs,
+    depth = 2,
+    shard = null,
+    bail = false,
+    seed = 1,
+    ...rest
+  } = options;
+  const {
+    report: _report,
+    fresh: _fresh,
+    reporters = [],
+    signal = new AbortController().signal,
+    ...shared
+  } = rest;
+  // The schema of a run checks the reporters and the signal too.
+  checkOptions("explore", { ...shared, reporters, signal });
+  const run = configOf({ ...shared, plan: { version: PLAN_VERSION, catchUp: true, steps: [] } });
+  const unknown = faults?.find((name) => !run.scenarios.has(name) && !isRequestName(name));
+  if (unknown !== undefined) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `Unknown fault "${unknown}". Name an API such as OffsetCommit, an outcome such as lost-response or NOT_COORDINATOR, or one of the scenarios ${[...run.scenarios.keys()].join(", ")}.`,
+    );
+  }
+  return {
+    run,
+    settings: { depth, names: faults ?? null, shard, seed, outageMs: shared.outageMs },
+    fingerprint: fingerprintOf(shared, seed),
+    unsupported: unsupportedDoubtOf(faults ?? [], run),
+    jobs: jobsOf(jobs, shared),
+    budgetMs,
+    bail,
+    reporters,
+    signal,
+  };
+}
+
+/** An outcome counts only if the target can cause it for no request at all. */
+function unsupportedDoubtOf(names: readonly string[], run: RunConfig): Doubt | null {
+  const { target, scenarios } = run;
+  const reasons = names.flatMap((name) => {
+    if (scenarios.has(name))
+      return describeUnsupported(target, [{ scenario: name }], scenarios) ?? [];
+    const all = stepsOfOutcome(name).map((step) => describeUnsupported(target, [step], scenarios));
+    return all.length === 0 || all.includes(null) ? [] : `The outcome ${name}: ${all[0]}`;
+  });
+  if (reasons.length === 0) return null;
+  return {
+    reason: reasons.join(" "),
+    remedy: "Remove those names from --faults, or use --target holdfast, which can do all of them.",
+  };
+}
+
+/** Returns the number of jobs for which a machine has the cores and the memory. */
+export function defaultJobsOf(
+  kind: TargetKind,
+  { cores, bytes }: { readonly cores: number; readonly bytes: number },
+): number {
+  const count =
+    kind === "kafka"
+      ? Math.floor(Math.min(cores / KAFKA_JOB.cores, bytes / KAFKA_JOB.bytes))
+      : DEFAULT_JOBS.perCore * cores;
+  return Math.max(1, Math.min(count, DEFAULT_JOBS.max));
+}
+
+function jobsOf(requested: number | undefined, options: RunOptions): number {
+  const shared = sharedResourceOf(options);
+  // The limit of a container is 0 or undefined if there is none.
+  const bytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  if (shared === null)
+    return (
+      requested ?? defaultJobsOf(targetOf(options).kind, { cores: availableParallelism(), bytes })
+    );
+  if ((requested ?? 1) === 1) return 1;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `Cannot explore with ${requested} jobs, because the runs would share ${shared}. Pass --jobs 1${targetOf(options).kind === "external" ? "" : ", and split the work over several machines with --shard"}.`,
+  );
+}
+
+/** Names something that two runs at a time would compete for, or returns null. */
+function sharedResourceOf(options: RunOptions): string | null {
+  const target = targetOf(options);
+  if (target.kind === "external") return `the topics and groups of ${target.name}`;
+  const { feed, accepted, sinks } = deliverySpecOf(options);
+  const endpoints = [
+    ["the input", feed],
+    ["the accepted ids in", accepted],
+    ...sinks.map((sink) => ["the sink", sink] as const),
+  ] as const;
+  for (const [role, endpoint] of endpoints) {
+    if (endpoint !== null && !["topic", "stdout", "stdin"].includes(endpoint.kind))
+      return `${role} ${endpoint.name}`;
+  }
+  const ready = processesOf(options).find(
+    ([, each]) => each.ready?.startsWith("stdout:") === false,
+  )?.[1].ready;
+  if (ready !== undefined) return `the target of the readiness check ${ready}`;
+  const { basePort, advertise, control, dataDir, reset, processed, compose } = options;
+  const others = {
+    "the ports and bind mounts of --compose": compose,
+    "the ports of --base-port": basePort,
+    "the addresses of --advertise": advertise,
+    "the port of the control API": control?.port,
+    "the directory of --data-dir": dataDir,
+    "the state that --reset clears": reset,
+    "the file of --processed": processed,
+  };
+  return Object.entries(others).find(([, value]) => value !== undefined)?.[0] ?? null;
+}
+
+function fingerprintOf(options: RunOptions, seed: number): Fingerprint {
+  const { feed, accepted, sinks } = deliverySpecOf(options);
+  const outputs = [feed, accepted, ...sinks].flatMap((each) =>
+    each?.kind === "file" ? each.path : [],
+  );
+  if (options.processed !== undefined) outputs.push(resolve(options.processed));
+  const paths = [
+    ...processesOf(options).flatMap(([, { command }]) => command),
+    ...(isModuleList(options.scenarios) ? options.scenarios : []),
+  ].filter((path) => isProgramFile(path) && !outputs.includes(resolve(path)));
+  const target = options.target === "holdfast" ? undefined : options.target;
+  // Even a hash would expose a secret to guessing.
+  const text = JSON.stringify({ ...options, target, seed }, (key, value: unknown) =>
+    key === "users" && !Array.isArray(value) ? Object.keys(value ?? {}) : withSortedKeys(value),
+  );
+  return {
+    options: hashOf(redactorOf(options, {})(text)),
+    files: Object.fromEntries(paths.map((path) => [path, hashOf(readFileSync(path))])),
+  };
+}
+
+/** Returns a fingerprint without the files that have changed since it was taken. */
+export function withoutChangedFiles({ options, files }: Fingerprint): Fingerprint {
+  const unchanged = Object.entries(files).filter(
+    ([path, hash]) => isProgramFile(path) && hashOf(readFileSync(path)) === hash,
+  );
+  return { options, files: Object.fromEntries(unchanged) };
+}
+
+function isProgramFile(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    const stats = statSync(path);
+    return stats.isFile() && stats.size <= MAX_HASHED_BYTES;
+  } catch {
+    // Most arguments are not paths at all.
+    return false;
+  }
+}
+
+function withSortedKeys(value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a.localeCompare(b)));
+}
+
+function hashOf(content: string | Buffer): string {
+  return createHash("sha256").update(content).digest("hex");
+}

@@ -1,0 +1,150 @@
+// The directory of an exploration. README.md describes its files.
+import { cp, readFile, rename, rm, stat } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import * as z from "zod";
+import { KeyedMutex } from "../../../base/keyed-mutex.ts";
+import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { parse } from "../../../client/validate.ts";
+import { writeExplorationReports } from "../../report/exploration/files.ts";
+import { createDirectories, replaceFile, writeReports } from "../../report/files.ts";
+import type { RunReport } from "../../report/reporter.ts";
+import { readJsonFile } from "../config.ts";
+import { replayCommandsAt } from "../saved-run.ts";
+import { failurePathOf, reportOf } from "./report.ts";
+import type { State } from "./state.ts";
+
+const STATE_FILE = "exploration.json";
+const PID_FILE = "runs/pid";
+const FORMAT = "holdfast-exploration";
+/** Raise it when `State` or the ids of points change. */
+const VERSION = 1;
+const SUBDIRECTORIES = ["failures", "runs"];
+
+const stateSchema = z.object({
+  format: z.literal(FORMAT),
+  version: z.literal(VERSION, `must be ${VERSION}, so another release of Holdfast has written it`),
+  state: z.looseObject({
+    fingerprint: z.object({ options: z.string(), files: z.record(z.string(), z.string()) }),
+    settings: z.looseObject({}),
+    target: z.looseObject({ name: z.string() }).default({ kind: "holdfast", name: "Holdfast" }),
+    unsupportedScenarios: z.array(z.string()).default([]),
+    survey: z.looseObject({}).nullable(),
+    results: z.record(z.string(), z.looseObject({ state: z.string() })),
+    failures: z.array(z.looseObject({ number: z.int().min(1) })),
+  }),
+});
+
+/** Saves an exploration. It has at most one write of the state in progress. */
+export class ExplorationDirectory {
+  readonly path: string;
+  readonly #mutex = new KeyedMutex();
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  async hasState(): Promise<boolean> {
+    return exists(join(this.path, STATE_FILE));
+  }
+
+  /** Throws INVALID_ARGUMENT with a message that ends in `remedy`. */
+  readState(remedy: string): State {
+    const path = join(this.path, STATE_FILE);
+    const value = readJsonFile(path, remedy);
+    try {
+      // Only `save` writes this file. The schema catches another file of that name.
+      return parse(path, stateSchema, value).state as unknown as State;
+    } catch (cause) {
+      throw new ClusterError("INVALID_ARGUMENT", `${messageOf(cause)}. ${remedy}`, { cause });
+    }
+  }
+
+  /** Replaces an earlier exploration by this state. Rejects with INVALID_ARGUMENT if files of the user's are in the way. */
+  async reset(state: State): Promise<void> {
+    try {
+      const text = await readFile(join(this.path, STATE_FILE), "utf8").catch(() => "");
+      for (const name of text.includes(`"${FORMAT}"`)
+        ? []
+        : [STATE_FILE, "run.json", ...SUBDIRECTORIES]) {
+        if (await exists(join(this.path, name)))
+          throw new Error(`it has ${name}, which no exploration has written`);
+      }
+      await createDirectories(this.path);
+      await this.save(state, []);
+      for (const name of SUBDIRECTORIES)
+        await rm(join(this.path, name), { recursive: true, force: true });
+    } catch (cause) {
+      const message = `Cannot save the exploration in ${this.path} (${messageOf(cause)}). Choose another directory with --report.`;
+      throw new ClusterError("INVALID_ARGUMENT", message, { cause });
+    }
+  }
+
+  /** Writes the state and the reports, so that both are current if the process is killed. */
+  save(state: State, notices: readonly string[]): Promise<void> {
+    return this.#mutex.run("save", async () => {
+      await replaceFile(
+        join(this.path, STATE_FILE),
+        `${JSON.stringify({ format: FORMAT, version: VERSION, state })}\n`,
+      );
+      await writeExplorationReports(this.path, reportOf(state, this.path, notices));
+    });
+  }
+
+  /** Returns the directory in which a job saves its current run. */
+  runPathOf(job: number): string {
+    return join(this.path, "runs", String(job));
+  }
+
+  /** Copies a saved run to the place of a failure, and corrects the replay commands in its reports. */
+  async keepAsFailure(runPath: string, number: number): Promise<void> {
+    const path = join(this.path, failurePathOf(number));
+    // Only a run writes this file.
+    const { run, ...audit } = readJsonFile(
+      join(runPath, "report.json"),
+      "Explore again with --fresh.",
+    ) as RunReport;
+    // Copying takes time, and the process may be killed meanwhile.
+    const copy = join(this.path, "runs", `failure-${number}`);
+    await rm(copy, { recursive: true, force: true });
+    await cp(runPath, copy, { recursive: true });
+    await writeReports(copy, audit, { ...run, ...replayCommandsAt(path, run) });
+    await createDirectories(dirname(path));
+    await rm(path, { recursive: true, force: true });
+    await rename(copy, path);
+  }
+
+  /** Rejects with INVALID_ARGUMENT if another process is exploring in this directory. */
+  async checkUnused(): Promise<void> {
+    const pid = Number(await readFile(join(this.path, PID_FILE), "utf8").catch(() => "0"));
+    // In a container, a process that has been killed may have had this one's pid.
+    if (!(pid > 0) || pid === process.pid || !isRunning(pid)) return;
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `Process ${pid} is exploring in ${this.path}. Choose another directory with --report, or remove ${join(this.path, PID_FILE)} if that process is not Holdfast.`,
+    );
+  }
+
+  /** Removes what a killed process has left of its runs, and marks the directory as in use until `release`. */
+  async acquire(): Promise<void> {
+    await this.release();
+    await createDirectories(join(this.path, "runs"));
+    await replaceFile(join(this.path, PID_FILE), `${process.pid}\n`);
+  }
+
+  /** Removes the jobs' directories. */
+  async release(): Promise<void> {
+    await rm(join(this.path, "runs"), { recursive: true, force: true });
+  }
+}
+
+async function exists(path: string): Promise<boolean> {
+  return (await stat(path).catch(() => null)) !== null;
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,339 @@
+import { must } from "../../../base/assert.ts";
+import type { Clock } from "../../../base/clock.ts";
+import type {
+  ExplorationProgress,
+  ExplorationReporter,
+  PointState,
+} from "../../report/exploration/types.ts";
+import type { Reporter, RunReport } from "../../report/reporter.ts";
+import { errorsIn } from "../../report/verdict.ts";
+import type { Plan } from "../../faults/plan.ts";
+import type { RunOptions } from "../options.ts";
+import type { Guide } from "../phases/guide.ts";
+import type { Reporters } from "../reporters.ts";
+import type { GuidedRun } from "../run.ts";
+import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
+import type { ExplorationDirectory } from "./directory.ts";
+import { Failures } from "./failures.ts";
+import { Judge, playedOf, resultOf, signatureOf } from "./judgement.ts";
+import { faultPointOf, planOf } from "./report.ts";
+import { Search } from "./search.ts";
+import { type Attempt, Series } from "./series.ts";
+import type { State } from "./state.ts";
+import { RequestSample, surveyOf } from "./survey.ts";
+
+/** How long a run takes further points. Only its end shows duplicates and saves results, so the first ones are short. */
+const SERIES_MS = { first: 30_000, later: 90_000 };
+/** The time that a run needs besides its points, as a factor. */
+const OVERHEAD = 1.25;
+/** The job that begins with the long outages. With fewer jobs, that would delay the likely points too much. */
+const LONG_JOB = 3;
+/** The number of runs in a row that may break before their first fault. */
+const MAX_FALSE_STARTS = 3;
+
+export interface ExplorationDependencies {
+  readonly run: (options: RunOptions, guide?: Guide) => Promise<GuidedRun>;
+  readonly directory: Pick<ExplorationDirectory, "path" | "save" | "runPathOf" | "keepAsFailure">;
+  readonly reporters: Reporters<ExplorationReporter>;
+  readonly clock: Pick<Clock, "nowMs" | "wallMs">;
+}
+
+/** One call of `explore`: jobs that take points from the search, and shrink the failures that they find. */
+export class Exploration {
+  readonly notices: string[] = [];
+  readonly #dependencies: ExplorationDependencies;
+  readonly #config: ExploreConfig;
+  readonly #state: State;
+  readonly #search: Search;
+  readonly #failures: Failures;
+  /** The activities of the busy jobs, by job. */
+  readonly #activities = new Map<number, string>();
+  readonly #startMs: number;
+  readonly #earlierMs: number;
+  /** Ends the runs in progress when one of them has rejected. */
+  readonly #aborted = new AbortController();
+  #jobCount: number;
+  #falseStartCount = 0;
+  /** The functions that wake the idle jobs. */
+  #idle: (() => void)[] = [];
+
+  constructor(dependencies: ExplorationDependencies, config: ExploreConfig, state: State) {
+    this.#dependencies = dependencies;
+    this.#config = config;
+    this.#state = state;
+    this.#search = new Search(state);
+    this.#failures = new Failures(state, { ...dependencies, scenarios: config.run.scenarios });
+    this.#startMs = dependencies.clock.nowMs();
+    this.#earlierMs = state.elapsedMs;
+    this.#jobCount = config.jobs;
+  }
+
+  get progress(): ExplorationProgress {
+    const { points, open } = this.#search;
+    const counts: Record<PointState, number> = {
+      survived: 0,
+      failed: 0,
+      inconclusive: 0,
+      "not-reached": 0,
+      untried: 0,
+    };
+    for (const { id } of points) counts[this.#state.results[id]?.state ?? "untried"] += 1;
+    const workMs = open.reduce((sum, { estimatedMs }) => sum + estimatedMs, 0);
+    return {
+      activities: [...this.#activities.values()],
+      counts,
+      failureCount: this.#state.failures.length,
+      elapsedMs: this.#elapsedMs,
+      remainingMs: points.length === 0 ? null : Math.round((OVERHEAD * workMs) / this.#jobCount),
+      budgetMs: this.#config.budgetMs,
+    };
+  }
+
+  notify(sentence: string): void {
+    this.notices.push(sentence);
+    this.#dependencies.reporters.emit((each) => each.onNotice?.(sentence));
+  }
+
+  /** Resolves when the state is final and saved. If a run rejects, it saves the state and rejects too. */
+  async run(): Promise<void> {
+    const state = this.#state;
+    state.end = "interrupted";
+    try {
+      if (this.#config.unsupported !== null) {
+        [state.end, state.doubts] = ["unsupported", [this.#config.unsupported]];
+        return;
+      }
+      if (state.survey === null) await this.#as(1, "the run without faults", () => this.#survey());
+      if (state.survey === null) return;
+      const jobs = await Promise.allSettled(
+        Array.from({ length: this.#jobCount }, (_, index) => this.#work(index + 1)),
+      );
+      for (const job of jobs) if (job.status === "rejected") throw job.reason;
+      state.end = this.#endOf();
+    } catch (error) {
+      if (error !== this.#config.signal.reason) throw error;
+    } finally {
+      await this.#save();
+    }
+  }
+
+  get #elapsedMs(): number {
+    return this.#dependencies.clock.nowMs() - this.#startMs;
+  }
+
+  /** Whether no further run or fault may begin. */
+  get #isOver(): boolean {
+    const { signal, budgetMs } = this.#config;
+    return (
+      signal.aborted ||
+      this.#aborted.signal.aborted ||
+      this.#elapsedMs >= budgetMs ||
+      this.#state.doubts.length > 0
+    );
+  }
+
+  get #takesPoints(): boolean {
+    return !this.#isOver && !(this.#config.bail && this.#state.failures.length > 0);
+  }
+
+  #endOf(): State["end"] {
+    if (this.#state.doubts.length > 0) return "broke";
+    if (this.#search.open.length === 0 && this.#failures.areMinimal) return "complete";
+    if (this.#config.signal.aborted) return "interrupted";
+    return this.#config.bail && this.#state.failures.length > 0 ? "bail" : "budget";
+  }
+
+  /** Runs the application without faults. Unless it passes, the state gets no survey. */
+  async #survey(): Promise<void> {
+    const state = this.#state;
+    const samples = { running: new RequestSample(), stopping: new RequestSample() };
+    let stopMs = Infinity;
+    const guide: Guide = {
+      nextSteps: () => null,
+      onRequest: (request) =>
+        (request.timestampMs < stopMs ? samples.running : samples.stopping).add(request),
+      onCrash: () => undefined,
+    };
+    const onPhase: Reporter["onPhase"] = (phase) => {
+      if (phase === "stopping") stopMs = this.#dependencies.clock.wallMs();
+    };
+    const result = await this.#play(1, planOf([]), guide, { onPhase });
+    const { verdict, scope, doubts, run, target } = result.report;
+    [state.command, state.scope, state.target] = [run.command, scope, target];
+    if (verdict === "passed") {
+      // A file that a run changes, such as a database, is not a part of the program.
+      state.fingerprint = withoutChangedFiles(state.fingerprint);
+      state.survey = surveyOf(this.#config.run, result, samples);
+      this.#search.update();
+    } else if (verdict === "failed") {
+      state.end = "failed-without-faults";
+      await this.#addFailureWithoutFaults(1, result.report);
+    } else if (!run.isInterrupted) {
+      state.end = run.failures.length > 0 ? "broke" : "failed-without-faults";
+      state.doubts = doubts;
+    }
+  }
+
+  async #work(job: number): Promise<void> {
+    try {
+      for (let seriesMs = SERIES_MS.first; !this.#isOver && job <= this.#jobCount;) {
+        const hasPoints = this.#takesPoints && this.#search.open.length > 0;
+        // A failing run waits out the recovery timeout. With all jobs on that, one failure would hide the others.
+        const task = hasPoints && this.#failures.isBusy ? null : this.#failures.takeTask();
+        if (task !== null) {
+          await this.#as(job, task.name, () => task.run((plan) => this.#playPlan(job, plan)));
+        } else if (hasPoints) {
+          await this.#as(job, "starting a run", () => this.#playSeries(job, seriesMs));
+          seriesMs = SERIES_MS.later;
+        } else if (this.#activities.size === 0) return;
+        else await new Promise<void>((resolve) => this.#idle.push(resolve));
+      }
+    } catch (error) {
+      this.#aborted.abort(error);
+      throw error;
+    }
+  }
+
+  /** Marks a job as busy during `work`, and saves the state afterwards. */
+  async #as(job: number, activity: string, work: () => Promise<void>): Promise<void> {
+    this.#activities.set(job, activity);
+    try {
+      await work();
+      this.#search.update();
+      await this.#save();
+    } finally {
+      this.#activities.delete(job);
+      for (const wake of this.#idle.splice(0)) wake();
+    }
+  }
+
+  async #playSeries(job: number, seriesMs: number): Promise<void> {
+    const { clock } = this.#dependencies;
+    const series = new Series((attempts) => {
+      const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > seriesMs;
+      const [first] = attempts;
+      if (
+        first !== undefined &&
+        (isLongEnough || !this.#takesPoints || this.#search.needsOwnRun(first.point))
+      )
+        return null;
+      const point = this.#search.take({
+        isFirstOfRun: attempts.length === 0,
+        prefersLong: job === LONG_JOB,
+      });
+      if (point === null) return null;
+      const { attemptCount = 0 } = this.#state.results[point.id] ?? {};
+      this.#activities.set(job, point.id);
+      return {
+        point,
+        steps: must(point.variants[attemptCount % point.variants.length], "a point has a variant"),
+      };
+    }, clock);
+    try {
+      const { report } = await this.#play(job, planOf([]), series, series.reporter);
+      if (isFalseStart(series.attempts, report)) this.#onFalseStart(report);
+      else await this.#record(job, series.attempts, report);
+    } finally {
+      this.#search.release(series.attempts.map(({ point }) => point));
+    }
+  }
+
+  /** The application has passed the same start in the run without faults, so its copies may be in each other's way. */
+  #onFalseStart({ doubts, run }: RunReport): void {
+    if (run.isInterrupted) return;
+    const reason = doubts[0]?.reason ?? "It ended before the first fault.";
+    if (this.#jobCount > 1) {
+      this.#jobCount = 1;
+      this.notify(
+        `The application did not start beside other copies of it, so the exploration continues with one job. ${reason}`,
+      );
+    } else if (this.#activities.size === 1 && ++this.#falseStartCount >= MAX_FALSE_STARTS) {
+      this.#state.doubts = [
+        {
+          reason: `The application worked in its first run, but not in later ones. ${reason}`,
+          remedy: "If a run leaves state behind, clear it with --reset.",
+        },
+      ];
+    }
+  }
+
+  async #record(job: number, attempts: readonly Attempt[], report: RunReport): Promise<void> {
+    const { results } = this.#state;
+    const judge = new Judge(attempts, report, this.#config.run.situation);
+    this.#falseStartCount = 0;
+    if (report.verdict === "failed" && playedOf(attempts).length === 0)
+      await this.#addFailureWithoutFaults(job, report);
+    for (const [index, attempt] of attempts.entries()) {
+      const judgement = judge.judge(attempt);
+      const history = attempts.slice(0, index + 1);
+      // The state may be saved at any time, so a failed point must not get there before its failure.
+      if (judgement.state === "failed") {
+        await this.#failures.add({
+          signature: signatureOf(judgement.findings, attempt.point),
+          findings: judgement.findings,
+          played: playedOf(history),
+          events: history.flatMap((each) => each.results.flatMap(({ steps }) => steps)),
+          foundAfterMs: this.#earlierMs + this.#elapsedMs,
+          runPath: this.#dependencies.directory.runPathOf(job),
+        });
+      }
+      const { id } = attempt.point;
+      if (judgement.state !== "unknown") results[id] = resultOf(attempt, judgement, results[id]);
+    }
+    for (const { point } of attempts) {
+      const reported = faultPointOf(point, this.#state);
+      if (reported.state !== "untried")
+        this.#dependencies.reporters.emit((each) => each.onPoint?.(reported));
+    }
+  }
+
+  #addFailureWithoutFaults(job: number, report: RunReport): Promise<void> {
+    return this.#failures.add({
+      signature: "without faults",
+      findings: errorsIn(report),
+      played: [],
+      events: [],
+      foundAfterMs: this.#earlierMs + this.#elapsedMs,
+      runPath: this.#dependencies.directory.runPathOf(job),
+    });
+  }
+
+  /** Resolves with null if the exploration is over, or ends during the run. */
+  async #playPlan(job: number, plan: Plan): Promise<{ report: RunReport; runPath: string } | null> {
+    if (this.#isOver) return null;
+    const { report } = await this.#play(job, plan);
+    return report.run.isInterrupted
+      ? null
+      : { report, runPath: this.#dependencies.directory.runPathOf(job) };
+  }
+
+  async #play(job: number, plan: Plan, guide?: Guide, own: Reporter = {}): Promise<GuidedRun> {
+    const { run, directory, reporters } = this.#dependencies;
+    const listeners = [own];
+    reporters.emit((each) => listeners.push(each.onRun?.(plan) ?? {}));
+    this.#state.runCount += 1;
+    const signal = AbortSignal.any([this.#config.signal, this.#aborted.signal]);
+    return run(
+      {
+        ...this.#config.run.options,
+        plan,
+        report: directory.runPathOf(job),
+        reporters: listeners,
+        signal,
+      },
+      guide,
+    );
+  }
+
+  #save(): Promise<void> {
+    this.#state.elapsedMs = this.#earlierMs + this.#elapsedMs;
+    return this.#dependencies.directory.save(this.#state, this.notices);
+  }
+}
+
+/** Whether a run has ended without harm before any fault, although there was one to play. */
+function isFalseStart(attempts: readonly Attempt[], { verdict, run }: RunReport): boolean {
+  if (verdict === "failed" || attempts.length === 0 || playedOf(attempts).length > 0) return false;
+  // A command's first step begins before the command does.
+  return attempts[0]?.startMs === null || run.failures.length > 0;
+}

@@ -1,0 +1,109 @@
+import { SystemClock } from "../../../base/clock.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import { checkPlatform } from "../../control/client/start-cluster.ts";
+import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
+import { countOf } from "../../report/text.ts";
+import { Reporters } from "../reporters.ts";
+import { guidedRun } from "../run.ts";
+import { type ExploreConfig, exploreConfigOf } from "./config.ts";
+import { ExplorationDirectory } from "./directory.ts";
+import { Exploration } from "./exploration.ts";
+import type { ExploreOptions } from "./options.ts";
+import { reportOf } from "./report.ts";
+import { initialState, type State } from "./state.ts";
+
+export { mergeExplorations } from "./merge.ts";
+
+const PROGRESS_INTERVAL_MS = 1_000;
+
+const clock = new SystemClock();
+
+/** Tries the fault points of an application, and resolves with the report. src/index.ts documents it. */
+export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
+  checkPlatform();
+  const config = exploreConfigOf(options);
+  config.signal.throwIfAborted();
+  const directory = new ExplorationDirectory(options.report);
+  await directory.checkUnused();
+  const { state, notice } = await openState(directory, config, options.fresh === true);
+  await directory.acquire();
+  const reporters = new Reporters<ExplorationReporter>(config.reporters);
+  const exploration = new Exploration(
+    { run: guidedRun, directory, reporters, clock },
+    config,
+    state,
+  );
+  if (notice !== null) exploration.notify(notice);
+  const reportProgress = (): void => {
+    reporters.emit((each) => each.onProgress?.(exploration.progress));
+    timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+  };
+  let timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+  try {
+    await exploration.run();
+  } finally {
+    timer.cancel();
+    await directory.release();
+  }
+  const report = reportOf(state, directory.path, exploration.notices);
+  await reporters.end(report);
+  return report;
+}
+
+/** Resumes an unfinished exploration of the same application, or else begins a new one. */
+async function openState(
+  directory: ExplorationDirectory,
+  config: ExploreConfig,
+  isFresh: boolean,
+): Promise<{ readonly state: State; readonly notice: string | null }> {
+  const { fingerprint, settings } = config;
+  const saved =
+    !isFresh && (await directory.hasState())
+      ? directory.readState(
+          "Pass --fresh to begin again, or choose another directory with --report.",
+        )
+      : null;
+  if (saved !== null) checkShard(saved, config, directory.path);
+  const isUnfinished = saved !== null && isResumable(saved, config);
+  const change = isUnfinished ? changeSince(saved, config) : null;
+  if (isUnfinished && change === null) {
+    const triedCount = Object.values(saved.results).filter(
+      ({ state }) => state !== "untried",
+    ).length;
+    const notice = `Resuming the exploration in ${directory.path}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`;
+    return { state: { ...saved, settings, doubts: [] }, notice };
+  }
+  const state = initialState(fingerprint, settings, config.run);
+  await directory.reset(state);
+  return {
+    state,
+    notice: change && `${change}, so the unfinished exploration in ${directory.path} begins again.`,
+  };
+}
+
+/** With `bail` again, the user wants to know whether the failure is gone. */
+function isResumable({ survey, end }: State, { bail }: ExploreConfig): boolean {
+  return survey !== null && end !== "complete" && !(end === "bail" && bail);
+}
+
+/** Shards that run one after another with the default directory would replace each other's results. */
+function checkShard(saved: State, { settings }: ExploreConfig, path: string): void {
+  const [was, is] = [saved.settings.shard, settings.shard].map((shard) =>
+    shard === null ? "a whole exploration" : `shard ${shard.index}/${shard.count}`,
+  );
+  if (was === is) return;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `${path} holds ${was}, not ${is}. Choose another directory with --report, or pass --fresh to replace it.`,
+  );
+}
+
+/** Returns the start of a sentence about what makes the saved results worthless, or null. */
+function changeSince(saved: State, { fingerprint, run }: ExploreConfig): string | null {
+  if (saved.target.kind !== run.target.kind) return "The target has changed";
+  if (saved.fingerprint.options !== fingerprint.options) return "The options have changed";
+  const path = Object.keys(saved.fingerprint.files).find(
+    (each) => saved.fingerprint.files[each] !== fingerprint.files[each],
+  );
+  return path === undefined ? null : `${path} has changed`;
+}

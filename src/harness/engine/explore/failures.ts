@@ -1,0 +1,173 @@
+import type { Finding } from "../../checks/types.ts";
+import { KeyedMutex } from "../../../base/keyed-mutex.ts";
+import type { ExplorationReporter } from "../../report/exploration/types.ts";
+import type { RunReport } from "../../report/reporter.ts";
+import { formatList } from "../../report/text.ts";
+import { errorsIn } from "../../report/verdict.ts";
+import type { Plan } from "../../faults/plan.ts";
+import type { Scenarios } from "../../faults/rounds.ts";
+import { confirmationFlagsOf } from "../replay.ts";
+import type { Reporters } from "../reporters.ts";
+import type { ExplorationDirectory } from "./directory.ts";
+import { distinctFailureOf, planOf } from "./report.ts";
+import { shrink } from "./shrink.ts";
+import type { Failure, PlayedPoint, State } from "./state.ts";
+
+/** The number of times that a shrunk plan is run again. */
+const REPLAY_COUNT = 3;
+
+export interface FailuresDependencies {
+  readonly directory: Pick<ExplorationDirectory, "path" | "keepAsFailure">;
+  readonly reporters: Reporters<ExplorationReporter>;
+  readonly scenarios: Scenarios;
+}
+
+/** Runs a plan, and resolves with its report and the directory of the saved run, or with null if the exploration is over. */
+export type Play = (
+  plan: Plan,
+) => Promise<{ readonly report: RunReport; readonly runPath: string } | null>;
+
+/** The work of one job on one failure. */
+export interface Task {
+  readonly name: string;
+  run(play: Play): Promise<void>;
+}
+
+/** Keeps each distinct failure of a state once, shrinks its plan, and replays that. */
+export class Failures {
+  readonly #state: State;
+  readonly #dependencies: FailuresDependencies;
+  /** The number of tasks in progress, by the number of their failure. */
+  readonly #busyCounts = new Map<number, number>();
+  readonly #mutex = new KeyedMutex();
+
+  constructor(state: State, dependencies: FailuresDependencies) {
+    this.#state = state;
+    this.#dependencies = dependencies;
+  }
+
+  /** Whether every failure has been shrunk. */
+  get areMinimal(): boolean {
+    return this.#state.failures.every(({ isMinimal }) => isMinimal);
+  }
+
+  /** Whether a job is working on a failure. */
+  get isBusy(): boolean {
+    return [...this.#busyCounts.values()].some((count) => count > 0);
+  }
+
+  /** Adds a failure unless an equal one is known. `runPath` has the saved run that shows it. */
+  add({
+    runPath,
+    ...found
+  }: Omit<Failure, "number" | "replays" | "isMinimal"> & {
+    readonly runPath: string;
+  }): Promise<void> {
+    // The state may be saved at any time, so it lists a failure only once its run has been copied.
+    return this.#mutex.run("add", async () => {
+      const { failures } = this.#state;
+      if (failures.some(({ signature }) => signature === found.signature)) return;
+      const number = failures.length + 1;
+      await this.#dependencies.directory.keepAsFailure(runPath, number);
+      const failure = {
+        ...found,
+        confirmationFlags: this.#confirmationFlagsOf(found),
+        number,
+        replays: { count: 0, failed: 0 },
+        isMinimal: found.played.length <= 1,
+      };
+      failures.push(failure);
+      this.#announce(failure);
+    });
+  }
+
+  /** Returns work that no other job is doing, or null. The replays of one failure can run at the same time. */
+  takeTask(): Task | null {
+    const shrinkingFirst = this.#state.failures.toSorted(
+      (a, b) => Number(a.isMinimal) - Number(b.isMinimal),
+    );
+    for (const failure of shrinkingFirst) {
+      const { number, isMinimal, replays } = failure;
+      const busyCount = this.#busyCounts.get(number) ?? 0;
+      if (isMinimal ? replays.count + busyCount >= REPLAY_COUNT : busyCount > 0) continue;
+      this.#busyCounts.set(number, busyCount + 1);
+      const run = async (play: Play): Promise<void> => {
+        await (isMinimal ? this.#replay(failure, play) : this.#shrink(failure, play));
+        this.#busyCounts.set(number, (this.#busyCounts.get(number) ?? 1) - 1);
+        if (failure.isMinimal && failure.replays.count === REPLAY_COUNT) this.#announce(failure);
+      };
+      return { name: `${isMinimal ? "replaying" : "shrinking"} failure ${number}`, run };
+    }
+    return null;
+  }
+
+  async #replay(failure: Failure, play: Play): Promise<void> {
+    const result = await play(planOf(failure.played));
+    if (result === null) return;
+    const hasFailed = sameFindingsIn(result.report, failure).length > 0;
+    failure.replays = {
+      count: failure.replays.count + 1,
+      failed: failure.replays.failed + Number(hasFailed),
+    };
+  }
+
+  async #shrink(failure: Failure, play: Play): Promise<void> {
+    const suspect = failure.played.at(-1);
+    let isCutShort = false;
+    await shrink(failure.played, async (played) => {
+      const result = await play(planOf(played));
+      isCutShort = result === null;
+      if (result === null) return null;
+      const findings = sameFindingsIn(result.report, failure);
+      if (findings.length === 0) return false;
+      await this.#dependencies.directory.keepAsFailure(result.runPath, failure.number);
+      const events = result.report.run.scenarios.flatMap(({ steps }) => steps);
+      const confirmationFlags = this.#confirmationFlagsOf({ played, findings });
+      Object.assign(failure, {
+        played,
+        findings,
+        events,
+        confirmationFlags,
+        replays: { count: 1, failed: 1 },
+      });
+      return true;
+    });
+    failure.isMinimal = !isCutShort;
+    if (suspect !== undefined) this.#correctBlame(failure, suspect);
+  }
+
+  /** Shrinking may show that the harm came from an earlier point, or needs one. */
+  #correctBlame({ played, signature, isMinimal }: Failure, suspect: PlayedPoint): void {
+    const { results } = this.#state;
+    const [culprit = suspect, ...earlier] = played.toReversed();
+    const [ofSuspect, ofCulprit] = [results[suspect.id], results[culprit.id]];
+    if (ofSuspect === undefined || ofCulprit === undefined) return;
+    results[suspect.id] = { ...ofSuspect, state: "untried", signature: null };
+    const ids = formatList(earlier.toReversed().map(({ id }) => `"${id}"`));
+    const note = isMinimal && earlier.length > 0 ? `It has failed only after ${ids}.` : null;
+    results[culprit.id] = { ...ofCulprit, state: "failed", signature, note };
+  }
+
+  #confirmationFlagsOf({ played, findings }: Pick<Failure, "played" | "findings">): string | null {
+    const { target } = this.#state;
+    return confirmationFlagsOf(
+      { target, findings },
+      planOf(played).steps,
+      this.#dependencies.scenarios,
+    );
+  }
+
+  #announce(failure: Failure): void {
+    const { directory, reporters } = this.#dependencies;
+    const reported = distinctFailureOf(failure, this.#state, directory.path);
+    reporters.emit((each) => each.onFailure?.(reported));
+  }
+}
+
+/** Returns the errors of a run if it has failed in the same way, which is with a finding of the same kind. */
+function sameFindingsIn(report: RunReport, failure: Failure): Finding[] {
+  const errors = errorsIn(report);
+  return errors.some(({ kind }) => failure.findings.some((each) => each.kind === kind))
+    ? errors
+    : [];
+}

@@ -1,0 +1,207 @@
+// Decides from the report of a run whether each of its points was survived.
+import type { Doubt, Finding } from "../../checks/types.ts";
+import type { RunReport } from "../../report/reporter.ts";
+import { errorsIn } from "../../report/verdict.ts";
+import type { Situation } from "../../faults/types.ts";
+import type { Point } from "./point.ts";
+import type { Attempt } from "./series.ts";
+import type { PlayedPoint, PointResult } from "./state.ts";
+
+/** `unknown` means that the point is to be tried again, and that this attempt does not count. */
+export type Judgement =
+  | { readonly state: "unknown" }
+  | { readonly state: "survived" | "not-reached"; readonly note?: string }
+  | { readonly state: "inconclusive"; readonly doubt: Doubt }
+  | { readonly state: "failed"; readonly findings: readonly Finding[] };
+
+const STOPPED_LOUDLY = "The application exited with an error, which is right for a fatal one.";
+const NEVER_CAUGHT_UP: Doubt = {
+  reason: "Some input took longer than the recovery timeout to arrive.",
+  remedy: "If the application may delay its output for that long, raise --recovery-timeout.",
+};
+const SHARED_EXIT: Doubt = {
+  reason: "The command exited with an error after several faults.",
+  remedy: "Continue the exploration, which tries each of them alone.",
+};
+/** The number of a service's last points that a doubt concerns, because harm may show only during the next one. */
+const DOUBTED_COUNT = 2;
+/** How often a point is tried before it counts as not reached. */
+const MAX_ATTEMPTS = 2;
+
+/** Judges the attempts of one run. */
+export class Judge {
+  readonly #attempts: readonly Attempt[];
+  /** The attempts of which at least one fault was injected. */
+  readonly #struck: readonly Attempt[];
+  readonly #report: RunReport;
+  readonly #errors: readonly Finding[];
+  readonly #situation: Pick<Situation, "isService" | "survivesKill">;
+
+  constructor(
+    attempts: readonly Attempt[],
+    report: RunReport,
+    situation: Pick<Situation, "isService" | "survivesKill">,
+  ) {
+    this.#attempts = attempts;
+    this.#struck = attempts.filter(hasStruck);
+    this.#report = report;
+    this.#errors = errorsIn(report);
+    this.#situation = situation;
+  }
+
+  /** Decides in this order: whether it struck, whether it did harm, whether there is a doubt, and whether it hit in full. */
+  judge(attempt: Attempt): Judgement {
+    if (!hasStruck(attempt)) return this.#judgeMiss(attempt);
+    const findings = this.#errors.filter((finding) => this.#suspectOf(finding) === attempt);
+    const excuse = this.#excuseOf(attempt, findings);
+    if (excuse !== null) return excuse;
+    if (findings.length > 0) return { state: "failed", findings };
+    if (this.#isUnknown(attempt)) return { state: "unknown" };
+    const doubt = this.#doubtAbout(attempt);
+    if (doubt !== null) return { state: "inconclusive", doubt };
+    return hasHit(attempt) ? { state: "survived" } : { state: "not-reached" };
+  }
+
+  /** A command may have ended before the point's turn. Only as the first of a run has it had its chance. */
+  #judgeMiss(attempt: Attempt): Judgement {
+    const reason = attempt.results.find(({ isSkipped }) => isSkipped)?.steps.at(-1);
+    if (reason !== undefined) return { state: "not-reached", note: reason };
+    const hasHadChance = attempt.recoveredMs !== null || attempt === this.#attempts[0];
+    return hasHadChance && !this.#report.run.isInterrupted
+      ? { state: "not-reached" }
+      : { state: "unknown" };
+  }
+
+  /**
+   * An application may exit at a fatal error. As with SIGKILL, that loses what it has accepted into its memory
+   * only. A command's exit code does not tell which fault has caused it, so there the fault must have been alone.
+   */
+  #excuseOf(attempt: Attempt, findings: readonly Finding[]): Judgement | null {
+    const { isService, survivesKill } = this.#situation;
+    const areUnavoidable = (some: readonly Finding[]): boolean =>
+      some.every(({ kind }) => kind === "missing" && !survivesKill);
+    const survived = { state: "survived", note: STOPPED_LOUDLY } as const;
+    if (isService)
+      return isFatalHit(attempt) &&
+        attempt.hasCrashed &&
+        findings.length > 0 &&
+        areUnavoidable(findings)
+        ? survived
+        : null;
+    if (
+      this.#report.run.exitCode === 0 ||
+      !this.#struck.some(isFatalHit) ||
+      !areUnavoidable(this.#errors)
+    )
+      return null;
+    return this.#struck.length === 1 ? survived : { state: "inconclusive", doubt: SHARED_EXIT };
+  }
+
+  #isUnknown(attempt: Attempt): boolean {
+    const { run, scope } = this.#report;
+    const hasCaughtUp = attempt.recoveredMs !== null && this.#situation.isService;
+    if (run.isInterrupted) return !hasCaughtUp || scope !== "end-to-end";
+    if (this.#errors.length > 0 && attempt.recoveredMs === null) return true;
+    // A finding has one suspect, but its records may have met the faults of later points too.
+    const startMs = attempt.startMs ?? Infinity;
+    return this.#errors.some(
+      (finding) =>
+        startMs > (this.#suspectOf(finding)?.startMs ?? Infinity) && startMs <= finding.endMs,
+    );
+  }
+
+  /** A doubt that has ended a service's faults is about the last of them. Any other may be about each. */
+  #doubtAbout(attempt: Attempt): Doubt | null {
+    const { doubts, run } = this.#report;
+    if (run.isInterrupted || this.#errors.length > 0) return null;
+    const hasEndedEarly = this.#situation.isService && this.#attempts.at(-1)?.recoveredMs === null;
+    if (!hasEndedEarly) return doubts[0] ?? null;
+    return this.#struck.slice(-DOUBTED_COUNT).includes(attempt)
+      ? (doubts[0] ?? NEVER_CAUGHT_UP)
+      : null;
+  }
+
+  /** Returns the point that has most likely caused a finding. Shrinking checks it. */
+  #suspectOf({ kind, sameRecordsAs, fault, startMs }: Finding): Attempt | undefined {
+    // A service's run ends at the point after which the sink does not catch up.
+    const isFoundAtOnce = kind === "stalled" || (kind === "missing" && sameRecordsAs === undefined);
+    if (isFoundAtOnce && this.#situation.isService) return this.#struck.at(-1);
+    const timeMs = fault?.startMs ?? startMs;
+    return this.#struck.findLast((each) => (each.startMs ?? Infinity) <= timeMs) ?? this.#struck[0];
+  }
+}
+
+/** Returns the result of a point after one more attempt. A miss or a doubt gets a second one. */
+export function resultOf(
+  { point, steps, requests, startMs, recoveredMs }: Attempt,
+  judgement: Exclude<Judgement, { state: "unknown" }>,
+  earlier: PointResult | undefined,
+): PointResult {
+  const result = {
+    state: judgement.state,
+    note: null,
+    attemptCount: (earlier?.attemptCount ?? 0) + 1,
+    durationMs: startMs === null || recoveredMs === null ? null : recoveredMs - startMs,
+    steps,
+    provoked: requests.occasional,
+    signature: null,
+  };
+  if (judgement.state === "failed")
+    return { ...result, signature: signatureOf(judgement.findings, point) };
+  if (judgement.state !== "inconclusive" && judgement.note !== undefined)
+    return { ...result, note: judgement.note };
+  if (judgement.state !== "inconclusive")
+    return {
+      ...result,
+      state: isWorthRetrying(result, point) ? "untried" : judgement.state,
+    };
+  // The doubt may be about another point of the run, so this one gets a run to itself.
+  const { doubt } = judgement;
+  return earlier?.doubt === undefined
+    ? { ...result, doubt, state: "untried" }
+    : { ...result, doubt, note: doubt.reason };
+}
+
+function isWorthRetrying({ state, attemptCount }: PointResult, { faultCount }: Point): boolean {
+  return state === "not-reached" && faultCount === 1 && attemptCount < MAX_ATTEMPTS;
+}
+
+/** Returns the points that have had an effect on a run, so that playing them again repeats it. */
+export function playedOf(attempts: readonly Attempt[]): PlayedPoint[] {
+  return attempts.filter(hasStruck).map(({ point, steps, results }) => ({
+    id: point.id,
+    // A step that has missed would only make a replay inconclusive.
+    steps: steps
+      .filter((_, index) => results[index]?.metTraffic === true)
+      .map((step, index, hits) =>
+        index === hits.length - 1 ? { ...step, pauseMs: steps.at(-1)?.pauseMs } : step,
+      ),
+  }));
+}
+
+/**
+ * Returns a text that is equal for failures that one change would prevent: those with the same kinds of finding
+ * and the same advice. A stall has no specific advice, so there the API that got the fault tells them apart.
+ */
+export function signatureOf(
+  findings: readonly Finding[],
+  { traits }: Pick<Point, "traits">,
+): string {
+  if (findings.some(({ kind }) => kind === "stalled")) return `stalled ${traits?.api ?? ""}`;
+  const parts = findings.map(({ kind, lastSeen, fix }) => `${kind} ${lastSeen ?? ""} ${fix.text}`);
+  return [...new Set(parts)].sort().join("\n");
+}
+
+/** Whether at least one of its faults was injected. */
+function hasStruck({ results }: Attempt): boolean {
+  return results.some(({ metTraffic, isSkipped }) => metTraffic && isSkipped !== true);
+}
+
+/** Whether all of its faults were injected. */
+function hasHit({ results, steps }: Attempt): boolean {
+  return results.length === steps.length && results.every(({ metTraffic }) => metTraffic);
+}
+
+function isFatalHit(attempt: Attempt): boolean {
+  return attempt.point.isFatal && hasHit(attempt);
+}

@@ -1,0 +1,146 @@
+// A fault point: a few plan steps, with the properties by which an exploration orders and shards them.
+import { createHash } from "node:crypto";
+import type { FaultPoint } from "../../report/exploration/types.ts";
+import { isApplicationFault } from "../../faults/fault-steps.ts";
+import type { Outcome, RequestTraits } from "../../faults/outcomes/types.ts";
+import type { PlanStep, Trigger } from "../../faults/plan.ts";
+import type { Settings, State } from "./state.ts";
+import type { SurveyedScenario } from "./survey.ts";
+
+/** The time without faults after a point, in which a client can react to it. */
+const PAUSE_MS = 400;
+/** The same after a routine event, whose recovery must be seen whole, and after a fault at the first start. */
+export const LONG_PAUSE_MS = 2_000;
+/** One outcome of each group goes first, because a client tends to handle the others in the same code. */
+const RANKS = {
+  representative: { routine: 0, occasional: 0.75, rare: 0.75 },
+  other: { routine: 3, occasional: 4, rare: 4 },
+};
+/** The amounts by which a request falls behind a steady one, which is quicker to reach and far more frequent. */
+const DEMOTIONS = { recovery: 0.5, startup: 1, shutdown: 1 };
+
+export interface Point extends Pick<
+  FaultPoint,
+  "id" | "subject" | "outcome" | "description" | "source" | "faultCount"
+> {
+  /** The ways to play it. An attempt that misses is followed by one in the next way. */
+  readonly variants: readonly (readonly PlanStep[])[];
+  /** The request that gets the last fault. Null for a scenario. */
+  readonly traits: RequestTraits | null;
+  /** Shared by the points that demand the same reaction of the application. */
+  readonly group: string;
+  /** Lower for a point that is more likely to happen, and that represents its group. */
+  readonly rank: number;
+  readonly estimatedMs: number;
+  readonly isFatal: boolean;
+  /** Whether it stops, kills or freezes the application. */
+  readonly hitsApplication: boolean;
+  /** Whether it must be the first of a run, because it aims at the application's first start. */
+  readonly isAtFirstStart: boolean;
+  /** Whether its request recurs, so that a pass needs it to hit. */
+  readonly isRequired: boolean;
+  /** Whether it is a routine event, which reveals the requests of a recovery. These go first, and in every shard. */
+  readonly isRoutine: boolean;
+  /** The text whose hash assigns it to a shard. Null if each shard that knows it tries it. */
+  readonly shardKey: string | null;
+}
+
+/** A request that is to get a fault, and the ways to reach it. */
+export interface Aim {
+  readonly subject: string;
+  readonly traits: RequestTraits;
+  /** The trigger for each variant, and the steps that provoke the request. */
+  readonly ways: readonly Way[];
+  /** The time until the request arrives. */
+  readonly leadMs: number;
+}
+
+interface Way {
+  readonly before: readonly PlanStep[];
+  readonly trigger: Omit<Trigger, "api" | "at">;
+}
+
+/** An outcome, and whether it is the first of its group. */
+export interface RankedOutcome extends Outcome {
+  readonly isRepresentative: boolean;
+}
+
+/** Returns the point that gives a request one outcome. */
+export function pointOf(
+  { subject, traits, ways, leadMs }: Aim,
+  outcome: RankedOutcome,
+  pauseMs = PAUSE_MS,
+): Point {
+  const { name, description, source, isFatal, at, step } = outcome;
+  const id = `${subject}: ${name}`;
+  const during = ways[0]?.trigger.during;
+  return {
+    id,
+    subject,
+    outcome: name,
+    description,
+    source,
+    faultCount: 1,
+    variants: ways.map(({ before, trigger }) => [
+      ...before,
+      { trigger: { api: traits.api, ...trigger, at }, ...step, pauseMs },
+    ]),
+    traits,
+    group: `${traits.api} ${outcome.group}`,
+    rank:
+      RANKS[outcome.isRepresentative ? "representative" : "other"][outcome.likelihood] +
+      (during === undefined ? 0 : DEMOTIONS[during]),
+    estimatedMs: leadMs + outcome.estimatedMs + pauseMs,
+    isFatal,
+    hitsApplication: isApplicationFault(step.fault),
+    isAtFirstStart: false,
+    isRequired: false,
+    isRoutine: false,
+    shardKey: id,
+  };
+}
+
+/** Returns the point that plays a scenario. */
+export function scenarioPointOf(
+  {
+    name,
+    description,
+    topic,
+    isDefault,
+    hitsApplication,
+    estimatedMs,
+    patienceMs,
+  }: SurveyedScenario,
+  { seed, outageMs }: Settings,
+): Point {
+  const subject = topic === undefined ? "Scenario" : `Scenario for ${topic}`;
+  const [id, isRoutine] = [`${subject}: ${name}`, name === "application-restart"];
+  const pauseMs = isRoutine ? LONG_PAUSE_MS : PAUSE_MS;
+  return {
+    id,
+    subject,
+    outcome: name,
+    description,
+    source: null,
+    faultCount: 1,
+    variants: [[{ scenario: name, topic, seed, outageMs, timeoutMs: patienceMs, pauseMs }]],
+    traits: null,
+    group: id,
+    rank: isDefault ? 0 : 1,
+    estimatedMs,
+    isFatal: false,
+    hitsApplication,
+    isAtFirstStart: false,
+    isRequired: true,
+    isRoutine,
+    shardKey: isRoutine ? null : id,
+  };
+}
+
+/** Whether a point belongs to the exploration's own shard. */
+export function isInShard({ shardKey }: Point, { settings: { shard } }: State): boolean {
+  if (shard === null || shardKey === null) return true;
+  return (
+    createHash("sha256").update(shardKey).digest().readUInt32BE() % shard.count === shard.index - 1
+  );
+}

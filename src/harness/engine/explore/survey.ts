@@ -1,0 +1,222 @@
+// The requests of an application, as an exploration has observed them. A survey is plain JSON, and part of the saved state.
+import { groupBy } from "../../../base/group-by.ts";
+import type { Capability } from "../../faults/faults.ts";
+import type { RequestTraits } from "../../faults/outcomes/types.ts";
+import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
+import { isDefaultIn, patienceOf, type TrafficView, writersFor } from "../../faults/rounds.ts";
+import { TRIGGER_APIS, type TriggerApi } from "../../faults/target.ts";
+import type { Scenario, Situation } from "../../faults/types.ts";
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { RunConfig } from "../config.ts";
+import type { GuidedRun } from "../run.ts";
+
+/** The APIs that a client sends for as long as it works. */
+const STEADY_APIS: ReadonlySet<TriggerApi> = new Set([
+  "Produce",
+  "Fetch",
+  "OffsetCommit",
+  "Heartbeat",
+  "ConsumerGroupHeartbeat",
+  "AddPartitionsToTxn",
+  "AddOffsetsToTxn",
+  "TxnOffsetCommit",
+  "EndTxn",
+]);
+/** The max number of topics or groups that get their own points for one API. */
+const MAX_NAMES_PER_API = 4;
+const DEFAULT_SCENARIO_MS = 5_000;
+
+/** The application's behaviour in the run without faults. */
+export interface Survey {
+  readonly situation: Situation;
+  readonly capabilities: readonly Capability[];
+  readonly steady: readonly SteadyRequest[];
+  /** The other requests before the application was stopped, which are those of its first start. */
+  readonly atFirstStart: readonly RequestTraits[];
+  readonly atShutdown: readonly RequestTraits[];
+  /** The scenarios that apply to it. */
+  readonly scenarios: readonly SurveyedScenario[];
+}
+
+/** A kind of request that recurs. It has a topic or a group only if the application uses several. */
+export interface SteadyRequest {
+  readonly traits: RequestTraits;
+  readonly topic?: string | undefined;
+  readonly group?: string | undefined;
+  /** The typical time between two requests, in milliseconds. */
+  readonly intervalMs: number;
+  /** How long to wait for one, in milliseconds. */
+  readonly patienceMs: number;
+}
+
+/** A scenario and its aim. */
+export interface SurveyedScenario {
+  readonly name: string;
+  readonly description: string;
+  readonly topic?: string | undefined;
+  readonly isDefault: boolean;
+  readonly hitsApplication: boolean;
+  readonly estimatedMs: number;
+  readonly patienceMs: number;
+}
+
+/** The requests of some period, reduced to their traits. Its size does not grow with their number. */
+export class RequestSample {
+  readonly #kinds = new Map<string, SampledKind>();
+
+  add(request: RequestLogEntry): void {
+    const traits = traitsOf(request);
+    if (traits === null) return;
+    // A consumer fetches all of its topics in one request, so only writes are told apart by topic.
+    const topics =
+      traits.api === "Produce" ? request.topics.map(({ topic }) => topic) : [undefined];
+    const group = TRIGGER_APIS[traits.api] === "group" ? request.groups[0] : undefined;
+    for (const topic of topics) {
+      const key = JSON.stringify([traits.api, topic, group]);
+      const kind = this.#kinds.get(key) ?? {
+        traits,
+        topic,
+        group,
+        count: 0,
+        firstMs: request.timestampMs,
+        lastMs: 0,
+      };
+      this.#kinds.set(key, {
+        ...kind,
+        traits: mergeTraits(kind.traits, traits),
+        count: kind.count + 1,
+        lastMs: request.timestampMs,
+      });
+    }
+  }
+
+  /** The requests that clients send only on occasion, such as Metadata or JoinGroup, with one element per API. */
+  get occasional(): RequestTraits[] {
+    return this.all.filter(({ api }) => !STEADY_APIS.has(api));
+  }
+
+  /** One element per API. */
+  get all(): RequestTraits[] {
+    const byApi = groupBy(this.#kinds.values(), ({ traits }) => traits.api);
+    return Array.from(byApi.values(), (kinds) =>
+      kinds.map(({ traits }) => traits).reduce(mergeTraits),
+    );
+  }
+
+  /** Returns the kinds of request that recur, in the order of `STEADY_APIS`. */
+  steady(traffic: TrafficView): SteadyRequest[] {
+    return [...STEADY_APIS].flatMap((api) => {
+      const kinds = [...this.#kinds.values()].filter(({ traits }) => traits.api === api);
+      // With one topic or group, the trigger does not name it, because the application may generate the name in each run.
+      const hasSeveral = kinds.length > 1;
+      return kinds
+        .sort((a, b) => b.count - a.count)
+        .slice(0, MAX_NAMES_PER_API)
+        .map(({ traits, topic, group, count, firstMs, lastMs }) => ({
+          traits,
+          ...(hasSeveral && { topic, group }),
+          intervalMs:
+            count > 1
+              ? (lastMs - firstMs) / (count - 1)
+              : (traffic.intervalOf([api])?.maxGapMs ?? 0),
+          patienceMs: patienceOf(traffic, [api]),
+        }));
+    });
+  }
+}
+
+interface SampledKind extends Pick<SteadyRequest, "traits" | "topic" | "group"> {
+  readonly count: number;
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** Whether a client sends requests of this API for as long as it works. */
+export function isSteadyApi(api: TriggerApi): boolean {
+  return STEADY_APIS.has(api);
+}
+
+/** Sums up a run without faults. `samples` has its requests before and after the application was told to stop. */
+export function surveyOf(
+  { situation, scenarios, options }: RunConfig,
+  { traffic, capabilities: ofTarget }: GuidedRun,
+  samples: { readonly running: RequestSample; readonly stopping: RequestSample },
+): Survey {
+  const capabilities: Capability[] = [...ofTarget, "application"];
+  const steady = samples.running.steady(traffic);
+  return {
+    situation,
+    capabilities,
+    steady,
+    atFirstStart: samples.running.occasional,
+    atShutdown: situation.isService ? samples.stopping.all : [],
+    scenarios: [...scenarios]
+      .filter(([, scenario]) => scenario.needs.every((each) => capabilities.includes(each)))
+      .filter(([, { apis }]) => steady.some(({ traits }) => apis.includes(traits.api)))
+      .filter(([, scenario]) => isExplored(scenario, situation))
+      .flatMap(([name, scenario]) => aimsOf(name, scenario, traffic, situation, options.outageMs)),
+  };
+}
+
+function isExplored(
+  { appliesTo, isExplored: option = true }: Scenario,
+  situation: Situation,
+): boolean {
+  return (
+    appliesTo?.(situation) !== false && (typeof option === "boolean" ? option : option(situation))
+  );
+}
+
+function aimsOf(
+  name: string,
+  scenario: Scenario,
+  traffic: TrafficView,
+  situation: Situation,
+  outageMs = DEFAULT_OUTAGE_MS,
+): SurveyedScenario[] {
+  const { apis, estimatedMs = DEFAULT_SCENARIO_MS } = scenario;
+  const writers = writersFor(scenario, traffic, scenario.isDefaultForTopic);
+  return writers.map((writer) => ({
+    name,
+    description: scenario.description ?? `The scenario ${name}.`,
+    topic:
+      writers.length > 1 || scenario.isDefaultForTopic !== undefined ? writer?.topic : undefined,
+    isDefault: isDefaultIn(scenario, situation),
+    hitsApplication: scenario.needs.includes("application"),
+    estimatedMs: typeof estimatedMs === "number" ? estimatedMs : estimatedMs(outageMs),
+    patienceMs: patienceOf(traffic, apis),
+  }));
+}
+
+/** Returns null for a request that cannot trigger a fault. */
+function traitsOf({
+  api,
+  apiVersion,
+  sender,
+  topics,
+  transactionalIds,
+}: RequestLogEntry): RequestTraits | null {
+  if (!Object.hasOwn(TRIGGER_APIS, api)) return null;
+  return {
+    // The line above has checked the name.
+    api: api as TriggerApi,
+    apiVersion,
+    acks: sender.acks,
+    isIdempotent: sender.isIdempotent === true,
+    isTransactional: transactionalIds.length > 0,
+    hasSeveralPartitions: topics.flatMap(({ partitions }) => partitions).length > 1,
+    timeoutMs: sender.timeoutMs,
+  };
+}
+
+/** Returns the traits that allow only the outcomes which both requests can have, except for a partial error. */
+export function mergeTraits(a: RequestTraits, b: RequestTraits): RequestTraits {
+  return {
+    ...a,
+    apiVersion: Math.min(a.apiVersion, b.apiVersion),
+    isIdempotent: a.isIdempotent && b.isIdempotent,
+    isTransactional: a.isTransactional && b.isTransactional,
+    hasSeveralPartitions: a.hasSeveralPartitions || b.hasSeveralPartitions,
+    timeoutMs: Math.max(a.timeoutMs, b.timeoutMs),
+  };
+}

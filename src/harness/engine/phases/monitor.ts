@@ -1,0 +1,199 @@
+import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { SystemClock } from "../../../base/clock.ts";
+import type { ClusterClient } from "../../../client/cluster-client.ts";
+import { groupLag } from "../../../client/group-lag.ts";
+import { sleep } from "../../../client/wait.ts";
+import { describeTopic } from "../../../client/live-topic.ts";
+import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
+import type { DeliveryProgress, DeliveryTracker } from "../../application/delivery/tracker.ts";
+import type { Application } from "../../application/processes/application.ts";
+import type { Guide } from "./guide.ts";
+import type { SharedCluster } from "./shared-cluster.ts";
+import { Traffic, UNKNOWN_PROCESS } from "./traffic.ts";
+
+const TRAFFIC_POLL_MS = 50;
+const DELIVERY_POLL_MS = 200;
+const LAG_POLL_MS = 500;
+const TOPIC_POLL_MS = 250;
+const MEMBER_POLL_MS = 1_000;
+
+const clock = new SystemClock();
+
+export interface MonitorDependencies {
+  /** Returns the path of each node's request log. A later call may add paths at the end. */
+  readonly requestLogPaths: () => readonly string[];
+  readonly application: Pick<Application, "instanceAt" | "names" | "restartCount">;
+  readonly tracker: Pick<DeliveryTracker, "poll" | "countPending">;
+  /** A client whose requests get no faults. The monitor closes it. */
+  readonly client: ClusterClient;
+  readonly guide?: Pick<Guide, "onRequest"> | undefined;
+  /** Set if other clients may use the cluster. */
+  readonly shared?: SharedCluster | undefined;
+}
+
+/** How far a consumer group is behind. */
+export interface GroupLag {
+  /** The number of records beyond its committed offsets. */
+  readonly pending: number;
+  /** The sum of its committed offsets. */
+  readonly committed: number;
+  /** When the measurement began, in ms since the epoch. */
+  readonly timeMs: number;
+}
+
+/** The live state of the application, on which the phases of a run base their decisions. */
+export interface LiveState {
+  readonly traffic: Traffic;
+  readonly delivery: DeliveryProgress & { readonly timeMs: number };
+  /** By group. Only groups that have committed have a lag. */
+  readonly lags: ReadonlyMap<string, GroupLag>;
+  /** The time in ms since the epoch. */
+  readonly nowMs: number;
+  /** How often the application has exited by itself and was restarted. */
+  readonly restartCount: number;
+  /**
+   * A number that grows while the application's groups work off records from before the run, which come before its
+   * input. It is bounded, so other clients' records cannot prolong a wait for ever.
+   */
+  readonly backlogProgress: number;
+  /** Returns how many of the first `count` accepted ids have not arrived. */
+  countPending(count: number): number;
+  /** Resolves with true once `condition` holds, or with false when `signal` aborts. */
+  until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean>;
+}
+
+/** Keeps the live state current. Each source is polled on its own, so that a slow sink delays no other. */
+export class Monitor implements LiveState {
+  readonly traffic = new Traffic();
+  readonly lags = new Map<string, GroupLag>();
+  delivery: LiveState["delivery"] = {
+    accepted: 0,
+    arrived: 0,
+    arrivals: 0,
+    firstPendingIndex: 0,
+    lastArrivedIndex: -1,
+    feedError: null,
+    sinkError: null,
+    timeMs: 0,
+  };
+  backlogProgress = 0;
+  readonly #dependencies: MonitorDependencies;
+  /** The max of each group's `committedBacklog`. */
+  readonly #committedBacklogs = new Map<string, number>();
+  readonly #tails: RequestLogTail[] = [];
+  readonly #stopped = new AbortController();
+  readonly #loops: Promise<unknown>;
+  /** Older log entries belong to an earlier cluster in the same directory. */
+  readonly #startMs = clock.wallMs();
+  #failure: { readonly error: unknown } | null = null;
+
+  /** Starts to poll. Call `stop` in the end. */
+  constructor(dependencies: MonitorDependencies) {
+    this.#dependencies = dependencies;
+    this.#loops = Promise.all([
+      this.#every(TRAFFIC_POLL_MS, () => this.#readTraffic()),
+      this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),
+      this.#every(LAG_POLL_MS, () => this.#readLags()),
+      this.#every(TOPIC_POLL_MS, () => this.#readTopicConfigs()),
+      this.#every(MEMBER_POLL_MS, () => this.#readMembers()),
+    ]);
+  }
+
+  get nowMs(): number {
+    return clock.wallMs();
+  }
+
+  get restartCount(): number {
+    return this.#dependencies.application.restartCount;
+  }
+
+  countPending(count: number): number {
+    return this.#dependencies.tracker.countPending(count);
+  }
+
+  /** Rejects if the state can no longer be kept current, which would otherwise look like a stall. */
+  async until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean> {
+    while (!signal.aborted) {
+      if (this.#failure !== null) throw this.#failure.error;
+      if (condition(clock.wallMs())) return true;
+      await sleep(TRAFFIC_POLL_MS, signal);
+    }
+    return false;
+  }
+
+  /** Stops polling, and reads the last requests. */
+  async stop(): Promise<void> {
+    if (this.#stopped.signal.aborted) return;
+    this.#stopped.abort();
+    this.#dependencies.client.close();
+    await this.#loops;
+    try {
+      await this.#readTraffic();
+    } finally {
+      for (const tail of this.#tails) tail.close();
+    }
+  }
+
+  async #every(intervalMs: number, poll: () => Promise<void>): Promise<void> {
+    const { signal } = this.#stopped;
+    try {
+      while (!signal.aborted) {
+        await poll();
+        await sleep(intervalMs, signal);
+      }
+    } catch (error) {
+      this.#failure ??= { error };
+    }
+  }
+
+  async #readTraffic(): Promise<void> {
+    const { application, guide, requestLogPaths } = this.#dependencies;
+    const newPaths = requestLogPaths().slice(this.#tails.length);
+    this.#tails.push(...newPaths.map((path) => new RequestLogTail(path)));
+    for (const request of this.#tails.flatMap((tail) => [...tail.read()])) {
+      if (request.timestampMs < this.#startMs || request.clientId === FEED_CLIENT_ID) continue;
+      const instance = await application.instanceAt(request.sender.port);
+      if (instance?.isDriver === true) continue;
+      const [only = UNKNOWN_PROCESS, ...others] = application.names;
+      this.traffic.add(request, instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS));
+      if (request.errors === null) guide?.onRequest(request);
+    }
+  }
+
+  async #readDelivery(): Promise<void> {
+    const timeMs = clock.wallMs();
+    this.delivery = { ...(await this.#dependencies.tracker.poll()), timeMs };
+  }
+
+  async #readTopicConfigs(): Promise<void> {
+    const { writtenTopics, topicConfigs } = this.traffic;
+    for (const topic of writtenTopics) {
+      if (topicConfigs.has(topic)) continue;
+      // During a fault no broker may respond. The next poll tries again.
+      const described = await this.#dependencies.client
+        .withAnyBroker((send) => describeTopic(send, topic, null))
+        .catch(() => null);
+      if (described !== null) topicConfigs.set(topic, described.config);
+    }
+  }
+
+  async #readLags(): Promise<void> {
+    const { client, shared } = this.#dependencies;
+    for (const { name, topics } of this.traffic.committingGroups) {
+      const timeMs = clock.wallMs();
+      const lag = await groupLag(client, name, [...topics], shared?.lagScope(this.traffic));
+      if (lag === null) continue;
+      const { pending, committed, committedBacklog = 0 } = lag;
+      this.lags.set(name, { pending, committed, timeMs });
+      const gain = committedBacklog - (this.#committedBacklogs.get(name) ?? 0);
+      if (gain <= 0) continue;
+      this.#committedBacklogs.set(name, committedBacklog);
+      this.backlogProgress += gain;
+    }
+  }
+
+  async #readMembers(): Promise<void> {
+    const { client, shared } = this.#dependencies;
+    await shared?.readMembers(client, this.traffic, this.#stopped.signal);
+  }
+}

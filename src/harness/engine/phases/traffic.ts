@@ -1,0 +1,226 @@
+import type { Interval, TrafficView, Writer } from "../../faults/rounds.ts";
+import type { TopicFilter } from "../../faults/types.ts";
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+
+/** Stands for the instances whose connection had closed before its owner was found. */
+export const UNKNOWN_PROCESS = "the application";
+
+/** The APIs by which a consumer is a member of its group. */
+const MEMBER_APIS: ReadonlySet<string> = new Set([
+  "JoinGroup",
+  "Heartbeat",
+  "ConsumerGroupHeartbeat",
+]);
+const COMMIT_APIS: ReadonlySet<string> = new Set(["OffsetCommit", "TxnOffsetCommit"]);
+/** The errors with which a broker says that it does not serve a partition, group or transactional id. */
+const MISDIRECTED: ReadonlySet<string> = new Set([
+  "NOT_LEADER_OR_FOLLOWER",
+  "FENCED_LEADER_EPOCH",
+  "NOT_COORDINATOR",
+  "COORDINATOR_LOAD_IN_PROGRESS",
+]);
+/** Requests of one API are steady once there have been this many, over at least this time. */
+const STEADY = { count: 5, spanMs: 1_000 };
+
+/** How often something has happened. Times are in ms since the epoch. */
+export class Occurrences {
+  count = 0;
+  firstMs = Infinity;
+  lastMs = -Infinity;
+  /** The longest time between two occurrences. */
+  maxGapMs = 0;
+
+  get isSteady(): boolean {
+    return this.count >= STEADY.count && this.lastMs - this.firstMs >= STEADY.spanMs;
+  }
+
+  add(timeMs: number): void {
+    if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, timeMs - this.lastMs);
+    this.count += 1;
+    this.firstMs = Math.min(this.firstMs, timeMs);
+    this.lastMs = Math.max(this.lastMs, timeMs);
+  }
+}
+
+/** The requests of one instance of the application, across its restarts. */
+export interface ProcessTraffic {
+  readonly name: string;
+  /** The Produce requests that have succeeded, by their arrival. */
+  readonly writes: Occurrences;
+  readonly fetches: Occurrences;
+  lastWrite: RequestLogEntry | null;
+  lastRequest: RequestLogEntry;
+}
+
+/** The requests of one consumer group. */
+export interface GroupTraffic {
+  readonly name: string;
+  readonly apis: Set<string>;
+  /** The topics whose offsets it has looked up or committed. */
+  readonly topics: Set<string>;
+  readonly processes: Set<ProcessTraffic>;
+  readonly memberIds: Set<string>;
+  readonly firstMs: number;
+}
+
+/** Learns from the brokers' request logs which processes use which APIs, topics and groups. */
+export class Traffic implements TrafficView {
+  readonly processes = new Map<string, ProcessTraffic>();
+  readonly groups = new Map<string, GroupTraffic>();
+  /** The first Fetch request for each topic. */
+  readonly firstFetchesMs = new Map<string, number>();
+  /** The partitions of each topic that a Fetch request has named. */
+  readonly fetchedPartitions = new Map<string, Set<number>>();
+  /** The configs of the written topics, as far as they have been read. */
+  readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
+  /** The longest timeout that a client has announced. */
+  maxTimeoutMs = 0;
+  /** Called with each request that the right leader or coordinator has served. */
+  onServed: ((request: RequestLogEntry) => void) | null = null;
+  readonly #apis = new Map<string, Occurrences>();
+  /** The number of writes by topic, for those with acks=all and those without. */
+  readonly #writtenTopics = new Map<boolean, Map<string, number>>();
+
+  /** Whether the application has fetched or has written successfully. */
+  get isActive(): boolean {
+    return [...this.processes.values()].some(
+      ({ writes, fetches }) => writes.count + fetches.count > 0,
+    );
+  }
+
+  get writtenTopics(): Set<string> {
+    return new Set([...this.#writtenTopics.values()].flatMap((counts) => [...counts.keys()]));
+  }
+
+  /** The groups that have members, and could still commit for the first time. */
+  get uncommittedGroups(): GroupTraffic[] {
+    return [...this.groups.values()].filter(
+      (group) => hasAny(group, MEMBER_APIS) && !hasAny(group, COMMIT_APIS),
+    );
+  }
+
+  get committingGroups(): GroupTraffic[] {
+    return [...this.groups.values()].filter((group) => hasAny(group, COMMIT_APIS));
+  }
+
+  /** If nothing was ever fetched, the groups for which a client has only looked up the coordinator. */
+  get unusedGroups(): GroupTraffic[] {
+    if (this.#apis.has("Fetch")) return [];
+    return [...this.groups.values()].filter(
+      ({ apis }) => apis.size === 1 && apis.has("FindCoordinator"),
+    );
+  }
+
+  /** Adds the arrival of a request or, if it has `errors`, its response. */
+  add(request: RequestLogEntry, processName: string): void {
+    const process = this.processes.get(processName) ?? {
+      name: processName,
+      writes: new Occurrences(),
+      fetches: new Occurrences(),
+      lastWrite: null,
+      lastRequest: request,
+    };
+    this.processes.set(processName, process);
+    // The logs of the nodes are read one after another, so a request may be older than the last one.
+    if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
+    if (request.api === "Produce") this.#addWrite(request, process);
+    if (request.errors === null) this.#addArrival(request, process);
+    if (isServed(request)) this.onServed?.(request);
+  }
+
+  /** Adds a write that a broker holds, and has therefore not logged yet. */
+  addHeldWrite(write: Writer, timeMs: number): void {
+    this.#addOccurrence("Produce", timeMs);
+    this.#addWriter(write);
+  }
+
+  intervalOf(apis: readonly string[]): Interval | null {
+    const seen = apis.flatMap((api) => this.#apis.get(api) ?? []);
+    if (seen.length === 0) return null;
+    return {
+      lastMs: Math.max(...seen.map(({ lastMs }) => lastMs)),
+      // A single request may be the first of a slow series, as commits every 30 seconds are.
+      maxGapMs: Math.min(
+        ...seen.map((each) => (each.count > 1 ? each.maxGapMs : each.firstMs - this.#firstMs)),
+      ),
+      isSteady: seen.some(({ isSteady }) => isSteady),
+    };
+  }
+
+  writers(filter?: TopicFilter): Writer[] {
+    const isWanted = ([topic]: readonly [string, number]): boolean => {
+      const config = this.topicConfigs.get(topic);
+      return filter === undefined || (config !== undefined && filter(config));
+    };
+    return [...this.#writtenTopics].flatMap(([isAcksAll, counts]) => {
+      const [busiest] = [...counts].filter(isWanted).sort(([, a], [, b]) => b - a);
+      return busiest === undefined ? [] : { isAcksAll, topic: busiest[0] };
+    });
+  }
+
+  get #firstMs(): number {
+    return Math.min(...Array.from(this.#apis.values(), ({ firstMs }) => firstMs));
+  }
+
+  #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
+    const { timestampMs, errors, sender, fault } = request;
+    if (timestampMs >= (process.lastWrite?.timestampMs ?? 0)) process.lastWrite = request;
+    if (sender.acks === 0 ? fault === null : errors?.length === 0) process.writes.add(timestampMs);
+    if (errors === null)
+      for (const { topic } of request.topics)
+        this.#addWriter({ isAcksAll: sender.acks === -1, topic });
+  }
+
+  #addWriter({ isAcksAll, topic }: Writer): void {
+    const counts = this.#writtenTopics.get(isAcksAll) ?? new Map<string, number>();
+    this.#writtenTopics.set(isAcksAll, counts.set(topic, (counts.get(topic) ?? 0) + 1));
+  }
+
+  #addFetch({ topic, partitions }: RequestLogEntry["topics"][number], timeMs: number): void {
+    if (!this.firstFetchesMs.has(topic)) this.firstFetchesMs.set(topic, timeMs);
+    const fetched = this.fetchedPartitions.get(topic) ?? new Set();
+    for (const partition of partitions) fetched.add(partition);
+    this.fetchedPartitions.set(topic, fetched);
+  }
+
+  #addOccurrence(api: string, timeMs: number): void {
+    const occurrences = this.#apis.get(api) ?? new Occurrences();
+    this.#apis.set(api, occurrences);
+    occurrences.add(timeMs);
+  }
+
+  #addArrival(
+    { api, timestampMs, topics, groups, sender }: RequestLogEntry,
+    process: ProcessTraffic,
+  ): void {
+    this.#addOccurrence(api, timestampMs);
+    this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
+    if (api === "Fetch") {
+      process.fetches.add(timestampMs);
+      for (const fetched of topics) this.#addFetch(fetched, timestampMs);
+    }
+    for (const name of groups) {
+      const group = this.groups.get(name) ?? {
+        name,
+        apis: new Set(),
+        topics: new Set(),
+        processes: new Set(),
+        memberIds: new Set(),
+        firstMs: timestampMs,
+      };
+      this.groups.set(name, group);
+      group.apis.add(api);
+      group.processes.add(process);
+      if (sender.memberId !== undefined) group.memberIds.add(sender.memberId);
+      for (const { topic } of topics) group.topics.add(topic);
+    }
+  }
+}
+
+function hasAny({ apis }: GroupTraffic, wanted: ReadonlySet<string>): boolean {
+  return [...apis].some((api) => wanted.has(api));
+}
+
+function isServed({ errors, sender }: RequestLogEntry): boolean {
+  return errors === null ? sender.acks === 0 : !errors.some((error) => MISDIRECTED.has(error));
+}

@@ -1,0 +1,140 @@
+// Moves a saved run to another target, and compares the result with the saved one.
+import { type AuditReport, type Doubt, FINDING_KINDS } from "../checks/types.ts";
+import { ClusterError } from "../../client/errors.ts";
+import type { ClusterSpec, Config } from "../control/api/types.ts";
+import type { Reproduction } from "../report/reporter.ts";
+import { shellQuoted } from "../report/text.ts";
+import { errorsIn } from "../report/verdict.ts";
+import type { TargetKind } from "../faults/faults.ts";
+import type { PlanStep } from "../faults/plan.ts";
+import type { Scenarios } from "../faults/rounds.ts";
+import { describeUnsupported, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
+import { type RunConfig, targetOf } from "./config.ts";
+import type { RunOptions } from "./options.ts";
+import type { SavedRun } from "./saved-run.ts";
+
+/** The context of a run that repeats a saved one. */
+export interface Replay {
+  /** The kinds of the saved run's errors. */
+  readonly savedKinds: SavedRun["errorKinds"];
+  /** Sentences about the saved options that do not apply to the target. */
+  readonly notices: readonly string[];
+  /** Whether to leave out the steps that the target cannot do. */
+  readonly skipsUnsupported: boolean;
+}
+
+const OWN_CONFIG_PREFIX = "holdfast.";
+
+/**
+ * Returns the saved options for the target that `given` names, or else for the saved one, and a notice about those
+ * that the target does not have. Throws INVALID_ARGUMENT if the run used a running cluster and `given` names no target.
+ */
+export function retargeted(
+  saved: RunOptions,
+  given: ClusterSpec,
+): { readonly options: RunOptions; readonly notices: readonly string[] } {
+  const from = targetOf(saved);
+  // A saved run may be old, or come from someone else. Only the user decides where traffic goes.
+  if (from.kind === "external" && given.target === undefined) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `The saved run used ${from.name}, and a replay sends traffic only to a cluster that you name. Pass --target ${shellQuoted(saved.target ?? "")} and any --command-config again, or use --target holdfast or --target kafka.`,
+    );
+  }
+  const target = given.target ?? saved.target;
+  const keepsRelease =
+    target === saved.target && (given.kafkaHome ?? given.kafkaVersion) === undefined;
+  const { kafkaHome, kafkaVersion } = keepsRelease ? saved : given;
+  const spec = { target, kafkaHome, kafkaVersion, commandConfig: given.commandConfig };
+  const to = targetOf(spec);
+  const dropped = new Set<string>();
+  const options = { ...saved, ...spec, ...replacementsFor(to.kind, saved, dropped) };
+  const notice = `These saved options do not apply to ${to.name}, and were left out: ${[...dropped].join(", ")}.`;
+  return { options, notices: dropped.size === 0 ? [] : [notice] };
+}
+
+/** Returns the options that differ on a kind of target. Adds the names of those that it lacks to `dropped`. */
+function replacementsFor(kind: TargetKind, saved: ClusterSpec, dropped: Set<string>): ClusterSpec {
+  if (kind === "holdfast") return {};
+  if (kind === "external") {
+    const names = ["profile", "config", "nodes", "topics", "security"] as const;
+    for (const name of names)
+      if (Object.keys(new Object(saved[name])).length > 0) dropped.add(name);
+    if (typeof saved.nodes === "number") dropped.add("nodes");
+    return Object.fromEntries(names.map((name) => [name, undefined]));
+  }
+  if (saved.profile === "durable") dropped.add("profile durable");
+  if (saved.security !== undefined) dropped.add("security");
+  const withKafkaConfig = <Owner extends { readonly config?: Config | undefined }>(
+    owner: Owner,
+  ) => {
+    const entries = Object.entries(owner.config ?? {});
+    for (const [key] of entries) if (key.startsWith(OWN_CONFIG_PREFIX)) dropped.add(key);
+    const kept = entries.filter(([key]) => !key.startsWith(OWN_CONFIG_PREFIX));
+    return { ...owner, config: owner.config && Object.fromEntries(kept) };
+  };
+  const { config, nodes, topics } = withKafkaConfig(saved);
+  return {
+    profile: undefined,
+    security: undefined,
+    config,
+    nodes: typeof nodes === "object" ? nodes.map(withKafkaConfig) : nodes,
+    topics:
+      topics &&
+      Object.fromEntries(
+        Object.entries(topics).map(([name, topic]) => [name, withKafkaConfig(topic)]),
+      ),
+  };
+}
+
+/**
+ * Removes the steps that the target cannot do from a plan, unless none would be left. The doubt keeps the run from
+ * passing, because the steps that were left out may be the harmful ones. A finding is evidence all the same.
+ */
+export function withoutUnsupportedSteps(config: RunConfig): {
+  readonly config: RunConfig;
+  readonly doubts: readonly Doubt[];
+} {
+  const { schedule, target, scenarios } = config;
+  if (schedule.kind !== "plan") return { config, doubts: [] };
+  const { steps } = schedule.plan;
+  const { kept, leftOut } = splitBySupport(target.kind, steps, scenarios);
+  if (kept.length === 0 || leftOut.length === 0) return { config, doubts: [] };
+  const doubt = {
+    reason: `The replay left out ${leftOut.length} of the plan's ${steps.length} steps: ${describeUnsupported(target, leftOut, scenarios)}`,
+    remedy: "To play the whole plan, use --target holdfast.",
+  };
+  const plan = { ...schedule.plan, steps: kept };
+  return { config: { ...config, schedule: { kind: "plan", plan } }, doubts: [doubt] };
+}
+
+/** Compares a replay with its saved run. Returns undefined if the saved run has no error. */
+export function reproductionOf(
+  { savedKinds }: Pick<Replay, "savedKinds">,
+  report: AuditReport,
+): Reproduction | undefined {
+  if (savedKinds.length === 0) return undefined;
+  const reproducedKinds = FINDING_KINDS.filter(
+    (kind) => savedKinds.includes(kind) && errorsIn(report).some((each) => each.kind === kind),
+  );
+  return { savedKinds, reproducedKinds };
+}
+
+/**
+ * Returns the arguments with which `holdfast replay` confirms a failure on Apache Kafka. Returns null if the run has
+ * not failed on Holdfast, or only under faults that Kafka cannot do.
+ */
+export function confirmationFlagsOf(
+  { target, findings }: Pick<AuditReport, "target" | "findings">,
+  steps: readonly PlanStep[],
+  scenarios: Scenarios,
+): string | null {
+  const { kept, leftOut } = splitBySupport("kafka", steps, scenarios);
+  if (target.kind !== "holdfast" || (kept.length === 0 && leftOut.length > 0)) return null;
+  const names = leftOut.map(stepNameOf);
+  const isPossible = errorsIn({ findings }).some(
+    ({ fault }) => fault === null || !names.includes(fault.scenario ?? fault.kind),
+  );
+  if (!isPossible) return null;
+  return leftOut.length === 0 ? "--target kafka" : "--target kafka --skip-unsupported";
+}

@@ -1,0 +1,534 @@
+import { rm, writeFile } from "node:fs/promises";
+import { constants } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { FEED_CLIENT_ID, type Observations, type OutputLine } from "../timeline/observations.ts";
+import type { AuditReport, Doubt, ProcessedOffset } from "../checks/types.ts";
+import { SystemClock } from "../../base/clock.ts";
+import { ClusterClient } from "../../client/cluster-client.ts";
+import { ClusterError, errorBodyOf, messageOf } from "../../client/errors.ts";
+import { environmentOf, propertiesText } from "../control/api/client-config.ts";
+import type { Cluster } from "../control/client/cluster.ts";
+import { checkPlatform, type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
+import { isExternal } from "../targets/external/options.ts";
+import { withFilePaths } from "../targets/security/files.ts";
+import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
+import { createDirectories, fileReporters } from "../report/files.ts";
+import type { Reporter, RunDetails, RunPhase, RunReport } from "../report/reporter.ts";
+import { runReportOf } from "../report/verdict.ts";
+import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
+import type { Capability } from "../faults/faults.ts";
+import { PLAN_VERSION } from "../faults/plan.ts";
+import type { TrafficView } from "../faults/rounds.ts";
+import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
+import { ComposeStack } from "../application/compose/stack.ts";
+import { configOf, type RunConfig } from "./config.ts";
+import { inputTopicOf } from "../application/delivery/spec.ts";
+import { DeliveryTracker } from "../application/delivery/tracker.ts";
+import type { RunOptions } from "./options.ts";
+import { aimedAt } from "./phases/aim.ts";
+import { conclude, concludeShared } from "./phases/conclusion.ts";
+import { FaultPhase } from "./phases/faults.ts";
+import type { Guide } from "./phases/guide.ts";
+import { Monitor } from "./phases/monitor.ts";
+import { Phases } from "./phases/phases.ts";
+import { Recovery } from "./phases/recovery.ts";
+import { SharedCluster } from "./phases/shared-cluster.ts";
+import { checkPorts } from "./ports.ts";
+import { readProcessedFile } from "./processed-file.ts";
+import { Application, type ApplicationExit } from "../application/processes/application.ts";
+import { type Environment, processesOf } from "../application/processes/spec.ts";
+import {
+  confirmationFlagsOf,
+  type Replay,
+  reproductionOf,
+  withoutUnsupportedSteps,
+} from "./replay.ts";
+import { Reporters } from "./reporters.ts";
+import { RunDirectory } from "./saved-run.ts";
+import { type Redact, redactObservations, redactorOf } from "./secrets.ts";
+import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
+
+/** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
+const START_TIMEOUT_MS = { holdfast: 120_000, kafka: 300_000, external: 120_000 };
+/** The time limit for each request of the feed and of the readers. */
+const REQUEST_TIMEOUT_MS = 10_000;
+const PROGRESS_INTERVAL_MS = 500;
+/** The application's output that is kept for traces. */
+const OUTPUT = { maxLineCount: 20_000, maxLineLength: 500, maxRedactedLength: 8_000 };
+const MAX_NOTICE_COUNT = 100;
+
+const clock = new SystemClock();
+
+/** Runs a command under faults, and resolves with the report. src/index.ts documents it. */
+export function run(options: RunOptions): Promise<RunReport> {
+  return replayRun(options, undefined);
+}
+
+/** Like `run`. With `replay`, the report compares the result with that of a saved run. */
+export async function replayRun(
+  options: RunOptions,
+  replay: Replay | undefined,
+): Promise<RunReport> {
+  checkPlatform();
+  const whole = configOf(options);
+  const { config, doubts } =
+    replay?.skipsUnsupported === true
+      ? withoutUnsupportedSteps(whole)
+      : { config: whole, doubts: [] };
+  const doubt = unsupportedDoubtOf(config, replay !== undefined);
+  if (doubt === null) return (await runOnCluster(config, { replay, doubts })).report;
+  // Starting the target could take a download and minutes, and would not change this result.
+  const report = unstartedReportOf(config, doubt, clock.wallMs());
+  if (options.report !== undefined) await RunDirectory.prepare(options.report, config);
+  const reporters = reportersOf(options);
+  reporters.emit((each) => each.onPhase?.("finished"));
+  await reporters.end(report);
+  return report;
+}
+
+/** The report of a run, and its knowledge of the application and the cluster. */
+export interface GuidedRun {
+  readonly report: RunReport;
+  readonly traffic: TrafficView;
+  readonly capabilities: readonly Capability[];
+}
+
+/** Like `run`. The guide supplies further steps once those of `options.plan` have been played. */
+export async function guidedRun(options: RunOptions, guide?: Guide): Promise<GuidedRun> {
+  return await runOnCluster(configOf(options), { guide, doubts: [] });
+}
+
+async function runOnCluster(config: RunConfig, context: RunContext): Promise<GuidedRun> {
+  const { options } = config;
+  options.signal?.throwIfAborted();
+  await checkPorts(config.spec);
+  const stack = options.compose === undefined ? undefined : await ComposeStack.load(config);
+  const directory =
+    options.report === undefined ? null : await RunDirectory.prepare(options.report, config);
+  if (options.processed !== undefined) await emptyProcessedFile(options.processed);
+  const reporters = reportersOf(options);
+  let owned: OwnedCluster | undefined;
+  let result: GuidedRun;
+  try {
+    reporters.emit((each) => each.onPhase?.("starting"));
+    const onProgress = (sentence: string): void =>
+      reporters.emit((each) => each.onStartProgress?.(sentence));
+    const effective = (await stack?.create(onProgress)) ?? config;
+    owned = await startCluster(effective, onProgress);
+    await stack?.startSupport(owned.cluster, onProgress);
+    const clientEnvironment = await clientEnvironmentOf(owned.cluster);
+    result = await new Run(
+      { owned, reporters, directory, clientEnvironment, stack, ...context },
+      effective,
+    ).execute();
+  } finally {
+    reporters.emit((each) => each.onPhase?.("finished"));
+    // The data directory may be kept, and this file has the user's own login.
+    if (owned !== undefined && isExternal(options))
+      await rm(clientPropertiesPathOf(owned.cluster), { force: true });
+    const onNotice = (sentence: string): void =>
+      reporters.emit((each) => each.onNotice?.(sentence));
+    await Promise.all([stack?.close(onNotice), owned?.cluster.close()]);
+  }
+  await reporters.end(result.report);
+  return result;
+}
+
+/** Returns the variables that the application has besides those of the options. */
+function variablesOf({ clientEnvironment, stack }: RunDependencies): Environment {
+  return { ...process.env, ...clientEnvironment, ...stack?.variables };
+}
+
+function reportersOf({ report, reporters = [] }: RunOptions): Reporters<Reporter> {
+  return new Reporters([...(report === undefined ? [] : fileReporters(report)), ...reporters]);
+}
+
+/** The exploration or the replay that a run belongs to, if any. */
+interface RunContext {
+  readonly guide?: Guide | undefined;
+  readonly replay?: Replay | undefined;
+  /** The reasons why the run cannot pass that are known before it starts. */
+  readonly doubts: readonly Doubt[];
+}
+
+interface RunDependencies extends RunContext {
+  readonly owned: OwnedCluster;
+  readonly reporters: Reporters<Reporter>;
+  /** Null if the run is not saved. */
+  readonly directory: RunDirectory | null;
+  readonly clientEnvironment: Readonly<Record<string, string>>;
+  /** Set if the application is a Compose project. */
+  readonly stack: ComposeStack | undefined;
+}
+
+/** One run on a cluster that has started. It connects the parts, and `Phases` drives them. */
+class Run {
+  readonly #dependencies: RunDependencies;
+  readonly #config: RunConfig;
+  readonly #reporters: Reporters<Reporter>;
+  readonly #interrupted: AbortSignal;
+  readonly #application: Application;
+  readonly #tracker: DeliveryTracker;
+  readonly #monitor: Monitor;
+  readonly #faults: FaultPhase;
+  readonly #phases: Phases;
+  /** Set if other clients may use the cluster. */
+  readonly #shared: SharedCluster | undefined;
+  readonly #redact: Redact;
+  readonly #output: OutputLine[] = [];
+  readonly #notices: string[] = [];
+  #phase: RunPhase = "starting";
+
+  constructor(dependencies: RunDependencies, config: RunConfig) {
+    const { owned, reporters, guide } = dependencies;
+    const { options } = config;
+    const { cluster } = owned;
+    const connect = (clientId: string): ClusterClient => clientOf(owned, clientId, options);
+    this.#dependencies = dependencies;
+    this.#config = config;
+    this.#reporters = reporters;
+    this.#redact = redactorOf(options, variablesOf(dependencies));
+    this.#interrupted = options.signal ?? new AbortController().signal;
+    const application = this.#newApplication();
+    const tracker = new DeliveryTracker({
+      options,
+      connect,
+      catchUp: config.catchUp,
+      writeStdin: (line) => application.writeStdin(line),
+    });
+    this.#shared = isExternal(options) ? new SharedCluster(tracker.fedRecords) : undefined;
+    const state = new Monitor({
+      requestLogPaths: () => cluster.nodes.map(({ id }) => requestLogPathOf(cluster.dataDir, id)),
+      shared: this.#shared,
+      application,
+      tracker,
+      client: connect(SUPERVISOR_CLIENT_ID),
+      guide,
+    });
+    const recovery = new Recovery(state, options);
+    const faults = new FaultPhase(
+      {
+        state,
+        recovery,
+        guide,
+        target: aimedAt(application, owned.target),
+        application: withDraining(application.control, tracker),
+        onNext: (names) => reporters.emit((each) => each.onNextSteps?.(names)),
+        onResult: (result) => reporters.emit((each) => each.onStepEnd?.(result)),
+      },
+      config,
+    );
+    this.#phases = new Phases(
+      {
+        application,
+        tracker,
+        state,
+        faults,
+        recovery,
+        clusterProblems: async () => (await owned.cluster.status()).problems,
+        enter: (phase) => this.#enter(phase),
+        notify: (sentence) => this.#notify(sentence),
+      },
+      config,
+    );
+    [this.#application, this.#tracker, this.#monitor, this.#faults] = [
+      application,
+      tracker,
+      state,
+      faults,
+    ];
+  }
+
+  async execute(): Promise<GuidedRun> {
+    const { schedule, options, durationMs, catchUp } = this.#config;
+    const { owned, directory } = this.#dependencies;
+    const seed = schedule.kind === "plan" ? null : schedule.seed;
+    const exit = await this.#exercise(seed);
+    // Without a time limit, a signal is the regular way to end a run.
+    const isInterrupted = this.#interrupted.aborted && durationMs !== Infinity;
+    const failures = this.#failuresOf(exit, isInterrupted);
+    const steps = this.#faults.played;
+    await directory?.save({ version: PLAN_VERSION, ...(catchUp && { catchUp }), steps });
+    this.#enter("auditing");
+    const processed = await this.#readProcessed(failures);
+    const redact = this.#redact;
+    const observations = redactObservations(await this.#observe(failures), redact);
+    const { failOn, guarantee } = options;
+    const audit = await owned.auditAndSave(
+      { failOn, guarantee, processed },
+      directory?.evidence,
+      observations,
+    );
+    const report = runReportOf(audit, {
+      command: processesOf(options)[0]?.[1].command.map(redact) ?? [],
+      seed,
+      faults: [...new Set(this.#faults.names)],
+      unsupportedScenarios: this.#config.unsupportedScenarios,
+      scenarios: this.#faults.results.map((each) => ({ ...each, steps: each.steps.map(redact) })),
+      exitStatus: redact(exit.status),
+      exitCode: exit.code,
+      isInterrupted,
+      failures: failures.map(redact),
+      notices: [...(this.#dependencies.replay?.notices ?? []), ...this.#notices].map(redact),
+      ...this.#replayDetailsOf(audit),
+    });
+    const capabilities = await owned.target.capabilities();
+    return { report, traffic: this.#monitor.traffic, capabilities };
+  }
+
+  #replayDetailsOf(
+    audit: AuditReport,
+  ): Pick<RunDetails, "replay" | "replayOnKafka" | "reproduction"> {
+    const { directory, replay } = this.#dependencies;
+    const flags = confirmationFlagsOf(audit, this.#faults.played, this.#config.scenarios);
+    return {
+      replay: directory?.replayCommand,
+      ...(directory !== null &&
+        flags !== null && { replayOnKafka: `${directory.replayCommand} ${flags}` }),
+      ...(replay !== undefined && { reproduction: reproductionOf(replay, audit) }),
+    };
+  }
+
+  #newApplication(): Application {
+    const { owned, reporters, clientEnvironment, guide, stack } = this.#dependencies;
+    const { bootstrapServers, controlUrl } = owned.cluster;
+    const { options } = this.#config;
+    return new Application({
+      options,
+      bootstrapServers,
+      deployment: stack,
+      env: {
+        ...clientEnvironment,
+        HOLDFAST_CONTROL_URL: controlUrl,
+        HOLDFAST_PROCESSED_FILE: options.processed && resolve(options.processed),
+      },
+      onLine: (line) => this.#onLine(line),
+      onOutput: (text, stream) => reporters.emit((each) => each.onOutput?.(text, stream)),
+      onNotice: (sentence) => this.#notify(sentence),
+      onCrash: () => guide?.onCrash(),
+      expireClients: (expiry) => owned.target.expireClients(expiry),
+    });
+  }
+
+  /** Runs the application through all phases. Resolves when the cluster is healthy and the application has ended. */
+  async #exercise(seed: number | null): Promise<ApplicationExit> {
+    const application = this.#application;
+    const { bootstrapServers } = this.#dependencies.owned.cluster;
+    const forwardSignal = (): void =>
+      application.requestStop(signalNameOf(this.#interrupted) ?? "SIGTERM");
+    let progress = { cancel: (): void => undefined };
+    const reportProgress = (): void => {
+      this.#reportProgress();
+      progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+    };
+    try {
+      await this.#faults.check();
+      await application.reset();
+      // A reset may have recreated topics.
+      const relists = this.#config.options.reset !== undefined;
+      this.#shared?.begin(await this.#dependencies.owned.startOffsets({ relists }));
+      await this.#tracker.prepare();
+      this.#reporters.emit((each) => each.onBegin?.({ seed, bootstrapServers }));
+      for (const sentence of this.#dependencies.stack?.notices ?? []) this.#notify(sentence);
+      this.#interrupted.addEventListener("abort", forwardSignal);
+      progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+      if (!this.#interrupted.aborted) await this.#phases.run(this.#interrupted);
+    } finally {
+      this.#interrupted.removeEventListener("abort", forwardSignal);
+      progress.cancel();
+      this.#enter("stopping");
+      await this.#tracker.stopFeed();
+      await application.stop();
+      await this.#monitor.stop();
+    }
+    const exit = await application.exited;
+    this.#reporters.emit((each) => each.onExit?.({ exitStatus: exit.status, exitCode: exit.code }));
+    return exit;
+  }
+
+  /** Returns the reasons why the run broke. */
+  #failuresOf({ status, code, hasStarted }: ApplicationExit, isInterrupted: boolean): string[] {
+    const failures = [...this.#phases.failures];
+    const signal = signalNameOf(this.#interrupted);
+    if (isInterrupted)
+      failures.push(`The run was interrupted${signal === null ? "" : ` by ${signal}`}.`);
+    if (code !== 0) failures.push(`The command ${status}.`);
+    const { processes, isActive, unusedGroups } = this.#monitor.traffic;
+    if (!hasStarted || isActive || unusedGroups.length > 0) return failures;
+    if ([...processes.values()].some(({ lastWrite }) => lastWrite !== null)) {
+      return [...failures, "The command sent records, but the brokers acknowledged none of them."];
+    }
+    const problem =
+      processes.size > 0
+        ? "The command connected, but neither produced nor consumed a record."
+        : (this.#dependencies.stack?.neverConnected ??
+          "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.");
+    const { protocol } = this.#dependencies.owned.cluster.security;
+    const hint = `The brokers require ${protocol}: use the KAFKA_* variables or HOLDFAST_CLIENT_PROPERTIES.`;
+    return [...failures, protocol === "PLAINTEXT" ? problem : `${problem} ${hint}`];
+  }
+
+  async #observe(failures: readonly string[]): Promise<Observations> {
+    const delivery = await this.#tracker.finish();
+    const phases = this.#phases;
+    const conclusion = conclude(phases, this.#monitor, delivery, this.#config.options);
+    const { stalls, doubts, hasRecoveryEnded } =
+      this.#shared === undefined
+        ? conclusion
+        : concludeShared(conclusion, this.#shared.doubts(this.#monitor.traffic), delivery);
+    const hasCommandEnded = !this.#config.isService && phases.hasRecoveryEnded;
+    const isCutShort = !phases.hasTriedAllFaults && !this.#interrupted.aborted;
+    return {
+      delivery,
+      stalls,
+      hasRecoveryEnded,
+      hasFetched: this.#monitor.traffic.firstFetchesMs.size > 0,
+      hasCommandSucceeded: hasCommandEnded && failures.length === 0,
+      output: this.#output.slice(-OUTPUT.maxLineCount),
+      doubts: [
+        ...failures.map((reason) => ({ reason, remedy: "Remove that cause, and run it again." })),
+        ...this.#dependencies.doubts,
+        ...(this.#dependencies.stack?.doubts() ?? []),
+        ...doubts,
+        ...(failures.length > 0 || (isCutShort && doubts.length + stalls.length > 0)
+          ? []
+          : this.#faults.doubts(hasCommandEnded)),
+      ],
+    };
+  }
+
+  /** A malformed file breaks the run, but the other findings are still reported. */
+  async #readProcessed(failures: string[]): Promise<ProcessedOffset[] | undefined> {
+    const { processed } = this.#config.options;
+    try {
+      return processed === undefined ? undefined : await readProcessedFile(processed);
+    } catch (error) {
+      failures.push(errorBodyOf(error).message);
+      return undefined;
+    }
+  }
+
+  #onLine(line: OutputLine): void {
+    this.#tracker.onOutput(line);
+    // The redaction of the observations would not recognize the beginning of a secret.
+    const text =
+      line.text.length > OUTPUT.maxLineLength
+        ? this.#redact(line.text.slice(0, OUTPUT.maxRedactedLength))
+        : line.text;
+    this.#output.push({ ...line, text: text.slice(0, OUTPUT.maxLineLength) });
+    if (this.#output.length >= 2 * OUTPUT.maxLineCount) this.#output.splice(0, OUTPUT.maxLineCount);
+  }
+
+  #notify(sentence: string): void {
+    if (!this.#notices.includes(sentence) && this.#notices.length < MAX_NOTICE_COUNT)
+      this.#notices.push(sentence);
+    this.#reporters.emit((each) => each.onNotice?.(sentence));
+  }
+
+  #reportProgress(): void {
+    const { feed, accepted: source, expect = [] } = this.#config.options;
+    const { delivery, lags } = this.#monitor;
+    const progress = {
+      phase: this.#phase,
+      waitingFor: ["baseline", "recovery"].includes(this.#phase) ? this.#phases.waitingFor : null,
+      step: this.#faults.step,
+      accepted: (feed ?? source) === undefined ? null : delivery.accepted,
+      arrived: expect.length === 0 ? null : delivery.arrived,
+      lag:
+        lags.size === 0 ? null : [...lags.values()].reduce((sum, { pending }) => sum + pending, 0),
+    };
+    this.#reporters.emit((each) => each.onProgress?.(progress));
+  }
+
+  #enter(phase: RunPhase): void {
+    this.#phase = phase;
+    this.#reporters.emit((each) => each.onPhase?.(phase));
+  }
+}
+
+/** Adds the feed to the control of the application, and lets it drain before an instance gets SIGTERM. */
+function withDraining(control: ApplicationControl, tracker: DeliveryTracker): ApplicationControl {
+  return {
+    feed: tracker.feedControl,
+    async instanceAt(clientPort) {
+      const instance = await control.instanceAt(clientPort);
+      if (instance === null) return null;
+      const interrupt: InstanceControl["interrupt"] = (signal) =>
+        signal === "SIGTERM"
+          ? tracker.duringShutdown(() => instance.interrupt(signal))
+          : instance.interrupt(signal);
+      return { ...instance, interrupt };
+    },
+  };
+}
+
+/** Returns a client with the supervisor's rights. It passes the interceptor, but no proxy that `advertise` names. */
+function clientOf(
+  { brokers, cluster }: OwnedCluster,
+  clientId: string,
+  { feed }: RunOptions,
+): ClusterClient {
+  const security = brokers[0]?.security ?? {};
+  const writableTopic = (clientId === FEED_CLIENT_ID ? inputTopicOf(feed) : null) ?? undefined;
+  // A scenario may give a broker another port.
+  const addressOf = (id: number) => {
+    const broker = brokers.find(({ nodeId }) => nodeId === id);
+    return broker && { ...broker, port: Number(cluster.node(id).address.split(":").at(-1)) };
+  };
+  return new ClusterClient({
+    clientId,
+    bootstrapServers: brokers,
+    directAddresses: { get: addressOf },
+    security: { ...security, ...(security.restriction && { restriction: { writableTopic } }) },
+    timeoutMs: REQUEST_TIMEOUT_MS,
+  });
+}
+
+/** Returns the operating system's signal that is the reason of an abort, if any. */
+function signalNameOf({ reason }: { readonly reason: unknown }): NodeJS.Signals | null {
+  // The keys of this table are the names of the signals.
+  return typeof reason === "string" && Object.hasOwn(constants.signals, reason)
+    ? (reason as NodeJS.Signals)
+    : null;
+}
+
+/** The offsets of an earlier run would hide this run's unprocessed records. */
+async function emptyProcessedFile(path: string): Promise<void> {
+  try {
+    await createDirectories(dirname(path));
+    await writeFile(path, "");
+  } catch (cause) {
+    const message = `Cannot write to ${path} (${messageOf(cause)}). Choose another file with --processed.`;
+    throw new ClusterError("INVALID_ARGUMENT", message, { cause });
+  }
+}
+
+/** Returns the variables with which the command connects as the first user, and writes the file that one names. */
+async function clientEnvironmentOf(cluster: Cluster): Promise<Record<string, string>> {
+  const { dataDir, security } = cluster;
+  const path = clientPropertiesPathOf(cluster);
+  await writeFile(path, `${propertiesText(cluster.clientConfig("java"))}\n`, { mode: 0o600 });
+  const config = withFilePaths(cluster.clientConfig("librdkafka"), dataDir, security.users[0]);
+  return { HOLDFAST_CLIENT_PROPERTIES: path, ...environmentOf(config) };
+}
+
+function clientPropertiesPathOf({ dataDir }: Cluster): string {
+  return join(dataDir, "client.properties");
+}
+
+/** Starts the cluster. Only its start is interruptible: afterwards, it is needed for the audit. */
+async function startCluster(
+  { spec, target, options: { signal } }: RunConfig,
+  onProgress: (sentence: string) => void,
+): Promise<OwnedCluster> {
+  const starting = new AbortController();
+  const abort = (): void => starting.abort(signal?.reason);
+  signal?.throwIfAborted();
+  signal?.addEventListener("abort", abort);
+  try {
+    const timeoutMs = spec.timeoutMs ?? START_TIMEOUT_MS[target.kind];
+    return await startTarget({ ...spec, timeoutMs, onProgress, signal: starting.signal });
+  } finally {
+    signal?.removeEventListener("abort", abort);
+  }
+}

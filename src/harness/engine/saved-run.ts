@@ -1,0 +1,332 @@
+// The directory of a run: its report files, run.json, plan.json and evidence/. README.md describes them.
+import { existsSync } from "node:fs";
+import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import * as z from "zod";
+import { type EvidenceDestination, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
+import { openEvidence, type SavedEvidence } from "../timeline/saved.ts";
+import { randomHyphenatedUuid, SystemRandom } from "../../base/random.ts";
+import { ClusterError, messageOf } from "../../client/errors.ts";
+import { parse } from "../../client/validate.ts";
+import type { ClusterSpec, Config } from "../control/api/types.ts";
+import { holdfastCommand } from "../report/command.ts";
+import { createDirectories, reportPathsOf } from "../report/files.ts";
+import type { RunDetails } from "../report/reporter.ts";
+import { shellQuoted } from "../report/text.ts";
+import { parsePlan } from "../faults/plan-schema.ts";
+import type { Plan } from "../faults/plan.ts";
+import { isSensitiveKey } from "../../server/config/key-support.ts";
+import { checkOptions, isModuleList, readJsonFile, type RunConfig } from "./config.ts";
+import type { RunOptions } from "./options.ts";
+import { commandConfigRedactorOf } from "./secrets.ts";
+
+const FORMAT = "holdfast-run";
+/** The version of run.json and of the evidence. Raise it when an earlier build would misread either. */
+const VERSION = 1;
+const DEFAULT_MAX_EVIDENCE_BYTES = 256 * 1024 ** 2;
+const PRIVATE_DIRECTORY_MODE = 0o700;
+/** It also marks the directory as a run's, which a later run may therefore replace. */
+const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
+const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
+
+/** The options that are saved as they are. They are listed, so that a new one is not saved by accident. */
+const SAVED_OPTIONS = [
+  "command",
+  "compose",
+  "instances",
+  "service",
+  "repeat",
+  "reset",
+  "feed",
+  "key",
+  "value",
+  "rate",
+  "accepted",
+  "expect",
+  "guarantee",
+  "scenarioTimeoutMs",
+  "outageMs",
+  "durationMs",
+  "startTimeoutMs",
+  "recoveryTimeoutMs",
+  "commandTimeoutMs",
+  "failOn",
+  "processed",
+  "maxEvidenceBytes",
+  "target",
+  "kafkaHome",
+  "kafkaVersion",
+  "profile",
+  "topics",
+  "basePort",
+  "host",
+  "advertise",
+  "ledger",
+  "timeoutMs",
+] as const satisfies readonly (keyof RunOptions)[];
+
+/** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
+const CREDENTIALS = "the credentials of commandConfig in other options";
+
+/** The options of a run that has been saved, which `run` accepts as they are. */
+export interface SavedRun {
+  readonly options: RunOptions & { readonly plan: Plan };
+  /** The options that the run had, but that were not saved, such as `security.users (passwords)`. */
+  readonly omitted: readonly string[];
+  /** The kinds of the errors in its report. Empty if it has none, or has no report. */
+  readonly errorKinds: readonly FindingKind[];
+}
+
+/** The directory to which a run is being saved. */
+export class RunDirectory {
+  readonly #path: string;
+  readonly #config: RunConfig;
+  readonly #id = randomHyphenatedUuid(new SystemRandom());
+
+  private constructor(path: string, config: RunConfig) {
+    this.#path = path;
+    this.#config = config;
+  }
+
+  /**
+   * Creates the directory, and removes an earlier run from it, so that a run that breaks leaves no stale
+   * report. Rejects with INVALID_ARGUMENT if it is not writable, or if a file of the user's is in the way.
+   */
+  static async prepare(path: string, config: RunConfig): Promise<RunDirectory> {
+    const files = filesOf(path);
+    const { plan } = config.options;
+    try {
+      await createDirectories(path);
+      await checkOwnership(path);
+      const stale = [files.run, files.evidence, ...Object.values(reportPathsOf(path))];
+      // A run that fails to start must not cost the user the plan that was passed to it.
+      if (typeof plan !== "string" || resolve(plan) !== resolve(files.plan)) stale.push(files.plan);
+      for (const each of stale) await rm(each, { recursive: each === files.evidence, force: true });
+      await mkdir(files.evidence, PRIVATE_DIRECTORY_MODE);
+      await chmod(files.evidence, PRIVATE_DIRECTORY_MODE);
+      await writeFile(files.gitignore, GITIGNORE);
+    } catch (cause) {
+      throw unwritable(path, cause);
+    }
+    return new RunDirectory(path, config);
+  }
+
+  get evidence(): EvidenceDestination {
+    const { maxEvidenceBytes: maxBytes = DEFAULT_MAX_EVIDENCE_BYTES } = this.#config.options;
+    return { directory: resolve(filesOf(this.#path).evidence), runId: this.#id, maxBytes };
+  }
+
+  get replayCommand(): string {
+    return replayCommandOf(this.#path);
+  }
+
+  /** Writes the plan, and then the options. A directory without run.json is not a saved run. */
+  async save(plan: Plan): Promise<void> {
+    const files = filesOf(this.#path);
+    const saved = {
+      format: FORMAT,
+      version: VERSION,
+      id: this.#id,
+      ...savedOptionsOf(this.#config),
+    };
+    try {
+      await writeFile(files.plan, `${JSON.stringify(plan, null, 2)}\n`);
+      await writeFile(files.run, `${JSON.stringify(saved, null, 2)}\n`);
+    } catch (cause) {
+      throw unwritable(this.#path, cause);
+    }
+  }
+}
+
+/** Returns the shell command line that repeats a saved run. */
+export function replayCommandOf(directory: string): string {
+  return `${holdfastCommand()} replay ${shellQuoted(directory)}`;
+}
+
+/** Returns the command lines of a report for a copy of its run in `directory`. */
+export function replayCommandsAt(
+  directory: string,
+  { replay = "", replayOnKafka }: Pick<RunDetails, "replay" | "replayOnKafka">,
+): { readonly replay: string; readonly replayOnKafka: string | undefined } {
+  const command = replayCommandOf(directory);
+  return {
+    replay: command,
+    replayOnKafka: replayOnKafka && `${command}${replayOnKafka.slice(replay.length)}`,
+  };
+}
+
+/** Reads the options and the plan of a saved run. Throws INVALID_ARGUMENT, and names the file at fault. */
+export function readSavedRun(directory: string): SavedRun {
+  const files = filesOf(directory);
+  const { options: saved, omitted } = readRunFile(directory);
+  const options = Object.fromEntries(Object.entries(saved).map(decodeInfinity));
+  const value = readJsonFile(files.plan, REMEDY);
+  return withRemedy(() => {
+    checkOptions(`${files.run}: options`, options);
+    const plan = parsePlan(files.plan, value);
+    return { options: { ...options, plan }, omitted, errorKinds: errorKindsIn(directory) };
+  });
+}
+
+function errorKindsIn(directory: string): FindingKind[] {
+  const { json: path } = reportPathsOf(directory);
+  if (!existsSync(path)) return [];
+  const report = z.object({
+    findings: z.array(z.object({ kind: z.string(), severity: z.string() })),
+  });
+  const { findings } = parse(path, report, readJsonFile(path, REMEDY));
+  return FINDING_KINDS.filter((kind) =>
+    findings.some((each) => each.kind === kind && each.severity === "error"),
+  );
+}
+
+/**
+ * Opens the evidence of a saved run as the input of `auditCluster`, with the options of the run's own
+ * audit. Throws INVALID_ARGUMENT if it was not saved, is corrupt or belongs to another run.
+ */
+export function openSavedEvidence(directory: string): SavedEvidence {
+  return openEvidence(filesOf(directory).evidence, readRunFile(directory).id);
+}
+
+function filesOf(directory: string) {
+  return {
+    run: join(directory, "run.json"),
+    plan: join(directory, "plan.json"),
+    evidence: join(directory, "evidence"),
+    gitignore: join(directory, "evidence", ".gitignore"),
+  };
+}
+
+/** Throws if the names that a run uses are taken by files that no run has written, as with `--report .`. */
+async function checkOwnership(directory: string): Promise<void> {
+  const { run, plan, evidence, gitignore } = filesOf(directory);
+  const textOf = (path: string) => readFile(path, "utf8").catch(() => "");
+  // A run that broke has no run.json, and a CI artifact may have no hidden file.
+  if ((await textOf(gitignore)) === GITIGNORE) return;
+  if ((await textOf(run)).includes(`"format": "${FORMAT}"`)) return;
+  for (const path of [run, plan, evidence]) {
+    if ((await stat(path).catch(() => null)) === null) continue;
+    throw new Error(`it would replace ${path}, which no run has written`);
+  }
+}
+
+function readRunFile(directory: string) {
+  const { run: path } = filesOf(directory);
+  const value = readJsonFile(path, REMEDY);
+  const header = z.object({ format: z.literal(FORMAT), version: z.int().min(1) });
+  const { version } = withRemedy(() => parse(path, header, value));
+  if (version > VERSION) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `${path} has format version ${version}, but this Holdfast reads only version ${VERSION}. Upgrade Holdfast.`,
+    );
+  }
+  const body = z.object({
+    id: z.string(),
+    options: z.looseObject({}),
+    omitted: z.array(z.string()),
+  });
+  return withRemedy(() => parse(path, body, value));
+}
+
+/** Picks what a replay needs. */
+function savedOptionsOf({ options }: RunConfig) {
+  const { scenarios } = options;
+  const omitted: string[] = (["env", "dataDir", "control", "commandConfig"] as const).filter(
+    (name) => options[name] !== undefined,
+  );
+  if (scenarios !== undefined && !isModuleList(scenarios)) omitted.push("scenarios (functions)");
+  const saved: RunOptions = {
+    ...Object.fromEntries(SAVED_OPTIONS.map((name) => [name, options[name]])),
+    scenarios: isModuleList(scenarios) ? scenarios : undefined,
+    processes: processesWithoutEnv(options, omitted),
+    headers: publicHeadersOf(options, omitted),
+    ...withoutSecrets(options, omitted),
+  };
+  const redact = commandConfigRedactorOf(options);
+  const withoutCredentials: unknown = JSON.parse(
+    JSON.stringify(saved, encodeInfinity),
+    (name, value: unknown) => {
+      // The target must stay an address, and matches a weak password only by chance.
+      if (typeof value !== "string" || name === "target") return value;
+      if (redact(value) !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
+      return redact(value);
+    },
+  );
+  return { options: withoutCredentials, omitted };
+}
+
+function processesWithoutEnv(
+  { processes }: RunOptions,
+  omitted: string[],
+): RunOptions["processes"] {
+  if (processes === undefined) return undefined;
+  return Object.fromEntries(
+    Object.entries(processes).map(([name, { env, ...rest }]) => {
+      if (env !== undefined) omitted.push(`processes.${name}.env`);
+      return [name, rest];
+    }),
+  );
+}
+
+/** A credential can have any name, so only templates and the headers that describe the content are saved. */
+function publicHeadersOf({ headers }: RunOptions, omitted: string[]): RunOptions["headers"] {
+  if (headers === undefined) return undefined;
+  return Object.fromEntries(
+    Object.entries(headers).filter(([name, value]) => {
+      const isPublic = value.includes("{id}") || /^(content-?type|accept|__TypeId__)$/i.test(name);
+      if (!isPublic) omitted.push(`headers ${name}`);
+      return isPublic;
+    }),
+  );
+}
+
+/** Returns the options that can hold secrets, without those. Adds the names of the secrets to `omitted`. */
+function withoutSecrets({ nodes, config, security }: ClusterSpec, omitted: string[]): ClusterSpec {
+  const publicPartOf = (values: Config | undefined, name: string): Config | undefined => {
+    if (values === undefined) return undefined;
+    omitted.push(
+      ...Object.keys(values).flatMap((key) => (isSensitiveKey(key) ? `${name} ${key}` : [])),
+    );
+    return Object.fromEntries(Object.entries(values).filter(([key]) => !isSensitiveKey(key)));
+  };
+  const { users } = security ?? {};
+  const hasPasswords = users !== undefined && !Array.isArray(users);
+  if (hasPasswords) omitted.push("security.users (passwords)");
+  return {
+    nodes:
+      typeof nodes === "object"
+        ? nodes.map((node, index) => ({
+            ...node,
+            config: publicPartOf(node.config, `nodes[${index}].config`),
+          }))
+        : nodes,
+    config: publicPartOf(config, "config"),
+    security: hasPasswords ? { ...security, users: Object.keys(users) } : security,
+  };
+}
+
+/** JSON has no Infinity, which the options for times accept. */
+function encodeInfinity(_key: string, value: unknown): unknown {
+  return value === Infinity ? "unlimited" : value;
+}
+
+function decodeInfinity([name, value]: [string, unknown]): [string, unknown] {
+  return [name, name.endsWith("Ms") && value === "unlimited" ? Infinity : value];
+}
+
+/** Adds the remedy to a validation error. The error about a newer version has its own. */
+function withRemedy<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (cause) {
+    const message = messageOf(cause);
+    if (message.endsWith(".")) throw cause;
+    throw new ClusterError("INVALID_ARGUMENT", `${message}. ${REMEDY}`, { cause });
+  }
+}
+
+function unwritable(directory: string, cause: unknown): ClusterError {
+  const message = `Cannot save the run in ${directory} (${messageOf(cause)}). Choose another directory with --report.`;
+  return new ClusterError("INVALID_ARGUMENT", message, { cause });
+}

@@ -1,0 +1,166 @@
+// The steps that stop, kill and freeze one instance of the application.
+import { delay, SystemClock } from "../../base/clock.ts";
+import { within } from "../../client/wait.ts";
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import type { ApplicationControl, InstanceControl } from "./application.ts";
+import type { Phase } from "./plan.ts";
+import type { HeldRequest, TargetSession } from "./target.ts";
+
+/** How long a write stays held before the signal, so that more records queue up behind it. */
+const BACKLOG_MS = 500;
+/** How long requests stay held after SIGTERM. An instance that does not flush exits in that time. */
+const FLUSH_DELAY_MS = 500;
+/** How long the other instances work on a frozen instance's partitions before it continues. */
+const TAKEOVER_WORK_MS = 1_500;
+/** How long an instance may take from its start to its first request as a group member. */
+const JOIN_TIMEOUT_MS = 30_000;
+/** The requests that only a member of a group sends. Its first JoinGroup may only ask for a member id. */
+const MEMBER_APIS = ["SyncGroup", "Heartbeat", "ConsumerGroupHeartbeat"] as const;
+
+const clock = new SystemClock();
+
+/** The session and application on which a scenario acts, and its log. */
+export interface Stage {
+  readonly session: TargetSession;
+  /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
+  readonly application: ApplicationControl | null;
+  /** `isSkipped` marks the sentence that says why a scenario cannot act. */
+  readonly log: (sentence: string, isSkipped?: boolean) => void;
+  /** Awaited just before a phase begins, with the name of the instance that stops or starts. */
+  readonly beforePhase?: ((phase: Phase, instance?: string) => Promise<void>) | undefined;
+}
+
+/** `ScenarioRun.crashApplication` documents it. */
+export async function crashApplication(
+  stage: Stage,
+  request?: HeldRequest,
+  action?: RequestAction,
+): Promise<boolean> {
+  const { session, application, log } = stage;
+  const failRequest = async (): Promise<void> => {
+    if (request !== undefined && action !== undefined) await session.failRequest(request, action);
+  };
+  if (application === null) {
+    await failRequest();
+    await session.beginApplicationFault("application-crash", null);
+    return true;
+  }
+  return withInstance(stage, request, async (instance) => {
+    // While it is frozen, it can neither react to the request's fault nor open another connection.
+    await instance.interrupt("SIGSTOP");
+    const clientPorts = await instance.clientPorts();
+    await failRequest();
+    await session.beginApplicationFault("application-crash", instance.name);
+    await stage.beforePhase?.("recovery");
+    await instance.interrupt("SIGKILL");
+    log(`The process "${instance.name}" was killed with SIGKILL.`);
+    await session.releaseAll(null);
+    await session.expireClients({ clientPorts, abortsTransactions: true });
+    await stage.beforePhase?.("startup", instance.name);
+  });
+}
+
+/** `ScenarioRun.restartApplication` documents it. */
+export function restartApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = stage;
+  return withInstance(stage, request, async (instance) => {
+    const clientPorts = await instance.clientPorts();
+    await session.beginApplicationFault("application-restart", instance.name);
+    await stage.beforePhase?.("recovery");
+    await stage.beforePhase?.("shutdown", instance.name);
+    const stopping = instance.interrupt("SIGTERM");
+    await within(FLUSH_DELAY_MS, stopping);
+    await session.releaseAll(null);
+    await stopping;
+    log(`The process "${instance.name}" was stopped with SIGTERM.`);
+    // Kafka Streams, static members and programs without a signal handler do not leave their groups.
+    await session.expireClients({ clientPorts, abortsTransactions: true });
+    await stage.beforePhase?.("startup", instance.name);
+  });
+}
+
+/** `ScenarioRun.scaleApplication` documents it. */
+export async function scaleApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = stage;
+  const joins: (() => Promise<void>)[] = [];
+  const wasRunning = await withInstance(stage, request, async (instance) => {
+    const clientPorts = await instance.clientPorts();
+    await session.releaseAll(null);
+    await session.beginApplicationFault("application-restart", instance.name);
+    await stage.beforePhase?.("recovery");
+    await stage.beforePhase?.("shutdown", instance.name);
+    await instance.interrupt("SIGTERM");
+    await session.expireClients({ clientPorts, abortsTransactions: true });
+    // After a coordinator move, the member's last request may have used a connection that is not among these.
+    for (const group of await session.groupsAt(clientPorts)) {
+      await session.waitForTakeover(group);
+      joins.push(() => waitForJoin(stage, instance, group));
+    }
+    await delay(clock, TAKEOVER_WORK_MS);
+    log(`The process "${instance.name}" was stopped with SIGTERM, and traffic went on without it.`);
+    await stage.beforePhase?.("startup", instance.name);
+  });
+  for (const join of joins) await join();
+  return wasRunning;
+}
+
+/** Waits until an instance is a member of a group, and the group is stable. */
+async function waitForJoin(
+  { session, log }: Stage,
+  instance: InstanceControl,
+  group: string,
+): Promise<void> {
+  const endMs = clock.nowMs() + JOIN_TIMEOUT_MS;
+  let hasJoined = false;
+  while (!hasJoined && clock.nowMs() < endMs) {
+    const timeoutMs = Math.ceil(endMs - clock.nowMs());
+    const request = await session.next({ apis: MEMBER_APIS, group, timeoutMs });
+    if (request === null) break;
+    hasJoined = (await instance.clientPorts()).includes(request.clientPort);
+    await session.release(request);
+  }
+  await session.releaseAll(null);
+  if (hasJoined && (await session.waitForTakeover(group)))
+    log(`It joined group ${JSON.stringify(group)} during traffic.`);
+}
+
+/** `ScenarioRun.freezeApplication` documents it. */
+export function freezeApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = stage;
+  return withInstance(stage, request, async (instance) => {
+    await session.beginApplicationFault("application-freeze", instance.name);
+    await instance.interrupt("SIGSTOP");
+    await stage.beforePhase?.("recovery");
+    log(`The process "${instance.name}" was frozen with SIGSTOP.`);
+    // Its transactions stay open, because the test is whether it can still commit them afterwards.
+    const clientPorts = await instance.clientPorts();
+    const groups = await session.expireClients({ clientPorts, abortsTransactions: false });
+    await session.releaseAll(null);
+    for (const group of groups) {
+      const outcome = (await session.waitForTakeover(group))
+        ? "the other members"
+        : "no other member";
+      log(`Its session in group ${JSON.stringify(group)} expired, and ${outcome} took over.`);
+    }
+    await delay(clock, TAKEOVER_WORK_MS);
+  });
+}
+
+/** Injects a fault into the sender of a request, and lets it run again even if that fails. */
+async function withInstance(
+  { session, application, log }: Stage,
+  request: HeldRequest | undefined,
+  inject: (instance: InstanceControl) => Promise<void>,
+): Promise<boolean> {
+  if (request?.api === "Produce") await delay(clock, BACKLOG_MS);
+  const instance = (await application?.instanceAt(request?.clientPort ?? null)) ?? null;
+  if (instance === null) return false;
+  try {
+    await inject(instance);
+  } finally {
+    const problem = await instance.resume();
+    log(problem === null ? "It runs again." : `It was not ready again in time: ${problem}.`);
+  }
+  await session.endApplicationFault();
+  return true;
+}

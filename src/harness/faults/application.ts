@@ -1,0 +1,42 @@
+// What scenarios need of the application's processes. src/harness/application/processes implements it.
+import type { HeldRequest } from "./target.ts";
+
+/** The application, as the target of faults. */
+export interface ApplicationControl {
+  /**
+   * Returns the instance that owns the client end of a connection. Returns any running instance if the owner
+   * is unknown or `clientPort` is null. Returns null if the owner is a driver or no longer runs.
+   */
+  instanceAt(clientPort: number | null): Promise<InstanceControl | null>;
+  /** Absent unless the run writes the application's input to a topic. */
+  readonly feed?: FeedControl | undefined;
+  /**
+   * While the node that held a request is down, waits until another has served one like it. Resolves with false
+   * after the recovery timeout, or when the run is ending.
+   */
+  waitUntilServed?: ((request: HeldRequest) => Promise<boolean>) | undefined;
+}
+
+/** The run's producer of the application's input. */
+export interface FeedControl {
+  readonly topic: string;
+  /** Returns the number of inputs that a partition has acknowledged. */
+  inputCount(partition: number): number;
+  /** Resolves with true when `inputCount` has reached `count`, or with false after the timeout. */
+  waitForInputs(partition: number, count: number, timeoutMs: number): Promise<boolean>;
+  /** Spreads later inputs over this many partitions, as a producer does after a metadata refresh. */
+  usePartitions(count: number): void;
+  /** Pauses the feed, gives its inputs some time to reach the sinks, runs `action`, and resumes the feed. */
+  whileDrained(action: () => Promise<void>): Promise<void>;
+}
+
+/** One instance of the application. */
+export interface InstanceControl {
+  readonly name: string;
+  /** Returns the local ports of its open connections. */
+  clientPorts(): Promise<readonly number[]>;
+  /** Sends a signal, and resolves when the instance has exited or is frozen. It stays so until `resume`. */
+  interrupt(signal: "SIGTERM" | "SIGKILL" | "SIGSTOP"): Promise<void>;
+  /** Lets it continue or start again. Resolves with null when it is ready, or with why it is not in time. */
+  resume(): Promise<string | null>;
+}

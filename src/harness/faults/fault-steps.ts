@@ -1,0 +1,345 @@
+import { must } from "../../base/assert.ts";
+import { ClusterError } from "../../client/errors.ts";
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import { expireSender } from "./expiry-faults.ts";
+import {
+  APPLICATION_FAULT_KINDS,
+  type Capability,
+  CLUSTER_FAULTS,
+  type ClusterFault,
+  EXPIRY_FAULT_KINDS,
+  type ExpiryFaultKind,
+  type NodeSelector,
+} from "./faults.ts";
+import type {
+  FaultStep,
+  PlannedFault,
+  PlannedNode,
+  RelativeFault,
+  RequestFault,
+  Until,
+} from "./plan.ts";
+import { scenarioRunOf, type Stage } from "./play.ts";
+import { DISCARD, partitionOf, WITHHOLD } from "./steps.ts";
+import { type HeldRequest, type TargetSession, TRIGGER_APIS } from "./target.ts";
+import type { ScenarioRun } from "./types.ts";
+
+/** Long enough for a JVM to start on a busy machine. */
+export const TRIGGER_TIMEOUT_MS = 60_000;
+/** How often a step that lasts for a time checks whether the run is ending. */
+const CANCEL_POLL_MS = 250;
+
+interface StepContext {
+  readonly run: ScenarioRun;
+  readonly stage: Stage;
+}
+
+/** The reason why a fault on the cluster was not completed. */
+interface Problem {
+  readonly sentence: string;
+  /** Whether the step counts as not injected. */
+  readonly isMiss: boolean;
+}
+
+export function isClusterFault(
+  fault: PlannedFault,
+): fault is ClusterFault<PlannedNode> | RelativeFault {
+  return fault.kind in CLUSTER_FAULTS;
+}
+
+/** Whether a fault leaves it to the trigger's request to name its partition, group or transactional id. */
+export function isRelativeFault(fault: PlannedFault): boolean {
+  const { kind, ...names } = fault;
+  return (
+    (kind === "move-leader" || kind === "move-coordinator" || kind === "rebalance") &&
+    Object.entries(names).every(([key, name]) => key === "to" || name === undefined)
+  );
+}
+
+export function isApplicationFault({ kind }: PlannedFault): boolean {
+  return APPLICATION_FAULT_KINDS.some((each) => each === kind);
+}
+
+export function isExpiryFault(fault: PlannedFault): fault is { readonly kind: ExpiryFaultKind } {
+  return EXPIRY_FAULT_KINDS.some((kind) => kind === fault.kind);
+}
+
+export function isRequestFault(fault: PlannedFault): fault is RequestFault {
+  return !isClusterFault(fault) && !isApplicationFault(fault) && !isExpiryFault(fault);
+}
+
+/** Returns what a target must be able to do for a fault. */
+export function capabilitiesFor(fault: PlannedFault): readonly Capability[] {
+  if (isClusterFault(fault)) return [CLUSTER_FAULTS[fault.kind]];
+  if (isExpiryFault(fault)) return ["admin"];
+  // A freeze lasts for seconds, so it tests nothing unless the member is removed from its group.
+  if (fault.kind === "application-freeze") return ["admin", "application"];
+  return [isRequestFault(fault) ? "requests" : "application"];
+}
+
+/** Returns the nodes that a fault names. */
+export function nodesOf(fault: PlannedFault): readonly PlannedNode[] {
+  if ("nodes" in fault) return fault.nodes;
+  if ("node" in fault) return [fault.node];
+  if ("groups" in fault) return fault.groups.flat();
+  return "from" in fault ? [fault.from, fault.to] : [];
+}
+
+/**
+ * Plays validated steps whose faults stay in force together. Resolves with false, and skips the rest,
+ * if a trigger's request does not arrive, a fault finds nothing to act on, or the session is cancelled.
+ * `opening` is the request of the first trigger, if the caller has waited for it.
+ */
+export async function playFaultSteps(
+  steps: readonly FaultStep[],
+  stage: Stage,
+  opening?: HeldRequest,
+): Promise<boolean> {
+  const run = scenarioRunOf(stage, {});
+  let request: HeldRequest | null = null;
+  for (const [index, step] of steps.entries()) {
+    if (await run.isCancelled()) return false;
+    if (step.trigger !== undefined) {
+      request = await holdTrigger(step, stage, index === 0 ? opening : undefined);
+      if (request === null) return false;
+    }
+    if (!(await inject(step, request, { run, stage }))) return false;
+    // A fault that follows at once strikes while the same request is held.
+    if (step.until !== undefined)
+      await allowTrafficUntil([step.until].flat(), request, { run, stage });
+    else if (request !== null && steps[index + 1]?.trigger !== undefined)
+      await run.release(request);
+  }
+  return true;
+}
+
+/** Resolves with the request of a step's trigger at the moment at which the fault is to strike. */
+async function holdTrigger(
+  step: FaultStep,
+  stage: Stage,
+  found?: HeldRequest,
+): Promise<HeldRequest | null> {
+  const { session } = stage;
+  const { trigger, fault } = step;
+  let request = found ?? (await waitForTrigger(step, session));
+  if (request === null || trigger === undefined) return null;
+  // Unlike other faults, an expiry is injected during the wait, because it decides which request is suitable.
+  if (isExpiryFault(fault)) {
+    const next = () => waitForTrigger({ fault, trigger: { ...trigger, occurrence: 1 } }, session);
+    request = await expireSender(stage, fault.kind, request, next);
+    if (request === null) return null;
+    await stage.beforePhase?.("recovery");
+  }
+  if (trigger.at === "after") await session.failRequest(request, WITHHOLD);
+  return request;
+}
+
+/** Resolves with the request that a step's trigger selects, or with null if it does not arrive. */
+export async function waitForTrigger(
+  { trigger, partial }: FaultStep,
+  session: Pick<TargetSession, "next" | "release">,
+): Promise<HeldRequest | null> {
+  const {
+    api,
+    topic,
+    group,
+    occurrence = 1,
+    timeoutMs = TRIGGER_TIMEOUT_MS,
+  } = must(trigger, "the step has a trigger");
+  for (let count = 1; ; count += 1) {
+    const request = await session.next({
+      apis: [api],
+      topic,
+      group,
+      hasSeveralPartitions: partial,
+      timeoutMs,
+    });
+    if (request === null || count === occurrence) return request;
+    await session.release(request);
+  }
+}
+
+async function allowTrafficUntil(
+  waits: readonly Until[],
+  request: HeldRequest | null,
+  { run, stage }: StepContext,
+): Promise<void> {
+  await run.allowTraffic();
+  for (const until of waits) {
+    if (until === "failover") await run.waitForFailover(triggering(request));
+    else if (typeof until === "string") {
+      const hasHappened = await stage.session.waitForRequest(triggering(request), until);
+      if (!hasHappened) run.log(`The wait ended before the ${until}.`);
+      else if (until === "disconnect") run.log("The connection closed.");
+    } else if ("ms" in until) await allowTrafficFor(run, until.ms);
+    else {
+      const reason = await stage.session.waitForTopics(until);
+      if (reason !== null) run.log(`The wait ended before its condition held. ${reason}`);
+    }
+  }
+}
+
+async function allowTrafficFor(run: ScenarioRun, durationMs: number): Promise<void> {
+  for (
+    let leftMs = durationMs;
+    leftMs > 0 && !(await run.isCancelled());
+    leftMs -= CANCEL_POLL_MS
+  ) {
+    await run.allowTraffic(Math.min(leftMs, CANCEL_POLL_MS));
+  }
+}
+
+/** Injects a fault and logs it. Resolves with false if it has found nothing to act on. */
+async function inject(
+  step: FaultStep,
+  request: HeldRequest | null,
+  context: StepContext,
+): Promise<boolean> {
+  const { trigger, fault } = step;
+  const { run } = context;
+  if (isClusterFault(fault)) {
+    const problem = await injectIntoCluster(run, fault, request);
+    if (problem !== null) {
+      run.log(problem.sentence);
+      return !problem.isMiss;
+    }
+  } else if (isRequestFault(fault))
+    await failRequests({ ...step, fault }, triggering(request), context);
+  else if (
+    isApplicationFault(fault) &&
+    !(await injectIntoApplication(run, step, request ?? undefined))
+  )
+    return false;
+  const nodes = nodesOf(fault).flatMap((node) => idsOf(node, request));
+  run.log(describe(step, trigger === undefined ? null : request, nodes));
+  return true;
+}
+
+/** Resolves with null if the fault is in force, or with a problem that is no failure of the plan. */
+async function injectIntoCluster(
+  run: ScenarioRun,
+  fault: ClusterFault<PlannedNode> | RelativeFault,
+  request: HeldRequest | null,
+): Promise<Problem | null> {
+  const isRelative = isRelativeFault(fault);
+  // Only the values of its properties tell a relative fault from one that names its partition or group.
+  const aimed = isRelative
+    ? aimedAt(triggering(request), fault as RelativeFault)
+    : resolved(fault as ClusterFault<PlannedNode>, request);
+  if (aimed === null) {
+    const sentence = `Skipped ${fault.kind}, because the request names no group or transactional id for it.`;
+    return { sentence, isMiss: true };
+  }
+  try {
+    await run.inject(aimed);
+    return null;
+  } catch (error) {
+    // The application chooses its topics' replicas, and its consumers may leave or hang at any time.
+    const isUpToApplication = isRelative || fault.kind === "rebalance";
+    if (!isUpToApplication || !(error instanceof ClusterError) || error.code === "CLOSED")
+      throw error;
+    const sentence = `Could not complete ${fault.kind}: ${error.message}`;
+    return { sentence, isMiss: isMissed(aimed, error, request) };
+  }
+}
+
+/**
+ * Whether a failed move or rebalance has left the application untested. A rebalance that times out has begun, and
+ * the leader of a partition with one replica cannot move in production either.
+ */
+function isMissed(
+  { kind }: ClusterFault,
+  { code }: ClusterError,
+  request: HeldRequest | null,
+): boolean {
+  if (kind === "rebalance") return code !== "TIMEOUT";
+  return code !== "INVALID_ARGUMENT" || triggering(request).replicas.length > 1;
+}
+
+/** Completes a relative fault. Returns null if the request does not name what the fault needs. */
+function aimedAt(request: HeldRequest, { kind, to }: RelativeFault): ClusterFault | null {
+  const {
+    api,
+    topic,
+    partition,
+    groups: [group],
+    transactionalIds: [transactionalId],
+  } = request;
+  if (kind === "move-leader") return partition < 0 ? null : { kind, topic, partition, to };
+  if (kind === "rebalance") return group === undefined ? null : { kind, group };
+  if (group !== undefined && TRIGGER_APIS[api] !== "transaction") return { kind, group, to };
+  return transactionalId === undefined ? null : { kind, transactionalId, to };
+}
+
+async function failRequests(
+  { trigger, fault, repeatMs, partial }: FaultStep & { readonly fault: RequestFault },
+  first: HeldRequest,
+  { run, stage }: StepContext,
+): Promise<void> {
+  const { kind, ...parameters } = fault;
+  // RequestFault is RequestAction with one property renamed.
+  const action = { action: kind, ...parameters } as RequestAction;
+  const options = {
+    scope: partial === true ? "partition" : "request",
+    isRepeated: repeatMs !== undefined,
+  } as const;
+  await run.failRequest(first, action, options);
+  if (repeatMs === undefined) return;
+  const query = { apis: [first.api], topic: trigger?.topic, group: trigger?.group };
+  const endMs = run.elapsedMs() + repeatMs;
+  for (let leftMs = repeatMs; leftMs > 0; leftMs = Math.ceil(endMs - run.elapsedMs())) {
+    const request = await stage.session.next({ ...query, timeoutMs: leftMs });
+    if (request === null) break;
+    await run.failRequest(request, action, options);
+  }
+  await run.allowTraffic();
+}
+
+function injectIntoApplication(
+  run: ScenarioRun,
+  { trigger, fault }: FaultStep,
+  request?: HeldRequest,
+): Promise<boolean> {
+  if (fault.kind === "application-restart") return run.restartApplication(request);
+  if (fault.kind === "application-freeze") return run.freezeApplication(request);
+  const isBefore = trigger !== undefined && trigger.at !== "after";
+  return run.crashApplication(request, isBefore ? DISCARD : undefined);
+}
+
+/** Replaces the nodes that are named relative to the request by their ids. */
+function resolved(fault: ClusterFault<PlannedNode>, request: HeldRequest | null): ClusterFault {
+  const many = (node: PlannedNode): readonly NodeSelector[] => idsOf(node, request);
+  const one = (node: PlannedNode): NodeSelector =>
+    must(many(node)[0], "a plan names followers only in a list");
+  if ("nodes" in fault) return { ...fault, nodes: fault.nodes.flatMap(many) };
+  if ("node" in fault) return { ...fault, node: one(fault.node) };
+  if ("groups" in fault)
+    return { ...fault, groups: fault.groups.map((nodes) => nodes.flatMap(many)) };
+  return "from" in fault ? { ...fault, from: one(fault.from), to: one(fault.to) } : fault;
+}
+
+function idsOf(node: PlannedNode, request: HeldRequest | null): readonly NodeSelector[] {
+  if (node !== "receiver" && node !== "followers") return [node];
+  const { leader, replicas } = triggering(request);
+  return node === "receiver" ? [leader] : replicas.filter((id) => id !== leader);
+}
+
+function triggering(request: HeldRequest | null): HeldRequest {
+  return must(request, "a plan refers to a request only after a trigger");
+}
+
+/** `request` is that of the step's own trigger. */
+function describe(
+  { trigger, fault, repeatMs, partial }: FaultStep,
+  request: HeldRequest | null,
+  nodes: readonly PlannedNode[],
+): string {
+  const error = "error" in fault ? ` ${fault.error}` : "";
+  const injected = `Injected ${fault.kind}${error}${nodes.length === 0 ? "" : ` (nodes: ${nodes.join(", ")})`}`;
+  if (request === null) return `${injected}.`;
+  const moment = isRequestFault(fault) ? "into" : (trigger?.at ?? "before");
+  const part = partial === true ? "one partition of " : "";
+  const subject = request.partition < 0 ? "" : ` for ${partitionOf(request)}`;
+  const repeats = repeatMs === undefined ? "" : `, and into those of the next ${repeatMs} ms`;
+  return `${injected} ${moment} ${part}the ${request.api} request${subject} at node ${request.leader}${repeats}.`;
+}

@@ -1,0 +1,187 @@
+import * as z from "zod";
+import { input, oneOf, variants } from "../../base/schema-builders.ts";
+import { ClusterError } from "../../client/errors.ts";
+import { parse } from "../../client/validate.ts";
+import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
+import {
+  actionVariants,
+  CLUSTER_FAULT_KINDS,
+  clusterFaultShapes,
+  selector,
+} from "./fault-schemas.ts";
+import {
+  APPLICATION_FAULT_KINDS,
+  CAPABILITIES,
+  CLUSTER_FAULTS,
+  EXPIRY_FAULT_KINDS,
+} from "./faults.ts";
+import {
+  type FaultStep,
+  type Plan,
+  PLAN_VERSION,
+  type PlanStep,
+  type RequestFault,
+  type ScenarioStep,
+} from "./plan.ts";
+import { problemOf } from "./plan-rules.ts";
+import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
+import type { Scenario } from "./types.ts";
+
+const count = z.int32().min(0);
+const name = z.string().min(1);
+// The keys of an object literal are the ones that its type lists.
+const api = oneOf("API", Object.keys(TRIGGER_APIS) as readonly TriggerApi[]);
+const SELECTORS =
+  'a node id, "controller", "leader:TOPIC/PARTITION", "coordinator:GROUP" or "transaction-coordinator:ID"';
+const node = z.union([z.literal("receiver"), selector], `must be "receiver", ${SELECTORS}`);
+const nodes = z
+  .array(
+    z.union(
+      [z.enum(["receiver", "followers"]), selector],
+      `must be "receiver", "followers", "all", ${SELECTORS}`,
+    ),
+  )
+  .min(1);
+
+const shapes = {
+  ...clusterFaultShapes(node, nodes),
+  // Without these properties, the fault is aimed at the partition or group of the trigger's request.
+  "move-leader": { topic: name.optional(), partition: count.optional(), to: count.optional() },
+  rebalance: { group: name.optional() },
+};
+type Shapes = typeof shapes;
+type FaultOf<Kind extends keyof Shapes> = Kind extends unknown
+  ? { kind: Kind } & z.infer<z.ZodObject<Shapes[Kind]>>
+  : never;
+// TypeScript cannot relate each kind to its own shape in a call of `map`.
+const clusterFaults = CLUSTER_FAULT_KINDS.map((kind): z.ZodObject =>
+  input({ kind: z.literal(kind), ...shapes[kind] }),
+) as (z.ZodObject & z.ZodType<FaultOf<keyof Shapes>>)[];
+
+const fault = variants(
+  "kind",
+  [
+    ...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES]),
+    ...EXPIRY_FAULT_KINDS,
+    ...APPLICATION_FAULT_KINDS,
+  ],
+  [
+    input({ kind: z.enum(APPLICATION_FAULT_KINDS) }),
+    input({ kind: z.enum(EXPIRY_FAULT_KINDS) }),
+    ...clusterFaults,
+    ...actionVariants<RequestFault>(
+      "kind",
+      ACTION_NAMES.filter((action) => !(action in CLUSTER_FAULTS)),
+    ),
+  ],
+);
+
+const aim = { topic: name.optional(), group: name.optional(), timeoutMs: count.optional() };
+
+const UNTIL =
+  'must be "failover", "response", "disconnect", { "ms": N }, { "topics": [NAME], … } or a list of these';
+const wait = z.union(
+  [
+    z.enum(["failover", "response", "disconnect"]),
+    input({ ms: count }),
+    input({
+      topics: z.array(name).min(1),
+      leader: count.optional(),
+      isr: z.array(count).optional(),
+      newRecords: count.optional(),
+      timeoutMs: count.optional(),
+    }),
+  ],
+  UNTIL,
+);
+
+const scenarioStep: z.ZodType<ScenarioStep> = input({
+  scenario: name,
+  ...aim,
+  seed: z.int().optional(),
+  outageMs: count.optional(),
+  pauseMs: count.optional(),
+});
+
+const faultStep: z.ZodType<FaultStep> = input({
+  trigger: input({
+    api,
+    ...aim,
+    occurrence: z.int32().min(1).optional(),
+    at: oneOf("moment", ["before", "after"]).optional(),
+    during: oneOf("phase", ["recovery", "shutdown", "startup"]).optional(),
+  }).optional(),
+  fault,
+  repeatMs: count.optional(),
+  partial: z.boolean().optional(),
+  until: z.union([wait, z.array(wait).min(1)], UNTIL).optional(),
+  keep: z.boolean().optional(),
+  pauseMs: count.optional(),
+});
+
+/**
+ * Validates a plan. Throws ClusterError with the code INVALID_ARGUMENT, and a message that starts with
+ * `subject`, such as the name of the file.
+ */
+export function parsePlan(subject: string, value: unknown): Plan {
+  const { version } = parse(subject, z.looseObject({ version: z.int().min(1) }), value);
+  if (version > PLAN_VERSION) {
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `${subject}: the plan has version ${version}, but this Holdfast reads only version ${PLAN_VERSION}. Upgrade Holdfast.`,
+    );
+  }
+  const plan = parse(
+    subject,
+    input({ version: z.int(), steps: z.array(z.looseObject({})), catchUp: z.boolean().optional() }),
+    value,
+  );
+  const subjectOf = (index: number): string => `${subject}: step ${index + 1}`;
+  const steps = plan.steps.map((step, index): PlanStep =>
+    "scenario" in step
+      ? parse(subjectOf(index), scenarioStep, step)
+      : parse(subjectOf(index), faultStep, step),
+  );
+  for (const index of steps.keys()) {
+    const problem = problemOf(steps, index);
+    if (problem !== null)
+      throw new ClusterError("INVALID_ARGUMENT", `${subjectOf(index)}: ${problem}`);
+  }
+  const { catchUp } = plan;
+  return { version: PLAN_VERSION, steps, ...(catchUp === undefined ? {} : { catchUp }) };
+}
+
+const functionOf = <T>() =>
+  z.custom<T>((value) => typeof value === "function", "must be a function");
+const predicate = functionOf<Scenario["appliesTo"]>();
+const condition = z.union([z.boolean(), predicate], "must be a boolean or a function");
+
+const scenarios = z.record(
+  name,
+  input({
+    apis: z.array(api).min(1),
+    needs: z.array(oneOf("capability", CAPABILITIES)),
+    isBrief: z.boolean().optional(),
+    description: z.string().optional(),
+    estimatedMs: z
+      .union(
+        [z.number().min(0), functionOf<(outageMs: number) => number>()],
+        "must be a number of milliseconds or a function",
+      )
+      .optional(),
+    isExplored: condition.optional(),
+    isDefault: condition.optional(),
+    isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
+    appliesTo: predicate.optional(),
+    play: functionOf<Scenario["play"]>(),
+  }),
+  "must be an object with a scenario for each name",
+);
+
+/** Validates a user's scenarios by name. Throws like `parsePlan`. */
+export function parseScenarios(
+  subject: string,
+  value: unknown,
+): Readonly<Record<string, Scenario>> {
+  return parse(subject, scenarios, value);
+}

@@ -1,0 +1,119 @@
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import type {
+  ApplicationFaultKind,
+  ClusterFault,
+  ExpiryFaultKind,
+  NodeSelector,
+} from "./faults.ts";
+import type { TopicCondition, TriggerApi } from "./target.ts";
+import type { ScenarioAim } from "./types.ts";
+
+/** The version of the plan format that this build writes and reads. */
+export const PLAN_VERSION = 1;
+
+/** The faults of a run, as JSON. docs/testing/plans.md describes the format. */
+export interface Plan {
+  readonly version: typeof PLAN_VERSION;
+  /** They run one after another. */
+  readonly steps: readonly PlanStep[];
+  /**
+   * Whether each pause also lasts until all input so far has reached the sink. If some never does, the plan ends
+   * there, so that no later fault can hide the harm or be blamed for it. Default: false.
+   */
+  readonly catchUp?: boolean | undefined;
+}
+
+/** A step of a {@link Plan}: a named scenario, or one fault. */
+export type PlanStep = ScenarioStep | FaultStep;
+
+/** A step that plays a built-in scenario, or one of the user's. It waits 6 seconds for a request by default. */
+export interface ScenarioStep extends ScenarioAim {
+  readonly scenario: string;
+  /** The time without faults after the step. Without a pause, no request slips through before the next step. */
+  readonly pauseMs?: number | undefined;
+}
+
+/** A step that injects one fault. */
+export interface FaultStep {
+  /** The request at which the fault is aimed. Without one, the fault strikes at once. */
+  readonly trigger?: Trigger | undefined;
+  readonly fault: PlannedFault;
+  /** Repeats a fault on a request for every matching request of this many milliseconds, before `until` begins. */
+  readonly repeatMs?: number | undefined;
+  /** Whether an error is for only one partition. The trigger then waits for a request that names several. */
+  readonly partial?: boolean | undefined;
+  /** How long the step lasts once the fault is in force. A list is awaited in order. Default: it ends at once. */
+  readonly until?: Until | readonly Until[] | undefined;
+  /** Whether the fault stays in force for the next step. Otherwise the cluster is restored. Default: false. */
+  readonly keep?: boolean | undefined;
+  /** The time without faults after the step. */
+  readonly pauseMs?: number | undefined;
+}
+
+/** The part of a step that the next step can aim at. {@link Trigger.during} describes each. */
+export type Phase = "recovery" | "shutdown" | "startup";
+
+/** Selects one request of the application. */
+export interface Trigger {
+  readonly api: TriggerApi;
+  /** For a request to a leader. Default: any topic. */
+  readonly topic?: string | undefined;
+  /** For a request to a group coordinator. Default: any group. */
+  readonly group?: string | undefined;
+  /** Which of the matching requests, counted from the start of the step. Default: 1, the first. */
+  readonly occurrence?: number | undefined;
+  /**
+   * Whether the fault strikes before the request takes effect (the default), or after that and before
+   * its response. A request action, such as `drop-response`, decides this itself.
+   */
+  readonly at?: "before" | "after" | undefined;
+  /**
+   * Makes the step overlap with the previous one, which must have no pause, so that it meets a request which that
+   * step provokes: one after its first fault (`recovery`), after its SIGTERM (`shutdown`), or of the process that
+   * it starts again (`startup`). In a plan's first step, `startup` is the application's first start.
+   */
+  readonly during?: Phase | undefined;
+  /**
+   * How long to wait for each matching request, in milliseconds. With `during`, it is the time for all of them
+   * from the end of the previous step. Default: 60,000.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * `"failover"` waits until the partition of the last trigger has another leader, or clearly gets none. The plan
+ * also continues if a condition does not hold in time, and the report says so. `"response"` waits until the
+ * broker has finished the trigger's request, and `"disconnect"` until its connection has closed, each for at
+ * most 320 seconds.
+ */
+export type Until =
+  | "failover"
+  | "response"
+  | "disconnect"
+  | { readonly ms: number }
+  | TopicCondition;
+
+/** A node selector, or the `"receiver"` of the last trigger's request, or the `"followers"` of its partition. */
+export type PlannedNode = NodeSelector | "receiver" | "followers";
+
+/** A fault in a plan: on the cluster, on the triggering request, or on the application. */
+export type PlannedFault =
+  | ClusterFault<PlannedNode>
+  | RelativeFault
+  | RequestFault
+  | { readonly kind: ExpiryFaultKind }
+  | { readonly kind: ApplicationFaultKind };
+
+/** A fault on the partition, the coordinator or the group of the last trigger's request. */
+export interface RelativeFault {
+  readonly kind: "move-leader" | "move-coordinator" | "rebalance";
+  /** For a move, the id of the new leader or coordinator. Default: any other node in the ISR. */
+  readonly to?: number | undefined;
+}
+
+/** A request action with its name as `kind`. To end the node that has served a request, use `at: "after"`. */
+export type RequestFault<Action extends RequestAction = RequestAction> = Action extends {
+  readonly action: ClusterFault["kind"];
+}
+  ? never
+  : { readonly kind: Action["action"] } & Omit<Action, "action">;

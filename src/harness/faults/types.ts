@@ -1,0 +1,171 @@
+import type { RequestAction } from "../../intercept/faults/action-types.ts";
+import type { FeedControl } from "./application.ts";
+import type { Capability, ClusterFault } from "./faults.ts";
+import type {
+  ClusterOverview,
+  FailureOptions,
+  HeldRequest,
+  LastingFault,
+  PartitionLeader,
+  PartitionReplicas,
+  TriggerApi,
+} from "./target.ts";
+
+/** A sequence of faults that is aimed at one request of the application. */
+export interface Scenario {
+  /** The APIs whose requests trigger the scenario. */
+  readonly apis: readonly TriggerApi[];
+  /** The capabilities that the scenario uses besides holding requests. A target without them rejects the plan. */
+  readonly needs: readonly Capability[];
+  /** Whether it takes only a few requests, after which a client needs no time to recover. */
+  readonly isBrief?: boolean | undefined;
+  /** A sentence that says what happens, for the coverage map of an exploration. */
+  readonly description?: string | undefined;
+  /** Its typical duration in milliseconds, by which an exploration plans. Default: 5,000. */
+  readonly estimatedMs?: number | ((outageMs: number) => number) | undefined;
+  /**
+   * Whether an exploration tries it where it applies. False for one that loses records whatever the application
+   * does. One with `isDefaultForTopic` is tried only for such topics. Default: true.
+   */
+  readonly isExplored?: boolean | ((situation: Situation) => boolean) | undefined;
+  /** Whether `--faults default` includes it. */
+  readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
+  /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
+  readonly isDefaultForTopic?: TopicFilter | undefined;
+  /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
+  readonly appliesTo?: ((situation: Situation) => boolean) | undefined;
+  /**
+   * Injects the faults. The triggering request, and all later ones of `apis`, are held until the scenario
+   * releases them. Afterwards the faults end and the cluster is restored, even if this rejects.
+   */
+  play(run: ScenarioRun, request: HeldRequest): Promise<void>;
+}
+
+/** A test of the configs that decide which faults a topic's records survive. */
+export type TopicFilter = (topic: {
+  readonly replicationFactor: number;
+  readonly minInsyncReplicas: number;
+  /** The config `flush.messages`, or null for no limit. */
+  readonly flushMessages: number | null;
+  readonly isUncleanElectionEnabled: boolean;
+}) => boolean;
+
+/** The description of a run, which decides the scenarios that apply to it. */
+export interface Situation {
+  readonly profile: "durable" | "kafka";
+  /** Whether the application may be stopped and restarted. */
+  readonly isService: boolean;
+  /** The max number of instances of one process. */
+  readonly instanceCount: number;
+  /**
+   * Whether a correct application loses no input to SIGKILL, because its source can redeliver (a topic or a
+   * file) or has got a response (HTTP).
+   */
+  readonly survivesKill: boolean;
+  readonly brokerCount: number;
+  /** Whether the run writes the application's input to a topic. */
+  readonly hasTopicFeed: boolean;
+  /** Whether the configs of that topic or of the brokers enable unclean leader elections. */
+  readonly allowsUncleanElection: boolean;
+  /** Whether the user has chosen the brokers' ports or advertised addresses. */
+  readonly hasFixedAddresses: boolean;
+  readonly hasSasl: boolean;
+}
+
+/** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */
+export interface ScenarioRun {
+  /** Null unless the run writes the application's input to a topic. */
+  readonly feed: FeedControl | null;
+  /** How long a long outage lasts, in milliseconds. */
+  readonly outageMs: number;
+  /** Adds a sentence to the steps that the report shows. A scenario that logs none counts as not injected. */
+  log(sentence: string): void;
+  /** Logs why the scenario has nothing to test here, such as a partition with one replica. That is not a miss. */
+  skip(sentence: string): void;
+  /** Returns an integer in [0, bound) that the seed determines. */
+  choose(bound: number): number;
+  /** Returns the time since the scenario began to wait for its first request, in milliseconds. */
+  elapsedMs(): number;
+  /** Resolves after `durationMs`. The requests that are held stay so. */
+  wait(durationMs: number): Promise<void>;
+  /** Whether the run is ending, so that a long scenario should stop. */
+  isCancelled(): Promise<boolean>;
+  nodeIds(): Promise<readonly number[]>;
+  overview(): Promise<ClusterOverview>;
+  /** Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time. */
+  next(
+    apis: readonly TriggerApi[],
+    timeoutMs: number,
+    only?: { readonly topic: string; readonly partition?: number },
+  ): Promise<HeldRequest | null>;
+  /** Lets one request proceed or, with "held", all that are held now. Later ones stay held. */
+  release(request: HeldRequest | "held"): Promise<void>;
+  /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
+  failRequest(request: HeldRequest, action: RequestAction, options?: FailureOptions): Promise<void>;
+  /** Lets all requests proceed, and resolves after `durationMs`. */
+  allowTraffic(durationMs?: number): Promise<void>;
+  /** Lets all requests proceed, and resolves when this one has succeeded or failed. */
+  allowTrafficUntilServed(request: HeldRequest): Promise<void>;
+  /** Lets all requests proceed, and resolves when the last disk fault has struck. */
+  allowTrafficUntilDiskFails(): Promise<void>;
+  /** Resolves when the fault is in force. */
+  inject(fault: ClusterFault): Promise<void>;
+  /** Aborts the open transaction of a held request as its timeout would. Resolves with false if there is none. */
+  timeOutTransaction(request: HeldRequest): Promise<boolean>;
+  /** Lets all requests proceed, with these faults for `durationMs` or until the run is ending. */
+  failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void>;
+  /** Returns the partitions of all topics that are not internal. */
+  partitions(): Promise<readonly PartitionReplicas[]>;
+  /** Elects these in-sync replicas at once, and resolves when all brokers know. */
+  moveLeaders(leaders: readonly PartitionLeader[]): Promise<void>;
+  /** Makes these brokers keep reporting the metadata that they report now. All others catch up. */
+  lagMetadata(nodeIds: readonly number[]): Promise<void>;
+  /** Returns for how long clients have been writing without any request of these APIs, or 0 if there was one. */
+  absenceMs(apis: readonly TriggerApi[]): Promise<number>;
+  /**
+   * Kills the instance that has sent the request, or else any instance, and starts it again. The request, which
+   * must then still be held, gets `action` first. Like the next two steps, this lets all requests proceed,
+   * expires the instance's group sessions, and resolves when it runs again, or with false if it was not running.
+   */
+  crashApplication(request?: HeldRequest, action?: RequestAction): Promise<boolean>;
+  /** Stops an instance with SIGTERM, and starts it again. */
+  restartApplication(request?: HeldRequest): Promise<boolean>;
+  /** Stops an instance with SIGTERM until the others have taken over, and waits until it has joined them again. */
+  scaleApplication(request?: HeldRequest): Promise<boolean>;
+  /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */
+  freezeApplication(request?: HeldRequest): Promise<boolean>;
+  /** Waits until the request's partition has another leader, or until it is clear that it will get none. */
+  waitForFailover(request: HeldRequest): Promise<void>;
+  /**
+   * Like `waitForFailover`, but lets all requests proceed, and also waits until the successor has served one like this.
+   * If that takes longer than the recovery timeout while work is pending, the run reports a stall.
+   */
+  waitForClientFailover(request: HeldRequest): Promise<void>;
+  waitUntilHealthy(): Promise<void>;
+}
+
+/** The requests at which a scenario aims, and how long it waits for one. */
+export interface ScenarioAim {
+  /** Aim only at writes to this topic and fetches from it. Default: any topic. */
+  readonly topic?: string | undefined;
+  /** Aim only at the commits and heartbeats of this consumer group. Default: any group. */
+  readonly group?: string | undefined;
+  /** Chooses the details, such as how long the leader takes writes before it crashes. Default: 1. */
+  readonly seed?: number | undefined;
+  /** How long to wait for a request to aim at, in milliseconds. Default: 30,000. */
+  readonly timeoutMs?: number | undefined;
+  /** How long a long outage lasts, in milliseconds. Default: 130,000, beyond Java's `delivery.timeout.ms`. */
+  readonly outageMs?: number | undefined;
+}
+
+/** The outcome of a scenario. The audit tells what it did to the application's records. */
+export interface ScenarioResult {
+  /** The scenario's name or, for the faults of a plan, their kinds. */
+  readonly name: string;
+  /** False if no request to aim at arrived in time. Nothing was injected then. */
+  readonly metTraffic: boolean;
+  /** True if the scenario had nothing to test. Its last step says why. */
+  readonly isSkipped?: true | undefined;
+  /** The steps that ran, as sentences. */
+  readonly steps: readonly string[];
+}

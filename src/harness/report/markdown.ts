@@ -1,0 +1,33 @@
+import type { AuditReport } from "../checks/types.ts";
+import type { RunDetails } from "./reporter.ts";
+import { formatSummary } from "./summary.ts";
+import { CONFIRMATION_LABEL } from "./target.ts";
+import { escapeMarkup, printable } from "./text.ts";
+
+/** GitHub drops a job summary above 1 MiB, and a character takes up to five bytes once it is escaped. */
+const MAX_SUMMARY_LENGTH = 100_000;
+
+/** Renders a report as the content of report.md, for a CI job's summary or a comment on a pull request. */
+export function renderMarkdown(report: AuditReport, run?: RunDetails): string {
+  const commands = Object.entries({
+    Replay: run?.replay,
+    [CONFIRMATION_LABEL]: run?.replayOnKafka,
+  }).flatMap(([label, line]) => (line === undefined ? [] : `${label}: ${printable(line)}`));
+  return markdownOf([formatSummary(report, { run }), "", ...commands].join("\n").trimEnd());
+}
+
+/**
+ * Makes a heading of a summary's first line, and a code block of the rest. Markdown is not interpreted in either,
+ * so the text of a client can add no link, image or markup.
+ */
+export function markdownOf(summary: string): string {
+  const shown =
+    summary.length > MAX_SUMMARY_LENGTH
+      ? `${summary.slice(0, MAX_SUMMARY_LENGTH)}\n(Truncated. See report.html for the rest.)`
+      : summary;
+  const [headline = "", ...lines] = shown.split("\n");
+  const body = lines.join("\n");
+  const longestRun = (body.match(/`+/g) ?? []).reduce((max, run) => Math.max(max, run.length), 2);
+  const fence = "`".repeat(longestRun + 1);
+  return `<h3>Holdfast ${escapeMarkup(headline)}</h3>\n\n${fence}text\n${body}\n${fence}\n`;
+}

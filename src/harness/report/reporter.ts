@@ -1,0 +1,100 @@
+// The report of a run, and the interface through which a run tells its progress.
+import type { AuditReport, FindingKind } from "../checks/types.ts";
+import type { ScenarioResult } from "../faults/types.ts";
+
+/** The result of {@link run}, and the content of report.json. A run with a failure is at best `inconclusive`. */
+export interface RunReport extends AuditReport {
+  readonly run: RunDetails;
+}
+
+/** The run that an audit belongs to. */
+export interface RunDetails {
+  /** The application's program and arguments. Of several processes, the first one's. */
+  readonly command: readonly string[];
+  /** The seed that chose the plan, or null if the plan was given. */
+  readonly seed: number | null;
+  /** The names of the faults and scenarios that the run could inject. */
+  readonly faults: readonly string[];
+  /** The scenarios that the target cannot do. The sets of `faults`, such as `default`, leave them out. */
+  readonly unsupportedScenarios: readonly string[];
+  /** The result of each step of the plan, in order. Steps that the end of the run cancelled are left out. */
+  readonly scenarios: readonly ScenarioResult[];
+  /** How the command ended, such as "exited with code 0" or "was stopped with SIGTERM". */
+  readonly exitStatus: string;
+  /** The command's exit code as a shell reports it. It is 0 if the command exited because the run stopped it. */
+  readonly exitCode: number;
+  /** Whether the option `signal` ended the run before its time. */
+  readonly isInterrupted: boolean;
+  /**
+   * The reasons why the run broke, whatever the audit found. Each is a sentence, such as
+   * "The command never connected to the cluster."
+   */
+  readonly failures: readonly string[];
+  /** Events that the user should know of although they do not change the verdict, such as a restart. Each is a sentence. */
+  readonly notices: readonly string[];
+  /** The shell command line that repeats the run, if the run was saved. */
+  readonly replay?: string | undefined;
+  /** The shell command line that repeats it on Apache Kafka, if it has failed on Holdfast under faults that Kafka can do. */
+  readonly replayOnKafka?: string | undefined;
+  /** For the replay of a run that had failed, the comparison with that run. */
+  readonly reproduction?: Reproduction | undefined;
+}
+
+/** The errors of a saved run, and those that its replay has found again. */
+export interface Reproduction {
+  readonly savedKinds: readonly FindingKind[];
+  /** Empty if the failure was not reproduced. */
+  readonly reproducedKinds: readonly FindingKind[];
+}
+
+/** The phases of a run, in their order. */
+export type RunPhase =
+  | "starting"
+  | "baseline"
+  | "faults"
+  | "recovery"
+  | "stopping"
+  | "auditing"
+  | "finished";
+
+/** How far a run has come. A count is null if the run cannot know it. */
+export interface RunProgress {
+  readonly phase: RunPhase;
+  /** The condition that the baseline or the recovery awaits, such as "the application to fetch from orders". Null in other phases. */
+  readonly waitingFor: string | null;
+  /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
+  readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;
+  /** The number of ids that the application has accepted. */
+  readonly accepted: number | null;
+  /** The number of accepted ids that are in a sink. */
+  readonly arrived: number | null;
+  /** The number of records that the application's groups have not committed yet. */
+  readonly lag: number | null;
+}
+
+/**
+ * Receives the events of a run. Every method is optional, and only `onEnd` is awaited. A method that
+ * throws does not disturb the run, but `run` rejects with that error in the end.
+ */
+export interface Reporter {
+  /** A phase begins. `finished` comes last, also if the run rejects. */
+  onPhase?(phase: RunPhase): void;
+  /** A sentence about slow work before the cluster starts, such as the download of Apache Kafka. */
+  onStartProgress?(sentence: string): void;
+  /** The cluster is healthy and the plan is valid. The command starts next. */
+  onBegin?(run: { readonly seed: number | null; readonly bootstrapServers: string }): void;
+  /** These scenarios or faults follow next, without a pause between them. */
+  onNextSteps?(names: readonly string[]): void;
+  /** A scenario or fault has ended. */
+  onStepEnd?(result: ScenarioResult): void;
+  /** Called about twice a second. */
+  onProgress?(progress: RunProgress): void;
+  /** Something has happened that `RunDetails.notices` will list. */
+  onNotice?(sentence: string): void;
+  /** The command has written text. Unless `stdio` is `"pipe"`, the run prints it right after this call. */
+  onOutput?(text: string, stream: "stdout" | "stderr"): void;
+  /** The command has ended for good. */
+  onExit?(exit: Pick<RunDetails, "exitStatus" | "exitCode">): void;
+  /** The report is complete, and the cluster is closed. */
+  onEnd?(report: RunReport): void | Promise<void>;
+}

@@ -1,0 +1,186 @@
+import type { AuditReport, Doubt, Finding, Risk, Trace } from "../checks/types.ts";
+import type { RunDetails } from "./reporter.ts";
+import type { TargetInfo } from "../faults/target.ts";
+import { describeTarget, unsupportedHeadingOf } from "./target.ts";
+import {
+  countOf,
+  describeFault,
+  formatAdvice,
+  formatCount,
+  formatList,
+  formatOffsets,
+  formatSeconds,
+  formatStepTime,
+  printable,
+  type TimeOrigin,
+} from "./text.ts";
+import { type FindingGroup, conclusionOf, groupFindings } from "./verdict.ts";
+
+export interface SummaryOptions {
+  /** Whether to use ANSI colors. Default: false. */
+  readonly color?: boolean | undefined;
+  readonly run?: RunDetails | undefined;
+}
+
+const MAX_FINDINGS_PER_GROUP = 3;
+/** A longer trace is shown without its middle. */
+const MAX_TRACE_STEPS = 10;
+
+/** The parameters of the ANSI escape sequence for each style of line. */
+const STYLES = {
+  passed: "1;32",
+  failed: "1;31",
+  inconclusive: "1;33",
+  error: "1;31",
+  warning: "1;33",
+  heading: "1",
+  fix: "36",
+  note: "2",
+} as const;
+
+export interface Line {
+  readonly text: string;
+  readonly style?: keyof typeof STYLES;
+}
+
+/** Formats a report for a terminal or a test's failure message. The first line is the verdict. */
+export function formatSummary(report: AuditReport, { color, run }: SummaryOptions = {}): string {
+  const traced = new Set<string>();
+  const paragraphs = [
+    verdictLines(report, run),
+    ...groupFindings(report.findings).map((group) => groupLines(group, report, traced)),
+    section("Notices", (run?.notices ?? []).map(bullet)),
+    unsupportedLines(report.target, run?.unsupportedScenarios ?? []),
+    section("Risks", report.risks.flatMap(riskLines)),
+    section("Caveats", report.caveats.map(bullet)),
+    section(
+      "The audit cannot see",
+      report.blindSpots.map((text) => ({ style: "note", ...bullet(text) })),
+    ),
+  ];
+  return formatParagraphs(paragraphs, color === true);
+}
+
+/** Joins the paragraphs that are not empty, with a blank line between them. */
+export function formatParagraphs(
+  paragraphs: readonly (readonly Line[])[],
+  hasColor: boolean,
+): string {
+  return paragraphs
+    .filter((lines) => lines.length > 0)
+    .map((lines) => formatLines(lines, hasColor))
+    .join("\n\n");
+}
+
+/** Formats one group of findings as it appears in the summary, without colors. */
+export function formatGroup(group: FindingGroup, report: AuditReport): string {
+  return formatLines(groupLines(group, report, new Set()), false);
+}
+
+/** All text passes through here, so a client's key or id can neither add a line nor send an escape. */
+function formatLines(lines: readonly Line[], hasColor: boolean): string {
+  const texts = lines.map(({ text, style }) =>
+    hasColor && style !== undefined
+      ? `\u001B[${STYLES[style]}m${printable(text)}\u001B[0m`
+      : printable(text),
+  );
+  return texts.join("\n");
+}
+
+function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
+  const { verdict, headline, failures, remarks } = conclusionOf(report, run);
+  const { totals, timeline } = report;
+  const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
+    (name) => `${formatCount(totals[name])} ${name}`,
+  );
+  const duration = formatSeconds(timeline.endMs - timeline.startMs);
+  const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
+  return [
+    { text: `${verdict.toUpperCase()}: ${headline}`, style: verdict },
+    ...remarks.map((sentence) => ({ text: `  ${sentence}` })),
+    ...failures.map(bullet),
+    ...report.doubts.flatMap(doubtLines),
+    ...(totals.accepted === undefined
+      ? []
+      : [
+          {
+            text: `  Ids: ${formatCount(totals.accepted)} accepted, ${formatCount(totals.arrived ?? 0)} arrived`,
+          },
+        ]),
+    { text: `  Records: ${traffic.join(", ")}` },
+    {
+      text: `  ${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}`,
+    },
+  ];
+}
+
+/** Lists the scenarios that a target cannot do. */
+export function unsupportedLines(target: TargetInfo, names: readonly string[]): Line[] {
+  const lines = names.length === 0 ? [] : [{ text: `  ${names.join(", ")}` }];
+  return section(unsupportedHeadingOf(target), lines);
+}
+
+export function doubtLines({ reason, remedy }: Doubt): Line[] {
+  return [bullet(reason), { text: `    Remedy: ${remedy}`, style: "fix" }];
+}
+
+/** `traced` has the records whose trace has been shown, and gains this group's. */
+function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string>): Line[] {
+  const { kind, severity, title, findings, fix } = group;
+  const shown = findings.slice(0, MAX_FINDINGS_PER_GROUP);
+  const omitted = findings.length - shown.length;
+  const trace = severity === "error" ? findings[0]?.trace : undefined;
+  const isNew = trace !== undefined && !traced.has(trace.record);
+  if (isNew) traced.add(trace.record);
+  return [
+    { text: `${severity} [${kind}]: ${title}`, style: severity },
+    ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
+    ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
+    ...(isNew ? traceLines(trace, report) : []),
+    { text: `  Fix: ${formatAdvice(fix)}`, style: "fix" },
+  ];
+}
+
+/** The short form of a trace, without the application's output, which is on the terminal already. */
+export function traceLines({ record, steps, outcome }: Trace, report: TimeOrigin): Line[] {
+  const texts = steps
+    .filter(({ kind }) => kind !== "output")
+    .map((step) => `${formatStepTime(step, report).padStart(10)}  ${step.text}`);
+  const omitted = texts.length - MAX_TRACE_STEPS;
+  if (omitted > 1)
+    texts.splice(MAX_TRACE_STEPS / 2, omitted, `${"".padEnd(12)}(${omitted} more steps)`);
+  return [`Trace of ${record}:`, ...texts, `In the end  ${outcome}`].map((text, index) => ({
+    text: `${index === 0 ? "  " : "    "}${text}`,
+  }));
+}
+
+function findingLines(finding: Finding, above: Finding | undefined, report: AuditReport): Line[] {
+  const { offsets, clientId, group, sampleKeys, fault, cause } = finding;
+  const fields = {
+    Offsets: formatOffsets(offsets),
+    Keys: formatList(sampleKeys.map((key) => `"${key}"`)),
+    Ids: formatList(finding.sampleIds ?? []),
+    Client: clientId ?? "",
+    Group: group ?? "",
+    Fault: fault === null ? "" : describeFault(fault, report),
+    Cause: cause === above?.cause ? "As above." : cause,
+  };
+  return [
+    bullet(finding.message),
+    ...Object.entries(fields)
+      .filter(([, value]) => value !== "")
+      .map(([name, value]) => ({ text: `    ${`${name}:`.padEnd(9)}${value}` })),
+  ];
+}
+
+function riskLines({ message, fix }: Risk): Line[] {
+  return [bullet(message), { text: `    Fix: ${formatAdvice(fix)}`, style: "fix" }];
+}
+
+export function section(heading: string, lines: readonly Line[]): Line[] {
+  return lines.length === 0 ? [] : [{ text: `${heading}:`, style: "heading" }, ...lines];
+}
+
+export function bullet(text: string): Line {
+  return { text: `  - ${text}` };
+}

@@ -1,0 +1,45 @@
+// Sentences about the target of a run or of an exploration, which all formats share.
+import type { AuditReport } from "../checks/types.ts";
+import type { TargetInfo } from "../faults/target.ts";
+import type { Reproduction } from "./reporter.ts";
+
+/** The label of the command that replays a failure on Apache Kafka. */
+export const CONFIRMATION_LABEL = "Confirm on Apache Kafka";
+
+/** For example "on Holdfast, profile durable" or "on Apache Kafka 4.3.1". Only Holdfast has profiles. */
+export function describeTarget({ target, profile }: AuditReport): string {
+  return `on ${target.name}${target.kind === "holdfast" ? `, profile ${profile}` : ""}`;
+}
+
+/** Returns the sentence that limits a pass to the faults of its target, or none for Holdfast. */
+export function passLimitsOf({ kind, name }: TargetInfo): string[] {
+  if (kind === "holdfast") return [];
+  const faults =
+    kind === "kafka"
+      ? "no power loss, disk fault or expiry of a broker's state"
+      : "faults only on the application and its own requests, and none on a broker";
+  return [`This pass covers the faults that are possible on ${name}: ${faults}.`];
+}
+
+/** The heading of the list of scenarios that a target cannot do. */
+export function unsupportedHeadingOf({ name }: TargetInfo): string {
+  return `Scenarios that cannot be played on ${name}`;
+}
+
+/** Says whether a replay has failed in the same way as its saved run. */
+export function describeReproduction(
+  { savedKinds, reproducedKinds }: Reproduction,
+  { target, verdict }: Pick<AuditReport, "target" | "verdict">,
+): string {
+  if (reproducedKinds.length > 0) {
+    const others = savedKinds.filter((kind) => !reproducedKinds.includes(kind));
+    const rest = others.length === 0 ? "" : ` Not found again: ${others.join(", ")}.`;
+    return `The saved run's failure (${reproducedKinds.join(", ")}) was reproduced on ${target.name}.${rest}`;
+  }
+  const outcome = {
+    passed: "has passed",
+    failed: "has failed in another way",
+    inconclusive: "is inconclusive, so it does not rule that failure out",
+  }[verdict];
+  return `The saved run's failure (${savedKinds.join(", ")}) was not reproduced: the replay on ${target.name} ${outcome}.`;
+}

@@ -1,0 +1,86 @@
+// Text that the summary, the HTML report and the JUnit file share.
+import type {
+  Advice,
+  FaultEvent,
+  Finding,
+  OffsetRange,
+  Timeline,
+  TraceStep,
+} from "../checks/types.ts";
+
+/** The part of a report from which its times are counted. */
+export interface TimeOrigin {
+  readonly timeline: Pick<Timeline, "startMs">;
+}
+
+const MAX_LISTED_ITEMS = 5;
+
+/** Characters that control a terminal, reorder the text around them, or are invalid in XML. */
+const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}\p{Noncharacter_Code_Point}]/gu;
+
+/** Replaces unprintable characters, including line breaks, with escapes such as `\u{1b}`. */
+export function printable(text: string): string {
+  return text.replace(UNPRINTABLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
+}
+
+/** Makes text safe as the content of an HTML or XML element, or as a quoted attribute value. */
+export function escapeMarkup(text: string): string {
+  return printable(text).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+}
+
+/** For example "12,345". */
+export function formatCount(count: number): string {
+  return count.toLocaleString("en-US");
+}
+
+/** For example "1 record" or "1,200 records". */
+export function countOf(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** For example "4.2 s". */
+export function formatSeconds(durationMs: number): string {
+  return `${(durationMs / 1000).toFixed(1)} s`;
+}
+
+/** The time of a trace's step on the timeline, such as "4.215 s". */
+export function formatStepTime({ timeMs }: TraceStep, { timeline }: TimeOrigin): string {
+  return `${((timeMs - timeline.startMs) / 1000).toFixed(3)} s`;
+}
+
+/** Joins the first few items with commas, and counts the rest. */
+export function formatList(items: readonly string[], maxItems = MAX_LISTED_ITEMS): string {
+  const listed = items.slice(0, maxItems).join(", ");
+  const rest = items.length - maxItems;
+  return rest > 0 ? `${listed} and ${formatCount(rest)} more` : listed;
+}
+
+/** For example "3-7, 12". */
+export function formatOffsets(ranges: readonly OffsetRange[], maxRanges?: number): string {
+  const texts = ranges.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`));
+  return formatList(texts, maxRanges);
+}
+
+/** Kafka's name for a partition, such as "orders-0". It is empty for a finding without one. */
+export function partitionName({ topic, partition }: Pick<Finding, "topic" | "partition">): string {
+  return topic === null ? "" : `${topic}-${partition}`;
+}
+
+/** For example "Node 2 lost power (at 4.2 s, scenario unreplicated-tail)". */
+export function describeFault(fault: FaultEvent, { timeline }: TimeOrigin): string {
+  const scenario = fault.scenario === null ? "" : `, scenario ${fault.scenario}`;
+  return `${fault.description} (at ${formatSeconds(fault.startMs - timeline.startMs)}${scenario})`;
+}
+
+/** The advice, followed by the configs that its text does not already spell out. */
+export function formatAdvice({ text, configs }: Advice): string {
+  const unnamed = configs
+    .filter(({ name, value }) => !text.includes(`${name}=${value}`))
+    .map(({ scope, name, value }) => `${scope}: ${name}=${value}`);
+  return unnamed.length === 0 ? text : `${text} (${unnamed.join(", ")})`;
+}
+
+/** Quotes a word for a POSIX shell, if necessary. */
+export function shellQuoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

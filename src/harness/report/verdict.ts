@@ -1,0 +1,92 @@
+import { groupBy } from "../../base/group-by.ts";
+import { type AuditReport, type Finding, FINDING_TITLES, type Verdict } from "../checks/types.ts";
+import type { RunDetails, RunReport } from "./reporter.ts";
+import { describeReproduction, passLimitsOf } from "./target.ts";
+import { countOf } from "./text.ts";
+
+/** The overall result of an audit and of its run, in words. */
+export interface Conclusion {
+  readonly verdict: Verdict;
+  /** The most important fact, such as "12 acknowledged records lost". */
+  readonly headline: string;
+  /** Why the run broke, without repeating the headline. */
+  readonly failures: readonly string[];
+  /** Sentences that qualify the headline: whether a replay has reproduced a failure, and the limits of a pass. */
+  readonly remarks: readonly string[];
+}
+
+export const WIDENING =
+  "To check end to end, give holdfast run the application's input with --feed or --accepted, and its output with --expect.";
+
+/** Findings of one kind and severity that the same change prevents. */
+export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
+  /** For example "12 acknowledged records lost". */
+  readonly title: string;
+  readonly findings: readonly Finding[];
+}
+
+/** Returns the findings that fail a run. */
+export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
+  return findings.filter(({ severity }) => severity === "error");
+}
+
+/** Joins an audit with its run. A run that broke cannot pass. */
+export function runReportOf(report: AuditReport, run: RunDetails): RunReport {
+  const verdict = report.ok && run.failures.length > 0 ? "inconclusive" : report.verdict;
+  return { ...report, verdict, ok: verdict === "passed", run };
+}
+
+export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {
+  const { verdict } = run === undefined ? report : runReportOf(report, run);
+  const failures = run?.failures ?? [];
+  const remarks =
+    run?.reproduction === undefined
+      ? []
+      : [describeReproduction(run.reproduction, { ...report, verdict })];
+  if (verdict === "passed") {
+    remarks.push(...passLimitsOf(report.target), ...(report.scope === "brokers" ? [WIDENING] : []));
+    return { verdict, headline: passingHeadline(report), failures, remarks };
+  }
+  if (verdict === "failed") {
+    const errors = errorsIn(report);
+    return { verdict, headline: titlesOf(errors), failures, remarks };
+  }
+  const [failure = "Data loss is neither shown nor ruled out", ...others] = failures;
+  return { verdict, headline: failure.replace(/\.$/, ""), failures: others, remarks };
+}
+
+/** Groups the findings, and keeps their order. */
+export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
+  const groups = groupBy(findings, ({ kind, severity, fix }) => `${kind} ${severity} ${fix.text}`);
+  return Array.from(groups.values(), (group) => {
+    const [{ kind, severity, fix }] = group;
+    return { kind, severity, fix, title: titlesOf(group), findings: group };
+  });
+}
+
+/**
+ * For example "12 acknowledged records lost, 3 records duplicated". Records that are `missing` and in
+ * another finding too are counted once, as missing.
+ */
+export function titlesOf(findings: readonly Finding[]): string {
+  const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
+    const { noun, fate } = FINDING_TITLES[kind];
+    const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
+    const rest = totalOf(group) - counted;
+    if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;
+    return kind === "stalled" ? "application stalled" : [];
+  });
+  return titles.join(", ");
+}
+
+function totalOf(findings: readonly Finding[]): number {
+  return findings.reduce((sum, { count }) => sum + count, 0);
+}
+
+function passingHeadline({ findings, totals, scope }: AuditReport): string {
+  const but = findings.length > 0 ? `, but ${titlesOf(findings)}` : "";
+  if (scope === "end-to-end") return `Every accepted record arrived (end to end)${but}`;
+  const isIdle = findings.length + totals.sent + totals.delivered === 0;
+  const fact = isIdle ? "No record was produced or consumed" : "No acknowledged record lost";
+  return `${fact} (at the brokers only)${but}`;
+}

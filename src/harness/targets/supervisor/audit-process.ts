@@ -1,0 +1,52 @@
+import { spawn } from "node:child_process";
+import { mkdtemp, rm } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { ignore } from "../../../base/ignore.ts";
+import type { AuditReport } from "../../checks/types.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import type { AuditJob } from "../../timeline/job.ts";
+
+/**
+ * Runs an audit in a process of its own, which `signal` ends. The copies of the logs are kept in
+ * `dataDir` meanwhile, because the system's temporary directory may be in memory.
+ */
+export async function runAudit(
+  job: Omit<AuditJob, "copyDirectory">,
+  { dataDir, signal }: { readonly dataDir: string; readonly signal: AbortSignal },
+): Promise<AuditReport> {
+  signal.throwIfAborted();
+  const copyDirectory = await mkdtemp(join(dataDir, "audit-copy-"));
+  try {
+    return await runProcess({ ...job, copyDirectory }, signal);
+  } finally {
+    await rm(copyDirectory, { recursive: true, force: true });
+  }
+}
+
+async function runProcess(job: AuditJob, signal: AbortSignal): Promise<AuditReport> {
+  const child = spawn(process.execPath, [auditScript()], {
+    stdio: ["ignore", "ignore", "pipe", "ipc"],
+    signal,
+    killSignal: "SIGKILL",
+  });
+  const reports: AuditReport[] = [];
+  let output = "";
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => (output += text));
+  child.on("error", (error) => (output += error.message));
+  // The audit process is our own program, so its message needs no validation.
+  child.on("message", (report) => reports.push(report as AuditReport));
+  // A send fails only if the process is exiting.
+  child.send(job, ignore);
+  await new Promise((resolve) => child.once("close", resolve));
+  signal.throwIfAborted();
+  if (reports[0] !== undefined) return reports[0];
+  const status = child.signalCode ?? `exit code ${String(child.exitCode)}`;
+  throw new ClusterError("INTERNAL", `The audit failed with ${status}:\n${output.trim()}`);
+}
+
+function auditScript(): string {
+  // Resolve by package name, because this module is at different depths in src and in the bundle.
+  const manifest = createRequire(import.meta.url).resolve("holdfast/package.json");
+  return join(dirname(manifest), "dist", "bin", "audit.js");
+}

@@ -1,0 +1,166 @@
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { rm, rmdir } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import * as z from "zod";
+import { DiskError, type DiskLock } from "../../../base/disk.ts";
+import { ignore } from "../../../base/ignore.ts";
+import { NodeDisk } from "../../../storage/disk/node-disk.ts";
+import { ClusterError } from "../../../client/errors.ts";
+
+const MANIFEST_FILE = "cluster.json";
+/** Matches the names that a cluster creates in its directory. */
+const CLUSTER_ENTRY =
+  /^(cluster\.json(\.new)?|audit-ledger|security|node-\d+(\.log|\.jvm|\.requests\.jsonl(\.1)?)?)$/;
+/** Matches the names that a log directory may hold before a broker has formatted it. */
+const UNFORMATTED_ENTRY =
+  /^(\.lock|\.page-cache|\.unlinked|\.DS_Store$|meta\.properties|lost\+found$)/;
+
+const manifestSchema = z.object({
+  target: z.enum(["holdfast", "kafka"]).default("holdfast"),
+  clusterId: z.string(),
+  nodes: z.array(
+    z.object({ id: z.int(), roles: z.array(z.enum(["broker", "controller"])), port: z.int() }),
+  ),
+});
+
+/** The layout stored in a data directory, from which a later cluster starts. */
+export type Manifest = z.infer<typeof manifestSchema>;
+
+/**
+ * The directory of one cluster. It holds `cluster.json`, `audit-ledger`, `security`, and for each node
+ * `node-N`, `node-N.log` and the request log `node-N.requests.jsonl`. An Apache Kafka node also has `node-N.jvm`.
+ */
+export class DataDirectory {
+  readonly path: string;
+  readonly isTemporary: boolean;
+  readonly #lock: DiskLock | null;
+  /** The outermost directory that `open` created for `dataDir`, or null if it created none. */
+  readonly #createdPath: string | null;
+  readonly #initialEntries: readonly string[];
+
+  private constructor(path: string, createdPath: string | null, lock: DiskLock | null) {
+    this.path = path;
+    this.isTemporary = lock === null;
+    this.#lock = lock;
+    this.#createdPath = createdPath;
+    this.#initialEntries = readdirSync(path);
+  }
+
+  /** Creates and locks `dataDir`, or a temporary directory. Rejects with START_FAILED. */
+  static async open(dataDir: string | undefined): Promise<DataDirectory> {
+    const path = resolve(dataDir ?? tmpdir());
+    if (path.includes(",")) {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `Cannot use ${path} for the cluster's data: log.dirs cannot hold a path with a comma`,
+      );
+    }
+    try {
+      if (dataDir === undefined) {
+        const temporary = mkdtempSync(join(path, "holdfast-"));
+        return new DataDirectory(temporary, null, null);
+      }
+      const createdPath = outermostMissing(path);
+      const disk = new NodeDisk();
+      // Node's own recursive mkdir loops forever under /proc.
+      await disk.mkdir(path);
+      return new DataDirectory(path, createdPath, await disk.lock(path));
+    } catch (error) {
+      const message =
+        error instanceof DiskError && error.code === "EBUSY"
+          ? `The data directory ${path} is in use by another cluster. Close that cluster, or choose another directory.`
+          : `Cannot use ${path} for the cluster's data (${error instanceof Error ? error.message : String(error)})`;
+      throw new ClusterError("START_FAILED", message, { cause: error });
+    }
+  }
+
+  /** Returns the manifest of the cluster that last ran here, or null. Throws START_FAILED. */
+  readManifest(): Manifest | null {
+    const path = join(this.path, MANIFEST_FILE);
+    if (!existsSync(path)) return null;
+    try {
+      return manifestSchema.parse(JSON.parse(readFileSync(path, "utf8")));
+    } catch (error) {
+      throw new ClusterError(
+        "START_FAILED",
+        `${path} is unreadable or does not describe a Holdfast cluster. Choose another data directory.`,
+        { cause: error },
+      );
+    }
+  }
+
+  writeManifest(manifest: Manifest): void {
+    const path = join(this.path, MANIFEST_FILE);
+    const text = `${JSON.stringify(manifest, null, 2)}\n`;
+    writeFileSync(`${path}.new`, text, { flush: !this.isTemporary });
+    renameSync(`${path}.new`, path);
+  }
+
+  /** Removes a temporary directory, and unlocks any other. */
+  async close(): Promise<void> {
+    if (this.#lock === null) await rm(this.path, { recursive: true, force: true });
+    else await this.#lock.release();
+  }
+
+  /**
+   * Like `close`, but for a failed start: also removes what the cluster has created since `open`.
+   * Other programs may have created files meanwhile, such as a parallel cluster in a shared parent.
+   */
+  async discard(): Promise<void> {
+    if (this.isTemporary) return this.close();
+    removeEntries(
+      this.path,
+      (name) => CLUSTER_ENTRY.test(name) && !this.#initialEntries.includes(name),
+    );
+    await this.close();
+    if (this.#createdPath === null) return;
+    for (let path = this.path; path.startsWith(this.#createdPath); path = dirname(path)) {
+      // This fails if the directory is not empty.
+      await rmdir(path).catch(ignore);
+    }
+  }
+}
+
+/**
+ * Throws START_FAILED if a node's directory holds files but is not a log directory. They are not
+ * the cluster's, and `wipeDisk` would delete them.
+ */
+export function checkHasNoForeignFiles(directory: string): void {
+  let names: readonly string[];
+  try {
+    names = readdirSync(directory);
+  } catch {
+    // The broker creates a missing directory, and reports an unusable one.
+    return;
+  }
+  const foreign = names.find((name) => !UNFORMATTED_ENTRY.test(name));
+  if (foreign === undefined || names.includes("meta.properties")) return;
+  throw new ClusterError(
+    "START_FAILED",
+    `Cannot use ${directory} as a log directory: it holds ${JSON.stringify(foreign)}, but no ` +
+      "meta.properties. Move its files, or choose another directory.",
+  );
+}
+
+/**
+ * Removes the matching entries of a directory, which need not exist. It is synchronous, so that
+ * neither a node's start nor the supervisor's exit can come between two entries.
+ */
+export function removeEntries(directory: string, matches: (name: string) => boolean): void {
+  const names = existsSync(directory) ? readdirSync(directory).filter(matches) : [];
+  for (const name of names) rmSync(join(directory, name), { recursive: true, force: true });
+}
+
+/** Returns the outermost directory of an absolute path that does not exist, or null if all do. */
+function outermostMissing(path: string): string | null {
+  return existsSync(path) ? null : (outermostMissing(dirname(path)) ?? path);
+}

@@ -1,0 +1,31 @@
+import type { ClusterOverview } from "../../faults/target.ts";
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { NodeInfo } from "../../control/api/types.ts";
+import type { Admin } from "./admin.ts";
+import { groupsWithMembers } from "./expiry.ts";
+import { describeTopicConfigs } from "./topic-changes.ts";
+
+/** Describes the brokers and topics, and the groups whose members have sent one of `requests`. */
+export async function overviewOf(
+  admin: Admin,
+  nodes: readonly NodeInfo[],
+  requests: readonly RequestLogEntry[],
+): Promise<ClusterOverview> {
+  const partitions = await admin.until("the topics", (snapshot) => snapshot.partitions);
+  const names = [...new Set(partitions.map(({ topic }) => topic))];
+  const configs = await describeTopicConfigs(admin, names);
+  const topics = names.map((name, index) => {
+    const valueOf = (key: string) => configs[index]?.find((each) => each.name === key)?.value ?? "";
+    return {
+      name,
+      replicas: partitions.filter(({ topic }) => topic === name).map(({ replicas }) => replicas),
+      minInsyncReplicas: Number(valueOf("min.insync.replicas")),
+      isCompacted: valueOf("cleanup.policy").includes("compact"),
+    };
+  });
+  return {
+    brokerIds: nodes.filter(({ roles }) => roles.includes("broker")).map(({ id }) => id),
+    topics,
+    groups: groupsWithMembers(requests),
+  };
+}

@@ -1,0 +1,104 @@
+// Decides whether a held request is one that a session waits for, and finds its partition.
+import { must } from "../../../base/assert.ts";
+import { Pending } from "../../../client/wait.ts";
+import {
+  type HeldRequest,
+  NO_PARTITION,
+  type RequestQuery,
+  TRIGGER_APIS,
+  type TriggerApi,
+} from "../../faults/target.ts";
+import type { CoordinatorKey } from "../../control/api/types.ts";
+import type { GatedRequest } from "./request-gate.ts";
+import type { PartitionId, Snapshot } from "./snapshot.ts";
+
+type Server = (typeof TRIGGER_APIS)[TriggerApi];
+
+/**
+ * Returns null if the query excludes the request, or if the node is going to reject it anyway. `takeView`
+ * returns the node's own view, which decides that. It costs a round trip, so it is called last.
+ */
+export async function locate(
+  request: GatedRequest,
+  query: RequestQuery,
+  takeView: () => Promise<Snapshot>,
+): Promise<Omit<HeldRequest, "id"> | null> {
+  const { groups, transactionalIds, clientId, sender } = request;
+  const api = must(
+    query.apis.find((each) => each === request.api),
+    "only the APIs of the query are held",
+  );
+  const server =
+    api === "InitProducerId" && transactionalIds.length === 0 ? "any" : TRIGGER_APIS[api];
+  const topics = request.topics.filter(({ topic }) => topic === (query.topic ?? topic));
+  if (isExcluded(request, server, query) || (server === "leader" && topics.length === 0))
+    return null;
+  const leader = request.node.id;
+  const common = {
+    api,
+    groups,
+    transactionalIds,
+    clientId,
+    clientPort: sender.port,
+    isAcksAll: sender.acks === -1,
+    leader,
+  };
+  if (server === "any") return { ...common, ...NO_PARTITION, replicas: [leader] };
+  request.node.watch?.({ topics: topics.map(({ topic }) => topic), groups, transactionalIds });
+  const snapshot = await takeView();
+  const location = locationOf({ ...request, topics }, server, query, snapshot);
+  return location && { ...common, ...location };
+}
+
+/** Returns the partition for which the request's node serves it, or null if there is none. */
+function locationOf(
+  request: GatedRequest,
+  server: Server,
+  query: RequestQuery,
+  snapshot: Snapshot,
+): Pick<HeldRequest, "topic" | "partition" | "replicas"> | null {
+  const leader = request.node.id;
+  const key = coordinatorKeyOf(server, request);
+  if (server !== "leader" && snapshot.isExternal)
+    return snapshot.findCoordinator(key) === request.node
+      ? { ...NO_PARTITION, replicas: [leader] }
+      : null;
+  const named = server === "leader" ? request.topics : coordinatorTopicsOf(key, snapshot);
+  const view = snapshot.partitions.find(
+    (each) =>
+      each.leader === leader &&
+      each.partition === (query.partition ?? each.partition) &&
+      names(named, each),
+  );
+  if (view === undefined) return null;
+  return { topic: view.topic, partition: view.partition, replicas: view.replicas };
+}
+
+export function names(topics: GatedRequest["topics"], { topic, partition }: PartitionId): boolean {
+  return topics.some((each) => each.topic === topic && each.partitions.includes(partition));
+}
+
+/** Returns the partitions that a request names. */
+export function partitionsIn({ topics }: GatedRequest): PartitionId[] {
+  return topics.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => ({ topic, partition })),
+  );
+}
+
+function isExcluded(request: GatedRequest, server: Server, query: RequestQuery): boolean {
+  if (request.clientId === query.exceptClientId) return true;
+  if (query.hasSeveralPartitions === true && partitionsIn(request).length < 2) return true;
+  const isForCoordinator = server === "group" || server === "transaction";
+  return isForCoordinator && query.group !== undefined && !request.groups.includes(query.group);
+}
+
+function coordinatorKeyOf(server: Server, request: GatedRequest): CoordinatorKey {
+  const [[group = ""], [transactionalId = ""]] = [request.groups, request.transactionalIds];
+  return server === "group" ? { group } : { transactionalId };
+}
+
+/** Returns the partition of an internal topic whose leader must serve a request to a coordinator. */
+function coordinatorTopicsOf(key: CoordinatorKey, snapshot: Snapshot): GatedRequest["topics"] {
+  const id = snapshot.findCoordinatorPartition(key);
+  return id instanceof Pending ? [] : [{ topic: id.topic, partitions: [id.partition] }];
+}

@@ -1,0 +1,150 @@
+import { ClusterError } from "../../../client/errors.ts";
+import { userNamed } from "../../control/api/client-config.ts";
+import { SUPERVISOR_USER } from "../../control/api/security-names.ts";
+import type { Acl, CertificateKind } from "../../control/api/security.ts";
+import { bindingsOf, textOf } from "../security/acls.ts";
+import type { ClusterSecurity } from "../security/cluster-security.ts";
+import type { Admin } from "./admin.ts";
+import type { FaultHistory } from "./fault-history.ts";
+import { asHoldfastNode } from "./holdfast-node.ts";
+import type { SupervisedNode } from "./node.ts";
+import { createAcls, deleteAcls, describeAcls, replaceScramUsers } from "./security-admin.ts";
+import { idsOf } from "./selectors.ts";
+
+/** The end of the sentence "Node 2 got …". */
+const CERTIFICATES: Readonly<Record<CertificateKind, string>> = {
+  valid: "a new certificate",
+  expired: "an expired certificate",
+  untrusted: "an untrusted certificate",
+  "wrong-host": "a certificate for another host",
+};
+
+/**
+ * A super user needs no ACL. This one tells a cluster whose ACLs were all revoked from one that has lost
+ * its metadata.
+ */
+const SUPERVISOR_ACL: Acl = { user: SUPERVISOR_USER, operations: ["All"], cluster: true };
+
+/** The operations on a cluster's users, ACLs, sessions and certificates. */
+export class SecurityOperations {
+  readonly #security: ClusterSecurity | null;
+  readonly #history: FaultHistory;
+  /** Whether a disk was wiped since the users and ACLs were last known to exist. */
+  #mayHaveLostMetadata = false;
+
+  constructor(security: ClusterSecurity | null, history: FaultHistory) {
+    this.#security = security;
+    this.#history = history;
+  }
+
+  /** Creates the users and ACLs of a starting cluster. If its options are unchanged, it keeps those it has. */
+  async bootstrap(admin: Admin): Promise<void> {
+    if (this.#security === null) return;
+    await provision(admin, this.#security, { replaces: this.#security.hasNewOptions });
+    this.#security.save();
+  }
+
+  onWipe(): void {
+    this.#mayHaveLostMetadata = true;
+  }
+
+  /** Creates the users and ACLs again if every copy of the metadata log was wiped. */
+  async restore(admin: Admin): Promise<void> {
+    if (this.#security === null || !this.#mayHaveLostMetadata) return;
+    await provision(admin, this.#security, { replaces: false });
+    this.#mayHaveLostMetadata = false;
+  }
+
+  async grantAcl(admin: Admin, acl: Acl): Promise<void> {
+    this.#checkUser("grant an ACL", acl.user);
+    const bindings = bindingsOf(acl);
+    this.#history.add(
+      acl.deny === true ? "deny-acl" : "grant-acl",
+      `Added ACL: ${bindings.map(textOf).join("; ")}`,
+    );
+    await createAcls(admin, bindings);
+    await admin.waitForMetadata();
+  }
+
+  async revokeAcl(admin: Admin, acl: Acl): Promise<void> {
+    this.#checkUser("revoke an ACL", acl.user);
+    const bindings = bindingsOf(acl);
+    const existing = (await describeAcls(admin))
+      .filter(({ principal }) => principal === `User:${acl.user}`)
+      .map(textOf);
+    // A revocation without effect would let a test pass that never met its fault.
+    const missing = bindings.map(textOf).find((text) => !existing.includes(text));
+    if (missing !== undefined) {
+      throw new ClusterError(
+        "NOT_FOUND",
+        `There is no ACL "${missing}". The user's ACLs are: ${existing.join("; ") || "none"}. ` +
+          "To take away a part of a broader ACL, grant one with the option deny.",
+      );
+    }
+    this.#history.add("revoke-acl", `Removed ACL: ${bindings.map(textOf).join("; ")}`);
+    await deleteAcls(admin, bindings);
+    await admin.waitForMetadata();
+  }
+
+  /** Returns the number of sessions that have expired on the brokers that are not paused. */
+  async expireSessions(
+    brokers: readonly SupervisedNode[],
+    user: string | undefined,
+  ): Promise<number> {
+    if ((this.#security?.info.mechanism ?? null) === null)
+      throw notSecured("expire sessions", "SASL", "sasl");
+    if (user !== undefined) userNamed(this.#security?.credentials.users ?? [], user);
+    const owner = user === undefined ? "all users" : `user ${user}`;
+    this.#history.add("expire-sessions", `The SASL sessions of ${owner} expired`, brokers);
+    const input = { user: user ?? null, exemptUser: SUPERVISOR_USER };
+    const counts = await Promise.all(brokers.map((broker) => broker.call("expireSessions", input)));
+    return counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
+  }
+
+  async rotateCertificate(
+    brokers: readonly SupervisedNode[],
+    kind: CertificateKind,
+  ): Promise<void> {
+    if (this.#security?.hasTls !== true) throw notSecured("rotate a certificate", "TLS", "tls");
+    await Promise.all(brokers.map((broker) => asHoldfastNode(broker).renewCertificate(kind)));
+    const subject = `${brokers.length === 1 ? "Node" : "Nodes"} ${idsOf(brokers)}`;
+    this.#history.add("rotate-certificate", `${subject} got ${CERTIFICATES[kind]}`, brokers);
+    const failures = await Promise.all(
+      brokers.map((broker) => broker.call("reloadCertificates", null)),
+    );
+    const failure = failures.find((each) => typeof each === "string");
+    if (failure !== undefined)
+      throw new ClusterError("INVALID_STATE", `Cannot rotate a certificate: ${failure}`);
+  }
+
+  #checkUser(action: string, user: string): void {
+    const users = this.#security?.credentials.users ?? [];
+    if (users.length === 0) throw notSecured(action, "SASL or mutual TLS", "sasl");
+    if (user !== "*") userNamed(users, user);
+  }
+}
+
+/** Creates the users and ACLs of the options if the cluster has no ACL, or else only if it `replaces` them. */
+async function provision(
+  admin: Admin,
+  security: ClusterSecurity,
+  { replaces }: { readonly replaces: boolean },
+): Promise<void> {
+  const { users } = security.credentials;
+  if (users.length === 0) return;
+  const existing = await describeAcls(admin);
+  if (existing.length > 0 && !replaces) return;
+  await deleteAcls(admin, existing);
+  const { mechanism } = security.info;
+  if (mechanism === "scram-sha-256" || mechanism === "scram-sha-512")
+    await replaceScramUsers(admin, mechanism, users);
+  await createAcls(admin, [SUPERVISOR_ACL, ...security.acls].flatMap(bindingsOf));
+  await admin.waitForMetadata();
+}
+
+function notSecured(action: string, feature: string, option: string): ClusterError {
+  return new ClusterError(
+    "INVALID_STATE",
+    `Cannot ${action}: the cluster does not use ${feature}. Start it with security.${option}, or with --${option}.`,
+  );
+}

@@ -1,0 +1,127 @@
+import { ClusterError } from "../../../client/errors.ts";
+import type { NodeSelector } from "../../faults/faults.ts";
+import type { CoordinatorKey } from "../../control/api/types.ts";
+import type { Subjects } from "../external/sampler.ts";
+import type { SupervisedNode } from "./node.ts";
+import { asProcessNode, type ProcessNode } from "./process-node.ts";
+import type { PartitionId, Snapshot } from "./snapshot.ts";
+import { Pending } from "../../../client/wait.ts";
+
+/** The active controller, the leader of a partition, or a coordinator. */
+type Role = "controller" | PartitionId | CoordinatorKey;
+
+/** The nodes that each selector of one operation names. */
+export class Selection {
+  readonly #found: ReadonlyMap<NodeSelector, readonly SupervisedNode[]>;
+
+  private constructor(found: ReadonlyMap<NodeSelector, readonly SupervisedNode[]>) {
+    this.#found = found;
+  }
+
+  /**
+   * Resolves selectors. It is Pending while one names a role that no running node has. A snapshot is
+   * taken only if a selector needs it. Rejects with NOT_FOUND.
+   */
+  static async resolve(
+    selectors: readonly NodeSelector[],
+    nodes: readonly SupervisedNode[],
+    takeSnapshot: () => Promise<Snapshot>,
+  ): Promise<Selection | Pending> {
+    const found = new Map<NodeSelector, readonly SupervisedNode[]>();
+    let snapshot: Snapshot | undefined;
+    for (const each of selectors)
+      if (typeof each === "string" && each !== "all") nodes[0]?.watch?.(subjectsOf(roleOf(each)));
+    for (const selector of selectors) {
+      if (selector === "all") found.set(selector, nodes);
+      else if (typeof selector === "number") found.set(selector, [nodeWithId(nodes, selector)]);
+      else {
+        const node = findByRole(roleOf(selector), (snapshot ??= await takeSnapshot()));
+        if (node instanceof Pending) return node;
+        found.set(selector, [node]);
+      }
+    }
+    return new Selection(found);
+  }
+
+  /** Returns the nodes that the selectors name, each once. `"all"` names those to which the action `applies`. */
+  many(
+    selectors: readonly NodeSelector[],
+    applies: (node: SupervisedNode) => boolean = () => true,
+  ): readonly SupervisedNode[] {
+    const nodes = selectors.flatMap((selector) => {
+      const found = this.#found.get(selector) ?? [];
+      return selector === "all" ? found.filter(applies) : found;
+    });
+    return [...new Set(nodes)];
+  }
+
+  /** Returns the node that the selector names. Throws INVALID_ARGUMENT if it names several. */
+  one(selector: NodeSelector): SupervisedNode {
+    const nodes = this.many([selector]);
+    if (nodes[0] !== undefined && nodes.length === 1) return nodes[0];
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `Expected one node, but "${selector}" names the nodes ${idsOf(nodes)}`,
+    );
+  }
+}
+
+/** Returns the node with this id. Throws NOT_FOUND. */
+export function nodeWithId<Node extends { readonly id: number }>(
+  nodes: readonly Node[],
+  id: number,
+): Node {
+  const node = nodes.find((each) => each.id === id);
+  if (node !== undefined) return node;
+  throw new ClusterError("NOT_FOUND", `Unknown node ${id}; the nodes are ${idsOf(nodes)}`);
+}
+
+export function idsOf(nodes: readonly { readonly id: number }[]): string {
+  return nodes.map(({ id }) => id).join(", ");
+}
+
+/** Returns the selected nodes for an action that needs a process. Throws INVALID_STATE. */
+export function withProcesses(
+  action: string,
+  selection: Selection,
+  selectors: readonly NodeSelector[],
+): readonly ProcessNode[] {
+  const nodes = selection.many(selectors, ({ hasProcess }) => hasProcess).map(asProcessNode);
+  const down = nodes.find(({ hasProcess }) => !hasProcess);
+  if (down !== undefined) throw invalidState(action, down, "Start it first.");
+  return nodes;
+}
+
+export function invalidState(action: string, node: SupervisedNode, remedy: string): ClusterError {
+  return new ClusterError(
+    "INVALID_STATE",
+    `Cannot ${action} node ${node.id}: its state is ${node.state}. ${remedy}`,
+  );
+}
+
+function findByRole(role: Role, snapshot: Snapshot): SupervisedNode | Pending {
+  if (role === "controller") return snapshot.findController();
+  return "topic" in role ? snapshot.findLeader(role) : snapshot.findCoordinator(role);
+}
+
+/** Parses `controller`, or a selector of the form `ROLE:NAME`. */
+function roleOf(selector: string): Role {
+  if (selector === "controller") return selector;
+  const [, role, name = ""] = /^(.*?):(.*)$/s.exec(selector) ?? [];
+  if (role === "leader") {
+    const slash = name.lastIndexOf("/");
+    return { topic: name.slice(0, slash), partition: Number(name.slice(slash + 1)) };
+  }
+  return role === "coordinator" ? { group: name } : { transactionalId: name };
+}
+
+function subjectsOf(role: Role): Subjects {
+  if (role === "controller") {
+    throw new ClusterError(
+      "INVALID_STATE",
+      "The controller of a cluster that Holdfast has not started is not known. Name a node by its id.",
+    );
+  }
+  if ("topic" in role) return { topics: [role.topic] };
+  return "group" in role ? { groups: [role.group] } : { transactionalIds: [role.transactionalId] };
+}

@@ -1,0 +1,308 @@
+import { isDeepStrictEqual } from "node:util";
+import { coordinatorPartition } from "../../../protocol/partition-for-key.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
+import type { NodeView, PartitionView } from "../../../server/process/parent.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import type { CoordinatorKey, LinkFault } from "../../control/api/types.ts";
+import type { SupervisedNode } from "./node.ts";
+import { Pending } from "../../../client/wait.ts";
+
+/** Max partitions that `problems` names one by one. */
+const MAX_PARTITION_PROBLEMS = 10;
+
+/** A topic partition. */
+export interface PartitionId {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** The views of all running nodes at about the same time, and what follows from them. */
+export class Snapshot {
+  readonly #nodes: readonly SupervisedNode[];
+  readonly #links: readonly LinkFault[];
+  readonly #views: ReadonlyMap<SupervisedNode, NodeView>;
+  /** The view with the most recent metadata. */
+  readonly #newest: NodeView | undefined;
+
+  private constructor(
+    nodes: readonly SupervisedNode[],
+    links: readonly LinkFault[],
+    views: ReadonlyMap<SupervisedNode, NodeView>,
+  ) {
+    this.#nodes = nodes;
+    this.#links = links;
+    this.#views = views;
+    // An Apache Kafka node that is only a controller reports no metadata.
+    this.#newest = [...views.values()]
+      .filter(({ offset }) => offset >= 0)
+      .sort((a, b) => b.offset - a.offset)[0];
+  }
+
+  static async take(
+    nodes: readonly SupervisedNode[],
+    links: readonly LinkFault[],
+    viewTimeoutMs?: number,
+  ): Promise<Snapshot> {
+    const views = await Promise.all(nodes.map((node) => node.view(viewTimeoutMs)));
+    const entries = nodes.flatMap((node, index) => {
+      const view = views[index];
+      return view && node.state === "running" ? [[node, view] as const] : [];
+    });
+    return new Snapshot(nodes, links, new Map(entries));
+  }
+
+  /** Whether the cluster is not ours. Its controllers and internal topics are then out of sight. */
+  get isExternal(): boolean {
+    return this.#nodes.some((node) => "watch" in node);
+  }
+
+  get partitions(): readonly PartitionView[] {
+    return this.#newest?.partitions ?? [];
+  }
+
+  /** The highest metadata offset that a node has applied or committed. */
+  get offset(): number {
+    const offsets = [...this.#views.values()].map((view) => view.committedOffset ?? -1);
+    return Math.max(this.#newest?.offset ?? -1, ...offsets);
+  }
+
+  /** The running node that a majority of the controllers, itself included, take for the active one. */
+  get controller(): SupervisedNode | undefined {
+    const voters = this.#nodes.filter((node) => node.isController);
+    const follows = (voter: SupervisedNode, { id }: SupervisedNode): boolean =>
+      this.#views.get(voter)?.controllerId === id || isRunningOlderBuild(voter);
+    return voters.find(
+      (node) =>
+        follows(node, node) &&
+        [...this.#views.values()].some(({ controllerId }) => controllerId === node.id) &&
+        voters.filter((voter) => follows(voter, node)).length > voters.length / 2,
+    );
+  }
+
+  /** The running brokers that receive metadata. A wait for any other would never end. */
+  get connectedBrokers(): readonly SupervisedNode[] {
+    const { controller } = this;
+    if (controller === undefined) return [];
+    const isCutOff = ({ id }: SupervisedNode): boolean =>
+      this.#links.some(
+        ({ from, to, isBlocked }) =>
+          isBlocked &&
+          ((from === id && to === controller.id) || (from === controller.id && to === id)),
+      );
+    return this.#nodes.filter(
+      (node) => node.isBroker && node.state === "running" && !isCutOff(node),
+    );
+  }
+
+  /** Returns the active controller, or why there is none. */
+  findController(): SupervisedNode | Pending {
+    return this.controller ?? new Pending(this.#noController());
+  }
+
+  /** Returns a running broker that can forward a request to the active controller. */
+  findBroker(): SupervisedNode | Pending {
+    if (this.isExternal) {
+      const listed = this.#newest?.brokers ?? [];
+      const broker = this.#nodes.find((node) => listed.some(({ id }) => id === node.id));
+      return broker ?? new Pending("No broker responds.");
+    }
+    const { controller } = this;
+    if (controller === undefined) return new Pending(this.#noController());
+    if (controller.isBroker) return controller;
+    return this.connectedBrokers[0] ?? new Pending("No running broker reaches the controller.");
+  }
+
+  /** Returns a partition's state. Throws NOT_FOUND. */
+  findPartition({ topic, partition }: PartitionId): PartitionView | Pending {
+    const partitions = this.#partitionsOf(topic);
+    if (partitions instanceof Pending) return partitions;
+    const found = partitions[partition];
+    if (found !== undefined) return found;
+    const ids =
+      partitions.length === 1 ? "partition 0" : `partitions 0 to ${partitions.length - 1}`;
+    throw new ClusterError("NOT_FOUND", `Unknown partition ${partition}; ${topic} has ${ids}`);
+  }
+
+  /** Returns the partition of an internal topic whose leader coordinates the group or transactional id. */
+  findCoordinatorPartition(key: CoordinatorKey): PartitionId | Pending {
+    const [topic, name] =
+      "group" in key
+        ? [GROUP_METADATA_TOPIC, key.group]
+        : [TRANSACTION_STATE_TOPIC, key.transactionalId];
+    const partitions = this.#partitionsOf(topic);
+    if (partitions instanceof Pending) return partitions;
+    return { topic, partition: coordinatorPartition(name, partitions.length) };
+  }
+
+  /** Returns the coordinator if it is running and the brokers agree on it. */
+  findCoordinator(key: CoordinatorKey): SupervisedNode | Pending {
+    if (!this.isExternal) {
+      const id = this.findCoordinatorPartition(key);
+      return id instanceof Pending ? id : this.findLeader(id);
+    }
+    const found = this.#newest?.coordinators?.find((each) => isDeepStrictEqual(each.key, key));
+    const node = this.#nodes.find(({ id }) => id === found?.nodeId);
+    return node ?? new Pending("The cluster names no coordinator.");
+  }
+
+  /** Returns a partition's leader if it is running and the brokers agree on it. Throws NOT_FOUND. */
+  findLeader(id: PartitionId): SupervisedNode | Pending {
+    const partition = this.findPartition(id);
+    if (partition instanceof Pending) return partition;
+    const leader = this.#nodes.find((node) => node.id === partition.leader);
+    if (leader === undefined) {
+      const replicas = this.#nodes.filter((node) => partition.replicas.includes(node.id));
+      return new Pending([`${nameOf(id)} has no leader.`, ...statesOfDown(replicas)].join(" "));
+    }
+    if (leader.state !== "running") {
+      return new Pending(`Node ${leader.id} is still the leader. ${leader.describeState()}`);
+    }
+    const leaderIn = ({ partitions }: NodeView) =>
+      partitions.find(({ topic, partition }) => topic === id.topic && partition === id.partition)
+        ?.leader;
+    return this.#disagreement(leaderIn) ?? leader;
+  }
+
+  /** Returns null if all partitions of the topic have leaders on which the brokers agree. */
+  checkTopic(topic: string): Pending | null {
+    const leadersIn = ({ partitions }: Pick<NodeView, "partitions">) =>
+      partitions.filter((partition) => partition.topic === topic).map(({ leader }) => leader);
+    const leaders = leadersIn(this);
+    if (leaders.length === 0) return new Pending("No running node has the topic in its metadata.");
+    const isLed = (id: number | null): boolean =>
+      this.#nodes.some((node) => node.id === id && node.state === "running");
+    const offline = leaders.findIndex((id) => !isLed(id));
+    if (offline < 0) return this.#disagreement(leadersIn);
+    return new Pending(`${nameOf({ topic, partition: offline })} has no running leader.`);
+  }
+
+  /** Returns null if each broker that can catch up has applied the metadata up to `offset`. */
+  checkApplied(offset: number): Pending | null {
+    const behind = this.connectedBrokers.find(
+      (node) => node.acceptsCalls && (this.#views.get(node)?.offset ?? -1) < offset,
+    );
+    return behind === undefined
+      ? null
+      : new Pending(`Node ${behind.id} does not have the latest metadata yet.`);
+  }
+
+  /** Returns null if the node serves: it is ready, and every broker lists it in its metadata. */
+  checkServing(node: SupervisedNode): Pending | null {
+    if (node.state !== "running") {
+      if (this.controller === undefined) return new Pending(this.#noController());
+      return new Pending([node.describeState(), ...this.#blockedLinks()].join(" "));
+    }
+    const [problem] = this.#problemsOf(node);
+    if (problem !== undefined) return new Pending(problem);
+    if (!node.isBroker) return null;
+    return this.#disagreement(({ brokers }) => brokers.find(({ id }) => id === node.id));
+  }
+
+  /** Returns one sentence for each reason why the cluster is not healthy. */
+  problems(): readonly string[] {
+    const degradations = [...this.#views].flatMap(([{ id }, { degradedChecks = [] }]) =>
+      degradedChecks.map((detail) => `Node ${id} is degraded. ${detail}`),
+    );
+    return [...degradations, ...this.startProblems()];
+  }
+
+  /** Returns the problems that a start waits out. A full disk is not one: only a started cluster can free it. */
+  startProblems(): readonly string[] {
+    if (this.isExternal) return this.#externalProblems();
+    const disagreement = this.#disagreement(({ brokers, partitions }) => ({ brokers, partitions }));
+    return [
+      ...this.#nodes.flatMap((node) => this.#problemsOf(node)),
+      ...[...this.#views]
+        .filter(([, view]) => view.isJoiningQuorum)
+        .map(([{ id }]) => `Node ${id} is not yet a voter in the controller quorum.`),
+      ...this.#blockedLinks(),
+      ...(this.controller === undefined ? ["There is no active controller."] : []),
+      ...this.#partitionProblems(),
+      ...(disagreement === null ? [] : [disagreement.reason]),
+    ];
+  }
+
+  /** Others operate the cluster. A broker that is down or out of sync matters only if the application lacks a leader. */
+  #externalProblems(): readonly string[] {
+    if (this.#newest === undefined) return ["No broker responds."];
+    return this.partitions
+      .filter(({ leader }) => leader === null)
+      .slice(0, MAX_PARTITION_PROBLEMS)
+      .map((partition) => `${nameOf(partition)} has no leader.`);
+  }
+
+  #problemsOf(node: SupervisedNode): readonly string[] {
+    if (node.state !== "running") return [node.describeState()];
+    const view = this.#views.get(node);
+    if (view === undefined) return node.acceptsCalls ? [`Node ${node.id} does not respond.`] : [];
+    return view.failedChecks.map((detail) => `Node ${node.id} is not ready. ${detail}`);
+  }
+
+  #blockedLinks(): readonly string[] {
+    const blocked = this.#links.filter(({ isBlocked }) => isBlocked);
+    const directions = blocked.map(({ from, to }) => `${from} to ${to}`).join(", ");
+    return blocked.length === 0 ? [] : [`Traffic between nodes is blocked: ${directions}.`];
+  }
+
+  #partitionProblems(): readonly string[] {
+    const problems = this.partitions.flatMap((partition) => {
+      if (partition.leader === null) return `${nameOf(partition)} has no leader.`;
+      const missing = partition.replicas.filter((id) => !partition.isr.includes(id));
+      if (missing.length === 0) return [];
+      return `${nameOf(partition)} has replicas outside the ISR: ${missing.join(", ")}.`;
+    });
+    const omitted = problems.splice(MAX_PARTITION_PROBLEMS).length;
+    return omitted === 0 ? problems : [...problems, `More partitions are affected: ${omitted}.`];
+  }
+
+  /** Returns null if `select` gives the same for the newest view and for each broker that can catch up. */
+  #disagreement(select: (view: NodeView) => unknown): Pending | null {
+    if (this.#newest === undefined) return null;
+    const expected = select(this.#newest);
+    for (const node of this.connectedBrokers.filter(({ acceptsCalls }) => acceptsCalls)) {
+      const view = this.#views.get(node);
+      if (view === undefined) return new Pending(`Node ${node.id} does not respond.`);
+      if (isDeepStrictEqual(select(view), expected)) continue;
+      return new Pending(`Node ${node.id} does not have the latest metadata yet.`);
+    }
+    return null;
+  }
+
+  #partitionsOf(topic: string): readonly PartitionView[] | Pending {
+    if (this.#newest === undefined) return new Pending("No node is running.");
+    const partitions = this.partitions.filter((partition) => partition.topic === topic);
+    if (partitions.length > 0) return partitions;
+    if (this.isExternal) {
+      const message = `Topic ${JSON.stringify(topic)} does not exist, or the user may not describe it`;
+      throw new ClusterError("NOT_FOUND", message);
+    }
+    const topics = [...new Set(this.partitions.map((partition) => partition.topic))];
+    throw new ClusterError(
+      "NOT_FOUND",
+      `Unknown topic ${JSON.stringify(topic)}; the topics are ${topics.join(", ")}`,
+    );
+  }
+
+  #noController(): string {
+    const voters = this.#nodes.filter((node) => node.isController);
+    const majority = Math.floor(voters.length / 2) + 1;
+    return [
+      `There is no active controller; an election needs ${majority} of the nodes ${voters.map(({ id }) => id).join(", ")}.`,
+      ...statesOfDown(voters),
+      ...this.#blockedLinks(),
+    ].join(" ");
+  }
+}
+
+/** Returns a partition's name as the subject of a sentence. */
+export function nameOf({ topic, partition }: PartitionId): string {
+  return `Partition ${topic}-${partition}`;
+}
+
+function statesOfDown(nodes: readonly SupervisedNode[]): readonly string[] {
+  return nodes.filter(({ state }) => state !== "running").map((node) => node.describeState());
+}
+
+function isRunningOlderBuild(node: SupervisedNode): boolean {
+  return node.state === "running" && !node.acceptsCalls;
+}

@@ -1,0 +1,792 @@
+import { existsSync } from "node:fs";
+import { ignore } from "../../../base/ignore.ts";
+import { KeyedMutex } from "../../../base/keyed-mutex.ts";
+import type { Observations } from "../../timeline/observations.ts";
+import type { EvidenceDestination } from "../../checks/types.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
+import { isCrashScenario } from "../../faults/scenarios/table.ts";
+import type { ClusterFault, NodeSelector } from "../../faults/faults.ts";
+import { clientConfigOf } from "../../control/api/client-config.ts";
+import { coordinatorKeyOf } from "../../control/api/coordinator-key.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import type { AffectedNodes, InputOf, Operations, OutputOf } from "../../control/api/operations.ts";
+import type {
+  ClusterInfo,
+  ClusterSpec,
+  ClusterStatus,
+  FaultInfo,
+  NodeInfo,
+  RequestFaultRule,
+  RequestFilter,
+  RequestMatch,
+  StartOptions,
+  WaitOptions,
+} from "../../control/api/types.ts";
+import { Admin } from "./admin.ts";
+import { runAudit } from "./audit-process.ts";
+import type { Backend } from "./backend.ts";
+import { Capabilities } from "./capabilities.ts";
+import { diskFault } from "./disk-fault.ts";
+import { expireTransactionalId } from "./expiry.ts";
+import { FaultHistory } from "./fault-history.ts";
+import { FaultRegistry } from "./faults.ts";
+import { asHoldfastNode } from "./holdfast-node.ts";
+import { ClusterLedger } from "./ledger.ts";
+import { Links } from "./links.ts";
+import type { NodeListeners, SupervisedNode } from "./node.ts";
+import { withLeaderMetrics } from "./partition-metrics.ts";
+import { asProcessNode, isProcessNode, type ProcessNode } from "./process-node.ts";
+import { checkApi } from "./request-fault.ts";
+import { rebalanceGroup } from "./rebalance.ts";
+import { RequestFaults } from "./request-faults.ts";
+import { RequestGate } from "./request-gate.ts";
+import { SecurityOperations } from "./security.ts";
+import { idsOf, invalidState, nodeWithId, Selection, withProcesses } from "./selectors.ts";
+import { nameOf, Snapshot } from "./snapshot.ts";
+import { StartedScenarios } from "./started-scenarios.ts";
+import { Deadline, Pending, within } from "../../../client/wait.ts";
+import { ClusterTarget } from "./target.ts";
+import * as topicChanges from "./topic-changes.ts";
+
+/** How long an admin operation keeps later mutations waiting. One that takes longer is waiting for the cluster. */
+const ADMIN_HOLD_MS = 1_000;
+
+/** The services that the host process provides to the supervisor. */
+export interface SupervisorHost extends Pick<NodeListeners, "onLine"> {
+  readonly dataDir: string;
+  /** The `info` of a node has changed. */
+  readonly onChange: () => void;
+  /** Aborts with a CLOSED error when the cluster starts to close. */
+  readonly signal: AbortSignal;
+  /** Reserves a free port until the cluster closes. */
+  readonly reservePort: () => Promise<number>;
+  /** Ends the nodes and frees the cluster's resources. */
+  readonly close: () => Promise<void>;
+}
+
+type NodeList = readonly SupervisedNode[];
+
+/** The nodes that are to serve after a start or restart, and those of them that need a new process. */
+interface Launch {
+  readonly nodes: NodeList;
+  readonly toSpawn: NodeList;
+}
+
+/** The operations on one cluster. `Cluster` and `ClusterNode` document what they do. */
+export class Supervisor implements Operations {
+  readonly security: Backend["security"];
+  readonly external: Backend["external"];
+  readonly target: ClusterTarget;
+  /** The URL of the control API. It is empty until that has started. */
+  controlUrl = "";
+  readonly #host: SupervisorHost;
+  readonly #backend: Backend;
+  readonly #capabilities: Capabilities;
+  /** The list grows when the backend adds a node. */
+  readonly #nodes: SupervisedNode[] = [];
+  readonly #links = new Links(this.#nodes);
+  readonly #ledger: ClusterLedger;
+  readonly #history = new FaultHistory({
+    nowMs: () => this.#ledger.nowMs(),
+    scenario: () => this.target.scenario,
+  });
+  readonly #faults = new FaultRegistry(this.#history);
+  readonly #requestFaults: RequestFaults;
+  readonly #securityOperations: SecurityOperations;
+  readonly #gate = new RequestGate(this.#nodes);
+  readonly #scenarios = new StartedScenarios();
+  readonly #mutations = new KeyedMutex();
+
+  constructor(host: SupervisorHost, backend: Backend, spec: ClusterSpec) {
+    this.#host = host;
+    this.#backend = backend;
+    this.#capabilities = new Capabilities(backend.info, this.#nodes);
+    this.security = backend.security;
+    this.external = backend.external;
+    this.#securityOperations = new SecurityOperations(backend.security, this.#history);
+    this.#ledger = new ClusterLedger(host.dataDir, spec.ledger);
+    this.#requestFaults = new RequestFaults({ registry: this.#faults, dataDir: host.dataDir });
+    this.target = new ClusterTarget(
+      {
+        cluster: this,
+        capabilities: () => this.#capabilities.all,
+        gate: this.#gate,
+        history: this.#history,
+        reserveFault: (rule) => {
+          this.#capabilities.checkRule(rule, this.#receiversOf(rule));
+          return this.#requestFaults.reserve(rule);
+        },
+        readRequestLog: () => this.#requestFaults.entries(this.nodes),
+        takeSnapshot: () => this.#snapshot(),
+        signal: host.signal,
+      },
+      this.nodes,
+    );
+  }
+
+  get nodes(): NodeList {
+    return this.#nodes;
+  }
+
+  get currentInfo(): ClusterInfo {
+    return {
+      target: this.#backend.info,
+      controlUrl: this.controlUrl,
+      dataDir: this.#host.dataDir,
+      profile: this.#backend.profile,
+      security: (this.security ?? this.external)?.info ?? {
+        protocol: "PLAINTEXT",
+        mechanism: null,
+        users: [],
+      },
+      ...infoOf(this.nodes),
+    };
+  }
+
+  /** The faults that are in force. Unlike `status`, this sends no request to a node. */
+  get activeFaults(): Pick<ClusterStatus, "links" | "faults"> {
+    return { links: this.#links.all, faults: this.#faults.active };
+  }
+
+  /** Every fault so far, oldest first. */
+  get faultHistory(): readonly LedgerFault[] {
+    return this.#history.faults;
+  }
+
+  /** Creates the nodes and starts them. Rejects with ClusterError if their configuration is invalid. */
+  async launch(spec: ClusterSpec): Promise<void> {
+    const listeners: NodeListeners = {
+      onAdd: (node) => this.#nodes.push(node),
+      onChange: (node) => {
+        this.#ledger.onChange(node);
+        this.#history.onNodeState(node.id, node.state);
+        this.#host.onChange();
+      },
+      onEnding: (node) => this.#history.onNodeEnding(node.id),
+      newLedger: (node) => this.#ledger.add(node),
+      onLine: this.#host.onLine,
+      onSpawn: (node) => {
+        this.#links.restore(node);
+        this.#faults.restore(node);
+        this.#requestFaults.onSpawn(node, this.#gate.restore(node));
+      },
+      onMessage: (node, message) => {
+        this.#ledger.onMessage(node, message);
+        if (message.kind === "fault-hit") this.#faults.recordHit(message.faultId, node);
+        this.#gate.onMessage(node, message);
+        this.#requestFaults.onMessage(node, message);
+      },
+    };
+    await this.#backend.start(listeners);
+    for (const id of Object.keys(spec.advertise ?? {})) this.#brokerWithId(Number(id));
+  }
+
+  /** Waits for the nodes of a new cluster, creates its users and topics, and waits until it is healthy. */
+  async bootstrap(topics: ClusterSpec["topics"] = {}, deadline: Deadline): Promise<void> {
+    if (this.external !== undefined) return;
+    await this.#waitUntilServing(this.nodes, deadline);
+    const { partitions } = await this.#snapshot();
+    const admin = new Admin(() => this.#snapshotWhileUp(this.nodes), deadline);
+    await Promise.all([
+      admin.createInternalTopics(),
+      this.#securityOperations.bootstrap(admin),
+      ...Object.entries(topics)
+        .filter(([name]) => partitions.every(({ topic }) => topic !== name))
+        .map(([name, options]) => admin.createTopic(name, options)),
+    ]);
+    await deadline.until("a healthy cluster", async () =>
+      pendingOn((await this.#snapshotWhileUp(this.nodes)).startProblems()),
+    );
+  }
+
+  info(): Promise<ClusterInfo> {
+    return Promise.resolve(this.currentInfo);
+  }
+
+  credentials(): Promise<OutputOf<"credentials">> {
+    return Promise.resolve(
+      (this.security ?? this.external)?.credentials ?? { ca: null, users: [] },
+    );
+  }
+
+  async clientConfig(input: InputOf<"clientConfig">): Promise<OutputOf<"clientConfig">> {
+    return clientConfigOf(this.currentInfo, await this.credentials(), input);
+  }
+
+  async status(): Promise<ClusterStatus> {
+    return this.#statusOf(await this.#snapshot());
+  }
+
+  async waitUntilHealthy(options: WaitOptions): Promise<ClusterStatus> {
+    const attempt = async () => {
+      const snapshot = await this.#snapshot();
+      return pendingOn(snapshot.problems()) ?? snapshot;
+    };
+    const deadline = this.#deadline(options);
+    const snapshot = await deadline.until("a healthy cluster", attempt);
+    await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
+    return this.#statusOf(snapshot);
+  }
+
+  async findNode({ node, ...options }: InputOf<"findNode">): Promise<NodeInfo> {
+    return (await this.#find(node, this.#deadline(options))).info;
+  }
+
+  async logs({ node }: InputOf<"logs">): Promise<OutputOf<"logs">> {
+    return { text: await (await this.#find(node, this.#deadline({}))).log.read() };
+  }
+
+  async requests(filter: RequestFilter): Promise<OutputOf<"requests">> {
+    checkApi(filter);
+    if (filter.fault !== undefined) await this.#faults.get(filter.fault);
+    const requests = await this.#requestFaults.read(filter, this.#receiversOf(filter));
+    // A topic that has been deleted is still a valid filter if the log has requests for it.
+    if (requests.length === 0) await this.#checkTopic(filter);
+    return { requests };
+  }
+
+  async audit(
+    { timeoutMs, ...options }: InputOf<"audit">,
+    evidence?: EvidenceDestination,
+    observations?: Observations,
+  ): Promise<OutputOf<"audit">> {
+    const deadline = this.#deadline({ timeoutMs });
+    await this.#backend.refreshLedger?.();
+    const faults = this.#history.faults;
+    const job = {
+      target: this.currentInfo.target,
+      ledger: await this.#ledger.manifest(),
+      startMs: this.#ledger.startMs,
+      profile: this.#backend.profile,
+      nodeIds: this.nodes.map(({ id }) => id),
+      brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
+      startOffsets: await this.external?.startOffsets({ relists: false }),
+      faults,
+      timeoutMs: deadline.remainingMs,
+      options,
+      evidence,
+      observations,
+    };
+    return runAudit(job, { dataDir: this.#host.dataDir, signal: this.#host.signal });
+  }
+
+  faults(): Promise<OutputOf<"faults">> {
+    return Promise.resolve({ faults: this.#faults.active });
+  }
+
+  fault({ id }: InputOf<"fault">): Promise<FaultInfo> {
+    return this.#faults.get(id);
+  }
+
+  async waitForHit({ id, count = 1, ...options }: InputOf<"waitForHit">): Promise<FaultInfo> {
+    return this.#faults.waitForHit(id, count, this.#deadline(options));
+  }
+
+  kill({ nodes }: InputOf<"kill">): Promise<AffectedNodes> {
+    return this.#forEach("kill", nodes, (node) => node.kill());
+  }
+
+  async powerOff({ nodes: selectors }: InputOf<"powerOff">): Promise<AffectedNodes> {
+    this.#capabilities.checkFault("power-off");
+    return this.#mutate(selectors, async (selection) => {
+      const nodes = selection.many(selectors).map(asHoldfastNode);
+      this.#capabilities.checkPowerLoss(nodes);
+      // Kill all nodes first, so that none outlives another's power loss.
+      await Promise.all(nodes.map((node) => node.kill()));
+      for (const node of nodes) node.dropPageCache();
+      return infoOf(nodes);
+    });
+  }
+
+  async pause({ nodes: selectors }: InputOf<"pause">): Promise<AffectedNodes> {
+    this.#capabilities.checkFault("pause");
+    return this.#mutate(selectors, (selection) => {
+      const nodes = withProcesses("pause", selection, selectors);
+      for (const node of nodes) node.pause();
+      return infoOf(nodes);
+    });
+  }
+
+  async resume({ nodes: selectors }: InputOf<"resume">): Promise<AffectedNodes> {
+    this.#capabilities.checkFault("resume");
+    return this.#mutate(selectors, async (selection) => {
+      const nodes = withProcesses("resume", selection, selectors);
+      await Promise.all(nodes.map((node) => node.resume()));
+      return infoOf(nodes);
+    });
+  }
+
+  stop({ nodes }: InputOf<"stop">): Promise<AffectedNodes> {
+    return this.#forEach("stop", nodes, (node) => node.stop());
+  }
+
+  async start({
+    nodes: selectors,
+    ...options
+  }: InputOf<"start"> & StartOptions): Promise<AffectedNodes> {
+    this.#capabilities.checkFault("start");
+    return this.#launch(selectors, options, async (selection) => {
+      // A node that was just killed from outside still looks as if it were running. A call finds out.
+      await Promise.all(selection.many(selectors).map((node) => node.view()));
+      const isChange = options.config !== undefined || options.program !== undefined;
+      const nodes = selection.many(selectors, (node) =>
+        isChange ? !node.hasProcess : node.state !== "paused",
+      );
+      for (const node of nodes.filter(({ hasProcess }) => hasProcess)) {
+        if (node.state === "paused") throw invalidState("start", node, "Resume it instead.");
+        if (isChange) throw invalidState("start", node, "Restart it to change its config.");
+      }
+      return { nodes, toSpawn: nodes.filter(({ hasProcess }) => !hasProcess) };
+    });
+  }
+
+  async restart({
+    nodes: selectors,
+    ...options
+  }: InputOf<"restart"> & StartOptions): Promise<AffectedNodes> {
+    this.#capabilities.checkFault("restart");
+    return this.#launch(selectors, options, (selection) => {
+      const nodes = selection.many(selectors);
+      return { nodes, toSpawn: nodes };
+    });
+  }
+
+  wipeDisk({ nodes }: InputOf<"wipeDisk">): Promise<AffectedNodes> {
+    return this.#forEach("wipe-disk", nodes, async (node) => {
+      await node.kill();
+      await node.wipe();
+      this.#securityOperations.onWipe();
+      this.#history.add("wipe-disk", `The disk of node ${node.id} was wiped`, [node]);
+    });
+  }
+
+  skewClock({ nodes, ms }: InputOf<"skewClock">): Promise<AffectedNodes> {
+    return this.#forEach("skew-clock", nodes, (node) => {
+      this.#history.onClockSkew(node.id, ms);
+      return asHoldfastNode(node).skewClock(ms);
+    });
+  }
+
+  /** A broker registers its addresses when it starts, so each one whose address changes is restarted. */
+  async advertise({ addresses }: InputOf<"advertise">): Promise<AffectedNodes> {
+    this.#capabilities.check("advertise", "processes");
+    const changes = Object.entries(addresses).map(([id, advertisedAddress]) => ({
+      node: asProcessNode(this.#brokerWithId(Number(id))),
+      advertisedAddress,
+    }));
+    const restarted = await this.#mutate([], async () => {
+      for (const { node, advertisedAddress } of changes) node.validate({ advertisedAddress });
+      const outdated = changes
+        .filter(({ node, advertisedAddress }) => node.info.advertisedAddress !== advertisedAddress)
+        .flatMap(({ node }) => (node.hasProcess ? node : []));
+      for (const { node, advertisedAddress } of changes) node.configure({ advertisedAddress });
+      if (this.security !== null)
+        await Promise.all(changes.map(({ node }) => asHoldfastNode(node).renewCertificate()));
+      await this.#respawn(outdated);
+      return outdated;
+    });
+    await this.#waitUntilServing(restarted, this.#deadline({}));
+    return infoOf(changes.map(({ node }) => node));
+  }
+
+  async changeAddress({ node, ...options }: InputOf<"changeAddress">): Promise<AffectedNodes> {
+    this.#capabilities.checkFault("change-address");
+    return this.#launch([node], options, async (selection) => {
+      const broker = asProcessNode(this.#brokerWithId(selection.one(node).id));
+      await broker.changePort(this.#host.reservePort);
+      this.#history.add("change-address", `Node ${broker.id} got another address`, [broker]);
+      return { nodes: [broker], toSpawn: [broker] };
+    });
+  }
+
+  async addPartitions(input: InputOf<"addPartitions">): Promise<OutputOf<"addPartitions">> {
+    this.#capabilities.checkFault("add-partitions");
+    const { topic, count = 1 } = input;
+    return this.#administer(input, async (admin) => {
+      this.#history.add("add-partitions", `Topic ${topic} got more partitions`);
+      return { partitionCount: await topicChanges.addPartitions(admin, topic, count) };
+    });
+  }
+
+  async configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
+    this.#capabilities.checkFault("configure-topic");
+    return this.#administer(input, async (admin) => {
+      this.#history.add("configure-topic", `The configs of topic ${input.topic} were changed`);
+      return { previous: await topicChanges.configureTopic(admin, input.topic, input.config) };
+    });
+  }
+
+  async reassign(input: InputOf<"reassign">): Promise<OutputOf<"reassign">> {
+    this.#capabilities.checkFault("reassign");
+    return this.#administer(input, async (admin) => {
+      this.#history.add("reassign", `${nameOf(input)} was reassigned to ${input.replicas.join()}`);
+      return { previous: await topicChanges.reassign(admin, input, input.replicas) };
+    });
+  }
+
+  async electUnclean(input: InputOf<"electUnclean">): Promise<NodeInfo> {
+    this.#capabilities.checkFault("elect-unclean");
+    return this.#administer(input, async (admin) => {
+      this.#history.add("elect-unclean", `${nameOf(input)} had an unclean election`);
+      return (await topicChanges.electUnclean(admin, input)).info;
+    });
+  }
+
+  async expireProducers(input: InputOf<"expireProducers">): Promise<OutputOf<"expireProducers">> {
+    this.#capabilities.checkFault("expire-producers");
+    await this.#administer(input, (admin) =>
+      topicChanges.expireProducers(admin, input, this.nodes),
+    );
+    this.#history.add("expire-producers", `${nameOf(input)} forgot its producers`);
+    return {};
+  }
+
+  async expireTransactionalId(
+    input: InputOf<"expireTransactionalId">,
+  ): Promise<OutputOf<"expireTransactionalId">> {
+    this.#capabilities.checkFault("expire-transactional-id");
+    const { transactionalId: id } = input;
+    await this.#administer(input, (admin) => expireTransactionalId(admin, id));
+    this.#history.add("expire-transactional-id", `The transactional id ${id} expired`);
+    return {};
+  }
+
+  async createTopic(input: InputOf<"createTopic">): Promise<OutputOf<"createTopic">> {
+    this.#capabilities.check("create-topic", "admin");
+    await this.#administer(input, (admin) => admin.createTopic(input.topic, input));
+    return {};
+  }
+
+  async moveLeader(input: InputOf<"moveLeader">): Promise<NodeInfo> {
+    this.#capabilities.checkFault("move-leader");
+    const { info } = await this.#administer(input, (admin, to) => {
+      this.#history.add("move-leader", `The leader of ${input.topic}-${input.partition} was moved`);
+      return admin.moveLeader(input, to);
+    });
+    return info;
+  }
+
+  async moveCoordinator(input: InputOf<"moveCoordinator">): Promise<NodeInfo> {
+    this.#capabilities.checkFault("move-coordinator");
+    const key = coordinatorKeyOf("moveCoordinator", input);
+    const { info } = await this.#administer(input, (admin, to) => {
+      const name = "group" in key ? key.group : key.transactionalId;
+      this.#history.add("move-coordinator", `The coordinator of ${name} was moved`);
+      return admin.moveCoordinator(key, to);
+    });
+    return info;
+  }
+
+  async rebalance({ group, ...options }: InputOf<"rebalance">): Promise<OutputOf<"rebalance">> {
+    this.#capabilities.checkFault("rebalance");
+    await this.#administer(options, (admin) => {
+      this.#history.add("rebalance", `Group ${group} was made to rebalance`);
+      return rebalanceGroup(admin, group);
+    });
+    return {};
+  }
+
+  async expireSessions({
+    nodes = ["all"],
+    user,
+  }: InputOf<"expireSessions">): Promise<OutputOf<"expireSessions">> {
+    this.#capabilities.checkFault("expire-sessions");
+    return this.#mutate(nodes, async (selection) => ({
+      count: await this.#securityOperations.expireSessions(this.#brokersIn(selection, nodes), user),
+    }));
+  }
+
+  rotateCertificate({
+    nodes = ["all"],
+    to = "valid",
+  }: InputOf<"rotateCertificate">): Promise<AffectedNodes> {
+    return this.#mutate(nodes, async (selection) => {
+      const brokers = this.#brokersIn(selection, nodes);
+      await this.#securityOperations.rotateCertificate(brokers, to);
+      return infoOf(brokers);
+    });
+  }
+
+  async grantAcl(acl: InputOf<"grantAcl">): Promise<OutputOf<"grantAcl">> {
+    await this.#administer(acl, (admin) => this.#securityOperations.grantAcl(admin, acl));
+    return {};
+  }
+
+  async revokeAcl(acl: InputOf<"revokeAcl">): Promise<OutputOf<"revokeAcl">> {
+    await this.#administer(acl, (admin) => this.#securityOperations.revokeAcl(admin, acl));
+    return {};
+  }
+
+  async partitionNetwork(
+    input: InputOf<"partitionNetwork">,
+  ): Promise<OutputOf<"partitionNetwork">> {
+    this.#capabilities.checkFault("partition-network");
+    return this.#mutate(input.groups.flat(), (selection) => {
+      const groups = input.groups.map((group) => selection.many(group));
+      const repeated = groups.flat().find((node, index, all) => all.indexOf(node) !== index);
+      if (repeated !== undefined) {
+        throw new ClusterError(
+          "INVALID_ARGUMENT",
+          `partitionNetwork: node ${repeated.id} is in more than one group`,
+        );
+      }
+      for (const [index, group] of groups.entries()) {
+        const later = groups.slice(index + 1).flat();
+        this.#links.update(group, later, { isBlocked: true });
+        if (input.oneWay !== true) this.#links.update(later, group, { isBlocked: true });
+      }
+      const sides = groups
+        .map((group) => `[${idsOf(group)}]`)
+        .join(input.oneWay === true ? " to " : " and ");
+      const description = `Traffic was blocked ${input.oneWay === true ? "from" : "between"} nodes ${sides}`;
+      this.#history.onLinkFault("partition-network", description, groups.flat());
+      return this.#links.publish();
+    });
+  }
+
+  async isolate({ node }: InputOf<"isolate">): Promise<OutputOf<"isolate">> {
+    this.#capabilities.checkFault("isolate");
+    return this.#mutate([node], (selection) => {
+      const isolated = selection.many([node]);
+      this.#links.update(isolated, this.nodes, { isBlocked: true });
+      this.#links.update(this.nodes, isolated, { isBlocked: true });
+      this.#history.onLinkFault("isolate", `Node ${idsOf(isolated)} was isolated`, isolated);
+      return this.#links.publish();
+    });
+  }
+
+  async degrade({ from, to, latencyMs }: InputOf<"degrade">): Promise<OutputOf<"degrade">> {
+    this.#capabilities.checkFault("degrade");
+    return this.#mutate([from, to], (selection) => {
+      const [senders, receivers] = [selection.many([from]), selection.many([to])];
+      if (new Set([...senders, ...receivers]).size === 1) {
+        throw new ClusterError(
+          "INVALID_ARGUMENT",
+          `degrade: from and to both name node ${idsOf(senders)}; they must be different nodes`,
+        );
+      }
+      this.#links.update(senders, receivers, { latencyMs });
+      const description = `Traffic from node ${idsOf(senders)} to node ${idsOf(receivers)} was delayed by ${latencyMs} ms`;
+      this.#history.onLinkFault("degrade", description, [...new Set([...senders, ...receivers])]);
+      return this.#links.publish();
+    });
+  }
+
+  heal(): Promise<OutputOf<"heal">> {
+    return this.#mutate([], () => {
+      this.#links.clear();
+      this.#history.onHeal();
+      return this.#links.publish();
+    });
+  }
+
+  injectRequestFault(rule: RequestFaultRule): Promise<FaultInfo> {
+    return this.#mutate([], async () => {
+      const nodes = this.#receiversOf(rule);
+      this.#capabilities.checkRule(rule, nodes);
+      await this.#checkTopic(rule);
+      return this.#requestFaults.inject(rule, nodes);
+    });
+  }
+
+  async injectDiskFault({ node, ...rule }: InputOf<"injectDiskFault">): Promise<FaultInfo> {
+    this.#capabilities.checkFault("disk-fault");
+    return this.#mutate([node], (selection) =>
+      this.#faults.add((id) => diskFault(id, asHoldfastNode(selection.one(node)), rule)),
+    );
+  }
+
+  removeFault({ id }: InputOf<"removeFault">): Promise<FaultInfo> {
+    return this.#mutate([], () => this.#faults.remove(id));
+  }
+
+  async scenario(input: InputOf<"scenario">): Promise<OutputOf<"scenario">> {
+    return this.#scenarios.resultOf(await this.#scenarios.start(this.target, input));
+  }
+
+  async startScenario(input: InputOf<"startScenario">): Promise<OutputOf<"startScenario">> {
+    // These scenarios end at the moment for the kill, which only a caller that waits for them can meet.
+    if (isCrashScenario(input.name)) {
+      const message = `start-scenario: ${input.name} must kill the application. Use it with "holdfast run".`;
+      throw new ClusterError("INVALID_ARGUMENT", message);
+    }
+    return { id: await this.#scenarios.start(this.target, input) };
+  }
+
+  waitForScenario({ id }: InputOf<"waitForScenario">): Promise<OutputOf<"waitForScenario">> {
+    return this.#scenarios.resultOf(id);
+  }
+
+  async cancelScenarios(): Promise<OutputOf<"cancelScenarios">> {
+    await this.target.cancel();
+    return {};
+  }
+
+  async close(): Promise<OutputOf<"close">> {
+    await this.#host.close();
+    return {};
+  }
+
+  /**
+   * Runs `apply` after all earlier mutations, with the nodes that the selectors name at that time.
+   * While a selector waits for an election, later mutations go first: one of them may end the wait.
+   */
+  #mutate<T>(
+    selectors: readonly NodeSelector[],
+    apply: (selection: Selection) => T | Promise<T>,
+    deadline = this.#deadline({}),
+  ): Promise<T> {
+    return deadline.until<T>(selectors.join(", "), () =>
+      this.#mutations.run("cluster", async () => {
+        const selection = await this.#select(selectors);
+        this.#host.signal.throwIfAborted();
+        return selection instanceof Pending ? selection : apply(selection);
+      }),
+    );
+  }
+
+  /** A mutation that does the same to each selected node, concurrently. */
+  async #forEach(
+    kind: ClusterFault["kind"],
+    selectors: readonly NodeSelector[],
+    action: (node: ProcessNode) => Promise<void>,
+  ): Promise<AffectedNodes> {
+    this.#capabilities.checkFault(kind);
+    return this.#mutate(selectors, async (selection) => {
+      const nodes = selection.many(selectors).map(asProcessNode);
+      await Promise.all(nodes.map(action));
+      return infoOf(nodes);
+    });
+  }
+
+  /** A mutation that spawns processes, then lets later mutations run while it waits for the nodes to serve. */
+  async #launch(
+    selectors: readonly NodeSelector[],
+    { config = {}, program, wait = true, ...options }: StartOptions,
+    plan: (selection: Selection) => Launch | Promise<Launch>,
+  ): Promise<AffectedNodes> {
+    if (program !== undefined) this.#capabilities.check("Starting another program", "internals");
+    if (program !== undefined && !existsSync(program)) {
+      throw new ClusterError("INVALID_ARGUMENT", `The program ${program} does not exist`);
+    }
+    const deadline = this.#deadline(options);
+    const spawn = async (selection: Selection): Promise<NodeList> => {
+      const { nodes, toSpawn: planned } = await plan(selection);
+      const toSpawn = planned.map(asProcessNode);
+      for (const node of toSpawn) node.validate({ config });
+      for (const node of toSpawn) node.configure({ config });
+      await this.#respawn(toSpawn, program);
+      return nodes;
+    };
+    const nodes = await this.#mutate(selectors, spawn, deadline);
+    if (wait) await this.#waitUntilServing(nodes, deadline);
+    if (wait && nodes.some(({ isBroker }) => isBroker)) {
+      await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
+    }
+    return infoOf(nodes);
+  }
+
+  async #respawn(nodes: readonly ProcessNode[], program?: string): Promise<void> {
+    await Promise.all(nodes.map((node) => node.stop()));
+    this.#host.signal.throwIfAborted();
+    for (const node of nodes) node.spawn(program);
+  }
+
+  /** A mutation that sends Kafka requests. It keeps its place in the order unless it has to wait. */
+  async #administer<T>(
+    { to, ...options }: WaitOptions & { readonly to?: NodeSelector | undefined },
+    operation: (admin: Admin, to: SupervisedNode | undefined) => Promise<T>,
+  ): Promise<T> {
+    const deadline = this.#deadline(options);
+    const begin = async (selection: Selection) => {
+      const admin = new Admin(() => this.#snapshot(), deadline);
+      const result = operation(admin, to === undefined ? undefined : selection.one(to));
+      await within(ADMIN_HOLD_MS, result.catch(ignore));
+      return { result };
+    };
+    return (await this.#mutate(to === undefined ? [] : [to], begin, deadline)).result;
+  }
+
+  async #waitUntilServing(nodes: NodeList, deadline: Deadline): Promise<void> {
+    await deadline.until(`node ${idsOf(nodes)} to start`, async () => {
+      const snapshot = await this.#snapshotWhileUp(nodes);
+      return nodes.map((node) => snapshot.checkServing(node)).find((pending) => pending !== null);
+    });
+  }
+
+  /** Takes a snapshot during a start. Rejects with the reason of the first of `nodes` that has exited. */
+  async #snapshotWhileUp(nodes: NodeList): Promise<Snapshot> {
+    const snapshot = await this.#snapshot();
+    const exited = nodes.filter(isProcessNode).find(({ hasProcess }) => !hasProcess);
+    if (exited !== undefined) throw exited.startError();
+    return snapshot;
+  }
+
+  async #snapshot(): Promise<Snapshot> {
+    const snapshot = await Snapshot.take(this.nodes, this.#links.all);
+    this.#host.signal.throwIfAborted();
+    return snapshot;
+  }
+
+  async #statusOf(snapshot: Snapshot): Promise<ClusterStatus> {
+    return {
+      profile: this.#backend.profile,
+      ...infoOf(this.nodes),
+      controller: snapshot.controller?.id ?? null,
+      ...this.activeFaults,
+      problems: snapshot.problems(),
+      partitions: await withLeaderMetrics(snapshot.partitions, this.nodes),
+    };
+  }
+
+  #select(selectors: readonly NodeSelector[]): Promise<Selection | Pending> {
+    return Selection.resolve(selectors, this.nodes, () => this.#snapshot());
+  }
+
+  async #find(selector: NodeSelector, deadline: Deadline): Promise<SupervisedNode> {
+    const selection = await deadline.until(String(selector), () => this.#select([selector]));
+    return selection.one(selector);
+  }
+
+  /** The nodes that can receive the matching requests. */
+  #receiversOf({ node }: RequestMatch): NodeList {
+    return node === undefined
+      ? this.nodes.filter(({ isBroker }) => isBroker)
+      : [this.#brokerWithId(node)];
+  }
+
+  /** Rejects with NOT_FOUND if the topic or partition does not exist, unless the API creates topics. */
+  async #checkTopic({ api, topic, partition = 0 }: RequestMatch): Promise<void> {
+    if (topic === undefined || api === "CreateTopics" || api === "Metadata") return;
+    this.nodes[0]?.watch?.({ topics: [topic] });
+    (await this.#snapshot()).findPartition({ topic, partition });
+  }
+
+  #brokersIn(selection: Selection, selectors: readonly NodeSelector[]): NodeList {
+    return selection
+      .many(selectors, ({ isBroker }) => isBroker)
+      .map(({ id }) => this.#brokerWithId(id));
+  }
+
+  #brokerWithId(id: number): SupervisedNode {
+    const node = nodeWithId(this.nodes, id);
+    if (node.isBroker) return node;
+    const brokers = this.nodes.filter(({ isBroker }) => isBroker);
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `Node ${id} is only a controller and accepts no clients; the brokers are ${idsOf(brokers)}`,
+    );
+  }
+
+  #deadline({ timeoutMs }: WaitOptions): Deadline {
+    return new Deadline(this.#host.signal, timeoutMs);
+  }
+}
+
+function infoOf(nodes: NodeList): AffectedNodes {
+  return { nodes: nodes.map(({ info }) => info) };
+}
+
+function pendingOn(problems: readonly string[]): Pending | null {
+  return problems.length === 0 ? null : new Pending(problems.join(" "));
+}

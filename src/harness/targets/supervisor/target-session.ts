@@ -1,0 +1,382 @@
+import { SystemClock } from "../../../base/clock.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import { Deadline, DEFAULT_TIMEOUT_MS, Pending, sleep } from "../../../client/wait.ts";
+import type { RequestAction } from "../../../intercept/faults/action-types.ts";
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
+import {
+  type ApplicationFaultKind,
+  type Capability,
+  CLUSTER_FAULTS,
+  type ClusterFault,
+  type ExpiryFaultKind,
+} from "../../faults/faults.ts";
+import {
+  type ClientExpiry,
+  type ClusterOverview,
+  type FailureOptions,
+  type HeldRequest,
+  type LastingFault,
+  type PartitionLeader,
+  type PartitionReplicas,
+  type RequestQuery,
+  type TargetSession,
+  type TopicCondition,
+  type TriggerApi,
+} from "../../faults/target.ts";
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import { operationOf } from "../../control/api/names.ts";
+import { invoke, type Operations, parseInput } from "../../control/api/operations.ts";
+import type { RequestFaultRule } from "../../control/api/types.ts";
+import { Admin } from "./admin.ts";
+import {
+  fenceProducer,
+  groupsAt,
+  identitiesAt,
+  removeMembers,
+  timeOutTransaction,
+} from "./expiry.ts";
+import type { FaultHistory } from "./fault-history.ts";
+import type { SupervisedNode } from "./node.ts";
+import { overviewOf } from "./overview.ts";
+import { rebalanceGroup, waitUntilStable } from "./rebalance.ts";
+import type { ReservedFault } from "./request-faults.ts";
+import { SessionRequests, type SessionRequestsDependencies } from "./session-requests.ts";
+import { unlessAborted, unlessTimeout } from "./session-waits.ts";
+import { nameOf, type Snapshot } from "./snapshot.ts";
+import { checkTopics } from "./topic-condition.ts";
+
+/** The time limit for nodes to start and catch up. It is generous, because a timeout ends a whole run. */
+const RECOVERY = { timeoutMs: 120_000 };
+/** How long a failover may take beyond the broker's session: a controller election may come first. */
+const FAILOVER_MARGIN_MS = 10_000;
+/** How long a partition must stay offline to show that no other replica will be elected. */
+const OFFLINE_MS = 2_000;
+const CONDITION_TIMEOUT_MS = 60_000;
+const EXPIRY_TIMEOUT_MS = 10_000;
+
+const APPLICATION_FAULT_PREDICATES: Readonly<Record<ApplicationFaultKind, string>> = {
+  "application-crash": "was killed",
+  "application-restart": "was stopped with SIGTERM and restarted",
+  "application-freeze": "was frozen beyond its session timeout",
+};
+
+const clock = new SystemClock();
+
+export interface SessionDependencies extends SessionRequestsDependencies {
+  readonly history: FaultHistory;
+  readonly capabilities: () => readonly Capability[];
+  /** Returns the requests that the nodes have logged, oldest first. */
+  readonly readRequestLog: () => Promise<readonly RequestLogEntry[]>;
+  readonly takeSnapshot: () => Promise<Snapshot>;
+}
+
+/** A scenario's use of a supervised cluster, and the cleanup after it. `TargetSession` documents the methods. */
+export class ClusterSession implements TargetSession {
+  /** True from the first request that it has got until it closes. Faults at other times are not the scenario's. */
+  hasBegun = false;
+  readonly #dependencies: SessionDependencies;
+  readonly #cluster: Operations;
+  readonly #cancelled: AbortSignal;
+  readonly #onClosed: () => void;
+  readonly #requests: SessionRequests;
+  /** The request faults and disk faults that may still be in force, oldest first. */
+  readonly #faultIds: number[] = [];
+  /** The calls that undo the changes to topics, oldest change first. */
+  readonly #undos: (() => Promise<unknown>)[] = [];
+  /** The brokers that report stale metadata. */
+  readonly #lagging = new Set<SupervisedNode>();
+  #diskFaultId: number | null = null;
+  #needsRecovery = false;
+  #hasSkewedClocks = false;
+
+  constructor(dependencies: SessionDependencies, cancelled: AbortSignal, onClosed: () => void) {
+    this.#dependencies = dependencies;
+    this.#cluster = dependencies.cluster;
+    this.#cancelled = cancelled;
+    this.#onClosed = onClosed;
+    const reserveFault = async (rule: RequestFaultRule): Promise<ReservedFault> => {
+      const fault = await dependencies.reserveFault(rule);
+      this.#faultIds.push(fault.id);
+      return fault;
+    };
+    this.#requests = new SessionRequests({ ...dependencies, reserveFault }, cancelled);
+  }
+
+  async next(query: RequestQuery): Promise<HeldRequest | null> {
+    const request = await this.#requests.next(query);
+    this.hasBegun ||= request !== null;
+    return request;
+  }
+
+  release(request: HeldRequest | "held"): Promise<void> {
+    this.#requests.release(request);
+    return Promise.resolve();
+  }
+
+  failRequest(
+    request: HeldRequest,
+    action: RequestAction,
+    options: FailureOptions = {},
+  ): Promise<void> {
+    this.#needsRecovery ||= action.action in CLUSTER_FAULTS;
+    return this.#requests.fail(request, action, options);
+  }
+
+  releaseAll(request: HeldRequest | null): Promise<void> {
+    return this.#requests.releaseAll(request);
+  }
+
+  waitForRequest(request: HeldRequest, event: "response" | "disconnect"): Promise<boolean> {
+    return this.#requests.waitFor(request, event);
+  }
+
+  /** A user's scenario supplies the fault, so it is validated like the input of the control API. */
+  async inject({ kind, ...input }: ClusterFault): Promise<void> {
+    if (!Object.hasOwn(CLUSTER_FAULTS, kind)) {
+      const choices = Object.keys(CLUSTER_FAULTS).join(", ");
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `inject: unknown kind ${JSON.stringify(kind)}; the choices are ${choices}`,
+      );
+    }
+    this.#needsRecovery ||= !["admin", "internals"].includes(CLUSTER_FAULTS[kind]);
+    this.#hasSkewedClocks ||= kind === "skew-clock";
+    if (kind === "rebalance") await this.#rebalance(parseInput("rebalance", input).group);
+    else if (kind === "disk-fault") {
+      this.#diskFaultId = (await invoke(this.#cluster, "injectDiskFault", input)).id;
+      this.#faultIds.push(this.#diskFaultId);
+    } else if (kind === "reassign" || kind === "configure-topic") {
+      const name = kind === "reassign" ? "reassign" : "configureTopic";
+      const { previous } = await invoke(this.#cluster, name, { ...RECOVERY, ...input });
+      const undo = {
+        ...RECOVERY,
+        ...input,
+        [kind === "reassign" ? "replicas" : "config"]: previous,
+      };
+      this.#undos.push(() => invoke(this.#cluster, name, undo));
+    } else {
+      const startsNodes = ["start", "restart", "change-address", "elect-unclean"].includes(kind);
+      await invoke(
+        this.#cluster,
+        operationOf(kind),
+        startsNodes ? { ...RECOVERY, ...input } : input,
+      );
+    }
+  }
+
+  async failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void> {
+    const { gate, signal } = this.#dependencies;
+    const ids: number[] = [];
+    for (const rule of faults) {
+      const { id } = await invoke(this.#cluster, "injectRequestFault", rule);
+      this.#faultIds.push(id);
+      ids.push(id);
+    }
+    gate.open();
+    await sleep(durationMs, AbortSignal.any([signal, this.#cancelled]));
+    for (const id of ids) await this.#cluster.removeFault({ id });
+  }
+
+  async partitions(): Promise<readonly PartitionReplicas[]> {
+    const { partitions } = await this.#dependencies.takeSnapshot();
+    return partitions.filter(({ topic }) => !isInternalTopic(topic));
+  }
+
+  async moveLeaders(leaders: readonly PartitionLeader[]): Promise<void> {
+    const { history, takeSnapshot, signal } = this.#dependencies;
+    history.add("move-leader", `The leaders of ${leaders.length} partitions were moved at once`);
+    await new Admin(takeSnapshot, new Deadline(signal)).moveLeaders(leaders);
+  }
+
+  async lagMetadata(nodeIds: readonly number[]): Promise<void> {
+    const { history, takeSnapshot } = this.#dependencies;
+    const brokers = nodeIds.length === 0 ? [] : (await takeSnapshot()).connectedBrokers;
+    for (const node of new Set([...this.#lagging, ...brokers])) {
+      const isLagging = nodeIds.includes(node.id);
+      if (isLagging === this.#lagging.has(node)) continue;
+      if (isLagging) this.#lagging.add(node);
+      else this.#lagging.delete(node);
+      history.onMetadataLag(node.id, isLagging);
+      await node.call("lagMetadata", { isLagging });
+    }
+  }
+
+  async waitForDiskFault(): Promise<void> {
+    if (this.#diskFaultId !== null)
+      await unlessAborted(
+        this.#cancelled,
+        unlessTimeout(this.#cluster.waitForHit({ id: this.#diskFaultId })),
+      );
+  }
+
+  async waitForFailover(request: HeldRequest): Promise<number | null> {
+    return (await unlessAborted(this.#cancelled, this.#findSuccessor(request))) ?? null;
+  }
+
+  async #findSuccessor(request: HeldRequest): Promise<number | null> {
+    const { takeSnapshot, signal } = this.#dependencies;
+    const leaderOtherThan = (timeoutMs: number, ...ids: readonly (number | null)[]) =>
+      unlessTimeout(
+        new Deadline(signal, timeoutMs).until("a failover", async () => {
+          const { partitions } = await takeSnapshot();
+          const now = partitions.find((view) => nameOf(view) === nameOf(request))?.leader;
+          return now === undefined || ids.includes(now) ? new Pending("It has not happened.") : now;
+        }),
+      );
+    const sessionMs = this.#requests.get(request).node.config["broker.session.timeout.ms"];
+    const successor = await leaderOtherThan(sessionMs + FAILOVER_MARGIN_MS, request.leader);
+    // The partition is offline, but a replica that is still starting may yet be elected.
+    if (successor === null) await unlessTimeout(this.#waitForStartingNodes());
+    return successor ?? (await leaderOtherThan(OFFLINE_MS, request.leader, null)) ?? null;
+  }
+
+  waitForTopics(condition: TopicCondition): Promise<string | null> {
+    const { takeSnapshot, signal } = this.#dependencies;
+    const deadlineMs = clock.nowMs() + (condition.timeoutMs ?? CONDITION_TIMEOUT_MS);
+    const firstEndOffsets = new Map<string, number>();
+    return new Deadline(signal, Infinity).until<string | null>(
+      "a condition on topics",
+      async () => {
+        const pending = await checkTopics(await takeSnapshot(), condition, firstEndOffsets);
+        const isOver = clock.nowMs() >= deadlineMs || this.#cancelled.aborted;
+        return pending !== null && isOver ? pending.reason : pending;
+      },
+    );
+  }
+
+  async waitUntilHealthy(): Promise<void> {
+    await this.#cluster.waitUntilHealthy(RECOVERY);
+  }
+
+  async nodeIds(): Promise<readonly number[]> {
+    return (await this.#cluster.info({})).nodes.map(({ id }) => id);
+  }
+
+  async overview(): Promise<ClusterOverview> {
+    const { takeSnapshot, readRequestLog, signal } = this.#dependencies;
+    const admin = new Admin(takeSnapshot, new Deadline(signal));
+    return overviewOf(admin, (await this.#cluster.info({})).nodes, await readRequestLog());
+  }
+
+  isCancelled(): Promise<boolean> {
+    return Promise.resolve(this.#cancelled.aborted);
+  }
+
+  async absenceMs(apis: readonly TriggerApi[]): Promise<number> {
+    const entries = await this.#dependencies.readRequestLog();
+    if (entries.some((entry) => apis.some((api) => api === entry.api))) return 0;
+    const first = entries.find(({ api }) => api === "Produce");
+    return first === undefined ? 0 : clock.wallMs() - first.timestampMs;
+  }
+
+  beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void> {
+    const subject = instance === null ? "The application" : `The process "${instance}"`;
+    const description = `${subject} ${APPLICATION_FAULT_PREDICATES[kind]}`;
+    this.#dependencies.history.onApplicationFault(kind, description);
+    return Promise.resolve();
+  }
+
+  endApplicationFault(): Promise<void> {
+    this.#dependencies.history.onApplicationRunning();
+    return Promise.resolve();
+  }
+
+  async expireClients({ clientPorts, abortsTransactions }: ClientExpiry): Promise<string[]> {
+    // On an external cluster, the coordinators wait for the client's timeouts.
+    if (!this.#dependencies.capabilities().includes("admin")) return [];
+    // A request enters the log only when it has been released.
+    const held = this.#requests.all.filter(({ sender }) => clientPorts.includes(sender.port));
+    const requests = [...(await this.#dependencies.readRequestLog()), ...held];
+    const { memberIdsByGroup, transactionalIds } = identitiesAt(clientPorts, requests);
+    // If a coordinator is down under another fault, the client's own timeouts apply instead.
+    await this.#administer(EXPIRY_TIMEOUT_MS, async (admin) => {
+      for (const id of abortsTransactions ? transactionalIds : []) await fenceProducer(admin, id);
+      for (const [group, ids] of memberIdsByGroup) await removeMembers(admin, group, ids);
+    });
+    return [...memberIdsByGroup.keys()];
+  }
+
+  async groupsAt(clientPorts: readonly number[]): Promise<string[]> {
+    return groupsAt(clientPorts, await this.#dependencies.readRequestLog());
+  }
+
+  async expire(kind: ExpiryFaultKind, request: HeldRequest): Promise<boolean> {
+    const { groups, transactionalIds, sender } = this.#requests.get(request);
+    const [[group], [id], { memberId }] = [groups, transactionalIds, sender];
+    const description = await this.#administer(EXPIRY_TIMEOUT_MS, async (admin) => {
+      if (kind === "expire-transaction") {
+        const isAborted = id !== undefined && (await timeOutTransaction(admin, id));
+        return isAborted ? `The transaction of ${id} timed out` : undefined;
+      }
+      if (group === undefined || memberId === undefined) return undefined;
+      const isRemoved = await removeMembers(admin, group, [memberId]);
+      return isRemoved ? `The session of a member of group ${group} expired` : undefined;
+    });
+    if (description !== undefined) this.#dependencies.history.add(kind, description);
+    return description !== undefined;
+  }
+
+  async waitForTakeover(group: string): Promise<boolean> {
+    const waiting = this.#administer(DEFAULT_TIMEOUT_MS, (admin) => waitUntilStable(admin, group));
+    return (await waiting) === true;
+  }
+
+  async close(): Promise<void> {
+    this.hasBegun = false;
+    this.#dependencies.history.onApplicationRunning();
+    try {
+      for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });
+      await this.lagMetadata([]);
+      if (this.#needsRecovery) await this.#restoreCluster();
+      for (const undo of this.#undos.splice(0).reverse()) await undo();
+    } finally {
+      this.#onClosed();
+    }
+  }
+
+  /** Undoes all faults on nodes and on the network, and waits until the cluster is healthy. */
+  async #restoreCluster(): Promise<void> {
+    const all = { nodes: ["all"] } as const;
+    this.#dependencies.gate.open();
+    await this.#cluster.heal({});
+    if (this.#hasSkewedClocks) await this.#cluster.skewClock({ ...all, ms: 0 });
+    await this.#cluster.resume(all);
+    await this.#cluster.start({ ...all, ...RECOVERY });
+    await this.waitUntilHealthy();
+  }
+
+  /** Resolves with undefined after the timeout, or as soon as the session is cancelled. */
+  async #administer<T>(
+    timeoutMs: number,
+    use: (admin: Admin) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { takeSnapshot, signal } = this.#dependencies;
+    const deadline = new Deadline(AbortSignal.any([signal, this.#cancelled]), timeoutMs);
+    try {
+      return await unlessTimeout(use(new Admin(takeSnapshot, deadline)));
+    } catch (error) {
+      if (this.#cancelled.aborted && error === this.#cancelled.reason) return undefined;
+      throw error;
+    }
+  }
+
+  /** After a cancellation, the rebalance goes on in the background, so that its temporary member leaves. */
+  async #rebalance(group: string): Promise<void> {
+    const { gate, history, takeSnapshot, signal } = this.#dependencies;
+    history.add("rebalance", `Group ${group} was made to rebalance`);
+    const admin = new Admin(takeSnapshot, new Deadline(signal));
+    // A scenario that is waiting for a request of the rebalance must not miss it.
+    const keepsHolding = this.#requests.isWaiting;
+    const releaseRequests = (): void => {
+      if (!this.#cancelled.aborted && !keepsHolding) gate.open();
+    };
+    await unlessAborted(this.#cancelled, rebalanceGroup(admin, group, releaseRequests));
+  }
+
+  #waitForStartingNodes(): Promise<null> {
+    return new Deadline(this.#dependencies.signal).until("the nodes to start", async () => {
+      const { nodes } = await this.#cluster.info({});
+      return nodes.some(({ state }) => state === "starting") ? new Pending("One has not.") : null;
+    });
+  }
+}

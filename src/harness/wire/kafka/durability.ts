@@ -1,0 +1,45 @@
+import type { SendRequest } from "../../../client/send-request.ts";
+import type { TopicDurability } from "../../../intercept/ledger/metadata-changes.ts";
+import { APIS } from "../../../protocol/apis.ts";
+
+/** Kafka's `ConfigResource.Type.TOPIC`. */
+const TOPIC_RESOURCE = 2;
+const KEYS = [
+  "min.insync.replicas",
+  "unclean.leader.election.enable",
+  "flush.messages",
+  "flush.ms",
+  "cleanup.policy",
+] as const;
+
+/** Reads the configs of topics. The result lacks a topic if the broker withholds any of its values. */
+export async function describeDurability(
+  send: SendRequest,
+  names: readonly string[],
+): Promise<Map<string, TopicDurability>> {
+  const found = new Map<string, TopicDurability>();
+  if (names.length === 0) return found;
+  const { results } = await send(APIS.describeConfigs, 4, {
+    resources: names.map((resourceName) => {
+      return { resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: KEYS };
+    }),
+  });
+  for (const { errorCode, resourceName, configs } of results) {
+    const values = KEYS.map((key) => configs.find(({ name }) => name === key)?.value ?? null);
+    if (errorCode !== 0 || values.includes(null)) continue;
+    const [minInsyncReplicas, isUnclean, flushMessages, flushMs, cleanupPolicy] = values;
+    found.set(resourceName, {
+      minInsyncReplicas: Number(minInsyncReplicas),
+      isUncleanElectionEnabled: isUnclean === "true",
+      flushMessages: limitOf(Number(flushMessages)),
+      flushMs: limitOf(Number(flushMs)),
+      isCompacted: cleanupPolicy?.includes("compact") === true,
+    });
+  }
+  return found;
+}
+
+/** Kafka writes "no limit" as the max int64. */
+function limitOf(value: number): number | null {
+  return value < Number.MAX_SAFE_INTEGER ? value : null;
+}

@@ -1,0 +1,73 @@
+import { expect, test } from "vitest";
+import { AcceptedIds } from "../../../../../src/harness/application/delivery/common/accepted-ids.ts";
+import type { Feed } from "../../../../../src/harness/application/delivery/feeds/feed.ts";
+import { Feeder } from "../../../../../src/harness/application/delivery/feeds/feeder.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
+
+function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ lane: 0 })) {
+  const [clock, accepted] = [new ManualClock(), new AcceptedIds("fed")];
+  const feeder = new Feeder({ feed: { maxInFlight: 2, send }, accepted, clock, firstId: 1, rate });
+  feeder.onProgress(0, -1);
+  feeder.start();
+  return { clock, feeder, ids: accepted.ids };
+}
+
+test("keeps an explicit rate although nothing arrives", async () => {
+  const { clock, ids } = start(50);
+  await clock.advance(1_999);
+  expect(ids).toHaveLength(100);
+});
+
+test("slows down to two inputs per second while nothing arrives", async () => {
+  const { clock, ids } = start(null);
+  await clock.advance(499);
+  expect(ids).toHaveLength(10);
+  await clock.advance(5_000);
+  expect(ids).toHaveLength(20);
+});
+
+test("keeps the default rate although most ids are lost", async () => {
+  const { clock, feeder, ids } = start(null);
+  for (let poll = 1; poll <= 20; poll += 1) {
+    await clock.advance(249.9);
+    feeder.onProgress(poll, ids.length - 1);
+  }
+  expect(ids).toHaveLength(100);
+});
+
+test("never sends a failed id again", async () => {
+  const { clock, feeder, ids } = start(1, (id) =>
+    id === "1" ? Promise.reject(new Error("refused")) : Promise.resolve({ lane: 0 }),
+  );
+  await clock.advance(1);
+  expect(feeder.error).toBe("refused");
+  await clock.advance(1_000);
+  expect([ids, feeder.error]).toEqual([["2"], null]);
+});
+
+test("stop waits for the inputs in flight, and abandons one that hangs", async () => {
+  const accepts: (() => void)[] = [];
+  const { clock, feeder, ids } = start(
+    10,
+    () => new Promise((resolve) => void accepts.push(() => resolve({ lane: 0 }))),
+  );
+  await clock.advance(1_000);
+  const stopped = feeder.stop();
+  accepts[0]!();
+  await clock.advance(5_000);
+  await stopped;
+  accepts[1]!();
+  await clock.runUntilIdle();
+  expect([ids, accepts.length]).toEqual([["1"], 2]);
+});
+
+test("sends nothing while it is paused, and does not make up for that afterwards", async () => {
+  const { clock, feeder, ids } = start(10);
+  await clock.advance(999);
+  feeder.isPaused = true;
+  await clock.advance(5_000);
+  expect(ids).toHaveLength(10);
+  feeder.isPaused = false;
+  await clock.advance(1_000);
+  expect(ids).toHaveLength(20);
+});

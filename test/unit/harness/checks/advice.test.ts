@@ -1,0 +1,188 @@
+import { describe, expect, test } from "vitest";
+import type { Advice } from "../../../../src/harness/checks/types.ts";
+import {
+  type Change,
+  CHANGES,
+  recipeOf,
+} from "../../../../src/harness/checks/findings/advice-table.ts";
+import { Script } from "./support/script.ts";
+
+const REJECTED = { result: "NOT_ENOUGH_REPLICAS" } as const;
+
+const configsOf = ({ configs }: Advice) => configs.map(({ name, value }) => `${name}=${value}`);
+
+async function adviceOf(script: Script): Promise<Advice> {
+  const { findings } = await script.audit({ processed: [] });
+  expect(findings).toHaveLength(1);
+  return findings[0]!.fix;
+}
+
+function duplicate(script: Script, clientId: string, acks = -1): void {
+  script.send([clientId], { clientId, acks, result: "no-response", isStored: true });
+  script.send([clientId], { clientId, acks });
+}
+
+describe("the client library", () => {
+  test.each([
+    ["app", "apache-kafka-java", 4, ["enable.idempotence=true"]],
+    ["a-StreamThread-1-producer", "apache-kafka-java", 4, ["producer.enable.idempotence=true"]],
+    [
+      "connector-producer-a-0",
+      "apache-kafka-java",
+      4,
+      ["producer.override.enable.idempotence=true"],
+    ],
+    ["app", "confluent-kafka-python", 3, ["enable.idempotence=true"]],
+    ["kafkajs", "librdkafka", 3, ["enable.idempotence=true"]],
+    ["app", "", 2, ["idempotent=true"]],
+    ["app", "platformatic-kafka", 3, ["idempotent=true"]],
+    ["app", "sarama", 3, ["Producer.Idempotent=true", "Net.MaxOpenRequests=1"]],
+    ["app", "kafka-python", 4, ["enable_idempotence=True"]],
+    ["aiokafka-producer-1", "", 0, ["enable_idempotence=True"]],
+    ["faststream-0.7.8", "", 0, ["enable_idempotence=True"]],
+    ["faststream-0.7.8", "confluent-kafka-python", 3, ["enable.idempotence=true"]],
+    ["app", "kgo", 4, []],
+    ["", "", 0, []],
+  ])("of %j with software %j in version %d gets %j", async (clientId, name, version, configs) => {
+    const script = new Script();
+    script.connect(clientId, name, version);
+    duplicate(script, clientId);
+    const advice = await adviceOf(script);
+    expect(configsOf(advice)).toEqual(configs);
+    expect(advice.text).not.toContain("not recognized");
+  });
+
+  test.each([
+    ["app", "on the producer"],
+    ["a-StreamThread-1-producer", "in the Streams config"],
+    ["connector-producer-a-0", "in the connector's config"],
+  ])("of %j takes its configs %s", async (clientId, place) => {
+    const script = new Script();
+    script.connect(clientId, "apache-kafka-java", 4);
+    duplicate(script, clientId);
+    expect((await adviceOf(script)).text).toContain(`enable.idempotence=true ${place}.`);
+  });
+
+  test("is not guessed if two libraries share a client id", async () => {
+    const script = new Script();
+    for (const name of ["sarama", "kgo"]) script.connect("app", name);
+    duplicate(script, "app");
+    expect((await adviceOf(script)).text).toContain("not recognized");
+  });
+
+  test("divides a risk", async () => {
+    const script = new Script();
+    for (const clientId of ["sarama", "watermill", "kafkajs"])
+      script.send([clientId], { clientId, acks: 0 });
+    const { risks } = await script.audit();
+    expect(risks.map(({ clientIds, fix }) => [...clientIds, ...configsOf(fix)])).toEqual([
+      ["sarama", "watermill", "Producer.RequiredAcks=sarama.WaitForAll"],
+      ["kafkajs", "acks=-1"],
+    ]);
+  });
+
+  const LIBRARIES = [
+    "java",
+    "librdkafka",
+    "kafkajs",
+    "sarama",
+    "platformatic",
+    "kafka-go",
+    "franz-go",
+    "kafka-python",
+    "aiokafka",
+    "unknown",
+  ] as const;
+  test.each(LIBRARIES)("%s has every change, and is told about no other library", (library) => {
+    for (const change of Object.keys(CHANGES) as Change[]) {
+      const { configs = {}, text = "" } = recipeOf(change, library);
+      const words = [...Object.entries(configs).flat(), text].join(" ");
+      expect(words.trim()).not.toBe("");
+      expect(LIBRARIES.filter((other) => other !== library && words.includes(other))).toEqual([]);
+    }
+  });
+});
+
+test.each(["retries", "delivery-timeout"] as const)(
+  "the advice %s warns of kafkajs's loss of one partition of a send",
+  (change) => {
+    expect(recipeOf(change, "kafkajs").text).toContain("one partition only");
+  },
+);
+
+describe("what the requests show", () => {
+  test.each([
+    [1, ["idempotent=true", "acks=-1"]],
+    [-1, ["idempotent=true"]],
+  ])("a producer with acks=%d needs %j", async (acks, configs) => {
+    const script = new Script();
+    duplicate(script, "kafkajs", acks);
+    expect(configsOf(await adviceOf(script))).toEqual(configs);
+  });
+
+  const MORE_RETRIES = ["message.send.max.retries=2147483647", "message.timeout.ms=300000"];
+
+  test.each([
+    [0, "NOT_ENOUGH_REPLICAS", MORE_RETRIES],
+    [3, "NOT_ENOUGH_REPLICAS", ["message.timeout.ms=300000"]],
+    [3, "NOT_LEADER_OR_FOLLOWER", MORE_RETRIES],
+  ] as const)(
+    "librdkafka, having retried another record %d times after %s, needs %j",
+    async (retries, result, configs) => {
+      const script = new Script();
+      script.connect("app", "librdkafka");
+      script.send(["a"], REJECTED);
+      for (let count = 0; count < retries; count += 1) script.send(["b"], { result });
+      script.send(["b"]);
+      expect(configsOf(await adviceOf(script))).toEqual(configs);
+    },
+  );
+
+  test("a producer that was killed before its retry needs no more retries", async () => {
+    const script = new Script();
+    script.send(["a"], REJECTED);
+    script.fault("application-crash");
+    script.send(["b"], { connection: "second" });
+    expect((await adviceOf(script)).configs).toEqual([]);
+  });
+
+  test.each([
+    ["every five seconds", [5000, 5000, 5000], 3, ["enable.auto.commit=false"]],
+    [
+      "on a timer that faults disturb",
+      [5000, 490, 5002, 500, 3100, 1400, 7000],
+      3,
+      ["enable.auto.commit=false"],
+    ],
+    ["after each record", [5000, 5000, 5000], 1, []],
+    ["after each poll", [20, 20, 20], 3, []],
+    ["irregularly", [1000, 2500, 7000], 3, []],
+  ])("a consumer that commits %s", async (_name, intervalsMs, step, configs) => {
+    const script = new Script();
+    script.connect("reader", "librdkafka");
+    script.sendUnique(24);
+    script.join();
+    script.fetch(0, 23);
+    for (const [index, intervalMs] of [0, ...intervalsMs].entries()) {
+      script.wait(intervalMs);
+      script.commit((index + 1) * step);
+    }
+    expect(configsOf(await adviceOf(script))).toEqual(configs);
+  });
+});
+
+describe("a power loss of all nodes under the kafka profile", () => {
+  test.each([
+    [-1, true],
+    [1, false],
+  ])("with acks=%d is the cluster's loss: %s", async (acks, isClusters) => {
+    const script = new Script({ flushMessages: null });
+    script.profile = "kafka";
+    script.send(["a"], { acks });
+    expect((await script.audit()).risks.at(-1)!.message).toContain("power loss of all nodes");
+    script.fault("power-off", [1, 2, 3]);
+    script.elect(1, { keep: 0 });
+    const { findings } = await script.audit();
+    expect(findings[0]!.cause.includes("This loss is the cluster's")).toBe(isClusters);
+  });
+});

@@ -1,0 +1,333 @@
+import { describe, expect, test } from "vitest";
+import type { FaultKind } from "../../../../src/harness/faults/faults.ts";
+import { Script } from "./support/script.ts";
+
+/** Returns a script with ten records, whose keys are their offsets, and a member of "billing". */
+function withTenRecords(config = {}): Script {
+  const script = new Script(config);
+  script.send(Array.from({ length: 10 }, (_, offset) => `${offset}`));
+  script.join();
+  return script;
+}
+
+const processed = (...offsets: number[]) =>
+  offsets.map((offset) => ({ topic: "orders", partition: 0, offset: `${offset}` }));
+
+describe("skipped", () => {
+  test("warns of a new group that starts at the end of the log", async () => {
+    const script = withTenRecords();
+    script.lookUpLatest();
+    script.send(["late"]);
+    script.fetch(10, 10);
+    script.commit(11);
+    expect((await script.audit()).findings).toMatchObject([
+      {
+        severity: "warning",
+        message: 'Group "billing" committed past 10 records of orders-0 that it never fetched.',
+        group: "billing",
+        clientId: "reader",
+        sampleKeys: ["0", "1", "2", "3", "4"],
+        fault: null,
+        fix: { configs: [{ name: "auto.offset.reset", value: "earliest" }] },
+      },
+    ]);
+  });
+
+  test("fails a seek after the first commit, although another client read the records", async () => {
+    const script = withTenRecords();
+    script.fetch(0, 2);
+    script.commit(3);
+    script.fetch(7, 9);
+    script.commit(10);
+    script.fetch(0, 9, { clientId: "verifier" });
+    expect(await script.findings()).toEqual(["error skipped orders-0 4 at 3-6"]);
+  });
+
+  test("reports the new records at offsets that the group had read before a truncation", async () => {
+    const script = withTenRecords({ isUncleanElectionEnabled: true });
+    script.fetch(0, 9);
+    script.commit(5);
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 8, isUnclean: true });
+    script.sendUnique(3);
+    script.fetch(10, 10);
+    script.commit(11);
+    const { findings } = await script.audit();
+    expect(findings.map(({ kind }) => kind)).toEqual(["lost", "read-then-lost", "skipped"]);
+    for (const finding of findings) {
+      expect(finding).toMatchObject({
+        offsets: [{ first: 8, last: 9 }],
+        fault: { kind: "kill" },
+        fix: { configs: [{ name: "unclean.leader.election.enable" }] },
+      });
+    }
+    expect(findings[1]!.sampleKeys).toEqual(["8", "9"]);
+  });
+
+  test.each<[string, (script: Script) => void]>([
+    ["a commit that failed", (script) => script.commit(10, { isAcknowledged: false })],
+    [
+      "an offset reset by an admin client",
+      (script) => script.commit(10, { clientId: "admin", memberId: "" }),
+    ],
+    [
+      "a commit in an aborted transaction",
+      (script) => {
+        script.commit(10, { isTransactional: true });
+        script.endTransaction("aborted");
+      },
+    ],
+    [
+      "a commit that the group took back",
+      (script) => [10, 3].forEach((offset) => script.commit(offset)),
+    ],
+    [
+      "records that another member fetched",
+      (script) => {
+        script.join({ clientId: "second" });
+        script.fetch(3, 9, { clientId: "second" });
+        script.commit(10);
+      },
+    ],
+    [
+      "records that retention or compaction removed",
+      (script) => {
+        script.trim(8);
+        script.compactAway(8, 9);
+        script.commit(10);
+      },
+    ],
+    [
+      "aborted records and markers",
+      (script) => {
+        script.fetch(3, 9);
+        script.send(["a"], { isTransactional: true });
+        script.endTransaction("aborted");
+        script.commit(12);
+      },
+    ],
+    [
+      "a fetch that may be missing from the ledger",
+      (script) => {
+        script.commit(10);
+        script.incomplete.push("Cut short.");
+      },
+    ],
+  ])("does not report %s", async (_name, goOn) => {
+    const script = withTenRecords({ isCompacted: true });
+    script.fetch(0, 2);
+    script.commit(3);
+    goOn(script);
+    expect(await script.findings()).toEqual([]);
+  });
+
+  test("reports a commit in a committed transaction", async () => {
+    const script = withTenRecords();
+    script.fetch(0, 2);
+    script.commit(3);
+    script.commit(10, { isTransactional: true, clientId: "app" });
+    script.endTransaction("committed");
+    expect(await script.findings()).toEqual(["error skipped orders-0 7 at 3-9"]);
+  });
+
+  test("credits any client's fetches to a group without members", async () => {
+    const script = new Script();
+    script.sendUnique(10);
+    script.fetch(0, 0, { clientId: "driver" });
+    script.fetch(1, 9, { clientId: "worker" });
+    script.commit(10, { clientId: "driver", memberId: "" });
+    expect(await script.findings()).toEqual([]);
+  });
+});
+
+describe("unprocessed", () => {
+  test("reports records that were committed before a crash and never processed", async () => {
+    const script = withTenRecords();
+    script.fetch(0, 5);
+    script.commit(6);
+    script.fault("application-crash");
+    script.fetch(6, 9);
+    script.commit(8);
+    expect((await script.audit({ processed: processed(7, 6, 0, 1, 2) })).findings).toMatchObject([
+      {
+        kind: "unprocessed",
+        severity: "error",
+        offsets: [{ first: 3, last: 5 }],
+        fault: { kind: "application-crash" },
+      },
+    ]);
+    expect(await script.findings()).toEqual([]);
+    expect(await script.findings({ processed: [] })).toEqual([
+      "error unprocessed orders-0 8 at 0-7",
+    ]);
+  });
+
+  test("checks only the topics and groups that the list names", async () => {
+    const script = withTenRecords();
+    script.fetch(0, 9);
+    script.commit(10);
+    const entry = { topic: "orders", partition: 0, offset: 0 };
+    const misspelled = await script.audit({ processed: [{ ...entry, topic: "other" }] });
+    expect(misspelled.findings).toEqual([]);
+    expect(misspelled.doubts[0]!.reason).toContain('offsets of topic "other" were not checked');
+    expect(await script.findings({ processed: [{ ...entry, group: "other" }] })).toEqual([]);
+    expect(await script.findings({ processed: [{ ...entry, group: "billing" }] })).toHaveLength(1);
+  });
+
+  test("does not report what another group with the same client id fetched", async () => {
+    const script = withTenRecords();
+    script.lookUpLatest();
+    script.send(["late"]);
+    script.fetch(10, 10);
+    script.commit(11);
+    script.join({ group: "verifier" });
+    script.fetch(0, 10);
+    expect(await script.findings({ processed: processed(10) })).toEqual([]);
+  });
+});
+
+describe("a commit that may have been lost", () => {
+  const BOTH = ["error unprocessed orders-0 1 at 2", "error skipped orders-0 4 at 3-6"];
+  const options = { processed: processed(0, 1, 7, 8, 9) };
+
+  function withSkippedAndUnprocessed(flushMessages: number | null): Script {
+    const script = withTenRecords();
+    script.offsetsConfig = { flushMessages };
+    script.fetch(0, 2);
+    script.commit(3);
+    script.fetch(7, 9);
+    script.commit(10);
+    return script;
+  }
+
+  test.each<[string, number | null, (script: Script) => void]>([
+    ["a power loss without fsync", null, (script) => script.fault("power-off", [1, 2, 3])],
+    ["the loss of all disks", 1, (script) => script.fault("wipe-disk", [1, 2, 3])],
+    [
+      "an unclean election",
+      1,
+      (script) => {
+        script.changeOffsetsPartition({ isr: [1] });
+        script.changeOffsetsPartition({ leader: 2, leaderEpoch: 1, isr: [2], isUnclean: true });
+      },
+    ],
+    [
+      "a power loss of the only in-sync replica",
+      null,
+      (script) => {
+        script.changeOffsetsPartition({ isr: [1] });
+        script.fault("power-off", [1]);
+      },
+    ],
+  ])("proves nothing after %s, until it is repeated", async (_name, flushMessages, breakIt) => {
+    const script = withSkippedAndUnprocessed(flushMessages);
+    breakIt(script);
+    const { findings, caveats } = await script.audit(options);
+    expect(findings).toEqual([]);
+    expect(caveats).toContainEqual(
+      expect.stringContaining('last offset commit of group "billing"'),
+    );
+    script.wait(1000);
+    script.commit(10);
+    expect(await script.findings(options)).toEqual(BOTH);
+  });
+
+  test.each<[string, number | null, FaultKind, number[]]>([
+    ["a power loss with fsync", 1, "power-off", [1, 2, 3]],
+    ["a power loss of two of three replicas", null, "power-off", [1, 2]],
+    ["a kill of all nodes", null, "kill", [1, 2, 3]],
+  ])("still counts after %s", async (_name, flushMessages, kind, nodeIds) => {
+    const script = withSkippedAndUnprocessed(flushMessages);
+    script.fault(kind, nodeIds);
+    expect(await script.findings(options)).toEqual(BOTH);
+  });
+
+  test.each([
+    ["still counts after the last leader is elected uncleanly with its data", "power-off", BOTH],
+    ["proves nothing after the last leader is elected uncleanly without its data", "wipe-disk", []],
+  ] as const)("%s", async (_name, kind, expected) => {
+    const script = withSkippedAndUnprocessed(1);
+    script.fault(kind, [1]);
+    script.changeOffsetsPartition({ leader: null, leaderEpoch: 1, isr: [] });
+    script.changeOffsetsPartition({ leader: 1, leaderEpoch: 2, isr: [1], isUnclean: true });
+    expect(await script.findings(options)).toEqual(expected);
+  });
+});
+
+describe("a commit for records that were then lost", () => {
+  /** The group has fetched ten records and committed eight. A power loss then destroys them all. */
+  function withReusedOffsets(newRecordCount: number): Script {
+    const script = withTenRecords({ flushMessages: null });
+    script.fetch(0, 9);
+    script.commit(8);
+    script.fault("power-off", [1, 2, 3]);
+    script.elect(2, { keep: 0 });
+    script.sendUnique(newRecordCount);
+    return script;
+  }
+
+  const LOSSES = ["error lost orders-0 10 at 0-9", "error read-then-lost orders-0 10 at 0-9"];
+
+  test.each([5, 12])("does not skip %i new records at their offsets", async (count) => {
+    expect(await withReusedOffsets(count).findings()).toEqual(LOSSES);
+  });
+
+  test("does not skip them if it is sent after the loss", async () => {
+    const script = withReusedOffsets(12);
+    script.commit(10);
+    expect(await script.findings()).toEqual(LOSSES);
+  });
+
+  test("does not make new records unprocessed that the group has only fetched", async () => {
+    const script = withReusedOffsets(12);
+    script.fetch(0, 11);
+    expect(await script.findings({ processed: [] })).toEqual(LOSSES);
+  });
+
+  test("does not hide that the group then jumped to the end of the log", async () => {
+    const script = withReusedOffsets(5);
+    script.lookUpLatest();
+    script.commit(5);
+    expect(await script.findings()).toEqual([...LOSSES, "warning skipped orders-0 5 at 0-4"]);
+  });
+});
+
+describe("aborted-read", () => {
+  test.each([
+    [false, ["warning aborted-read orders-0 2 at 2-3"]],
+    [true, []],
+  ])("with read_committed=%s reports %j", async (isReadCommitted, expected) => {
+    const script = new Script();
+    script.send(["a"], { isTransactional: true });
+    script.endTransaction("committed");
+    script.send(["b", "c"], { isTransactional: true });
+    script.endTransaction("aborted");
+    script.fetch(0, 4, { isReadCommitted });
+    expect(await script.findings()).toEqual(expected);
+    expect((await script.audit({ guarantee: ["exactly-once"] })).ok).toBe(isReadCommitted);
+  });
+});
+
+describe("hanging-transaction", () => {
+  test("is reported once the coordinator has had time to abort it", async () => {
+    const script = new Script();
+    script.initTransactions(10_000);
+    script.send(["a"], { isTransactional: true });
+    script.endTransaction("committed");
+    script.wait(60_000);
+    script.send(["b", "c"], { isTransactional: true });
+    script.wait(20_000);
+    expect(await script.findings()).toEqual([]);
+    script.fault("power-off", [1, 2, 3]);
+    script.wait(10_000);
+    expect(await script.findings()).toEqual([]);
+    script.wait(10_000);
+    expect((await script.audit()).findings).toMatchObject([
+      {
+        kind: "hanging-transaction",
+        offsets: [{ first: 2, last: 3 }],
+        fault: { kind: "power-off" },
+      },
+    ]);
+  });
+});

@@ -1,0 +1,365 @@
+import { describe, expect, test } from "vitest";
+import {
+  type Delivery,
+  FEED_CLIENT_ID,
+  type Observations,
+  type SinkContents,
+  type Stall,
+} from "../../../../src/harness/timeline/observations.ts";
+import type { AuditReport } from "../../../../src/harness/checks/types.ts";
+import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
+import { Script } from "./support/script.ts";
+
+const IDS = ["101", "102", "103", "104"];
+const FED = { clientId: FEED_CLIENT_ID };
+const STALL: Stall = {
+  process: "worker#2",
+  pending: "inputs",
+  count: 99,
+  topic: "orders",
+  group: "billing",
+  lastRequest: { api: "Heartbeat", clientId: "reader", timeMs: 1100, errors: ["NOT_COORDINATOR"] },
+  lastProgressMs: 1100,
+  endMs: 31_100,
+};
+
+/** A run that accepted `IDS` in one lane, and found those with these indexes in a file. */
+function observed(
+  indexes: number[],
+  changes: Partial<Observations> & { sink?: Partial<SinkContents>; input?: Partial<Delivery> } = {},
+): { observations: Observations } {
+  const lanes = indexes.map(() => 0);
+  const sink = {
+    name: "file:out",
+    topic: null,
+    error: null,
+    indexes,
+    lanes,
+    offsets: [],
+    ...changes.sink,
+  };
+  const delivery = {
+    source: "stdin",
+    inputTopic: null,
+    ids: IDS,
+    acceptedMs: IDS.map((_, index) => 1002 + index),
+    lanes: IDS.map(() => 0),
+    offsets: [],
+    sinks: [sink],
+    ...changes.input,
+  };
+  return {
+    observations: {
+      delivery,
+      stalls: [],
+      output: [],
+      doubts: [],
+      hasRecoveryEnded: true,
+      ...changes,
+    },
+  };
+}
+
+function linesOf({ findings }: AuditReport): string[] {
+  return findings.map(({ severity, kind, lastSeen, count, sampleIds = [] }) =>
+    [severity, kind, lastSeen, count, ...sampleIds].filter((each) => each !== undefined).join(" "),
+  );
+}
+
+/** The feed has written all ids. The group has fetched three, and committed two. */
+function pipeline(): Script {
+  const script = new Script();
+  script.send(IDS, FED);
+  script.join();
+  script.fetch(0, 2);
+  script.commit(2);
+  return script;
+}
+
+describe("missing", () => {
+  test("passes if every id has arrived, and leaves the feed out of totals and risks", async () => {
+    const report = await pipeline().audit(observed([0, 1, 2, 3]));
+    expect(report).toMatchObject({
+      verdict: "passed",
+      scope: "end-to-end",
+      findings: [],
+      risks: [],
+    });
+    expect(report.totals).toEqual({
+      clientIds: ["reader"],
+      sent: 0,
+      acknowledged: 0,
+      stored: 0,
+      delivered: 3,
+      accepted: 4,
+      arrived: 4,
+    });
+  });
+
+  test("tells stored, fetched and committed inputs apart", async () => {
+    const report = await pipeline().audit(observed([0]));
+    expect(linesOf(report)).toEqual([
+      "error missing committed 1 102",
+      "error missing fetched 1 103",
+      "error missing stored 1 104",
+    ]);
+  });
+
+  test.each([
+    [true, [{ name: "Consumer.Offsets.Initial" }]],
+    [false, []],
+  ])(
+    "advises an offset reset policy if the consumer started at the end: %s",
+    async (isLate, configs) => {
+      const script = new Script();
+      script.connect("reader", "sarama");
+      script.send(IDS, FED);
+      script.join();
+      if (isLate) script.lookUpLatest();
+      expect((await script.audit(observed([3]))).findings[0]!.fix.configs).toMatchObject(configs);
+    },
+  );
+
+  test.each([
+    [[0, 1, 2], "exited without sending them"],
+    [[0, 1, 3], "the cause is not known"],
+  ])("blames the exit only for the last unsent ids: %j have arrived", async (arrived, cause) => {
+    const script = new Script();
+    script.send(arrived.map((index) => String(101 + index)));
+    expect((await script.audit(observed(arrived))).findings[0]!.cause).toContain(cause);
+  });
+
+  test.each([
+    ["pause", ["3 kill"]],
+    ["application-crash", ["1 application-crash", "2 kill"]],
+  ] as const)(
+    "blames an unbroken series of unsent records on the fault at its start, with a later %s",
+    async (kind, expected) => {
+      const script = new Script();
+      script.send(["101"]);
+      script.fault("kill", [1]);
+      const acceptedMs = [1002, script.nowMs, script.wait(15_000), script.wait(15_000)];
+      script.fault(kind);
+      const { findings } = await script.audit(observed([0], { input: { acceptedMs } }));
+      expect(findings.map(({ count, fault }) => `${count} ${fault?.kind}`).sort()).toEqual(
+        expected,
+      );
+    },
+  );
+
+  test("tells unsent, rejected and acknowledged records apart, and counts each once in the headline", async () => {
+    const script = new Script();
+    script.send(["101"]);
+    script.send(["102"], { result: "MESSAGE_TOO_LARGE" });
+    script.send(["103", "without an id"], { acks: 1 });
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 1 });
+    script.send(["1040", "x104"]);
+    const report = await script.audit(observed([0]));
+    expect(linesOf(report)).toEqual([
+      "error missing never-sent 1 104",
+      "error missing rejected 1 102",
+      "error missing acknowledged 1 103",
+      "error lost 2",
+      "error abandoned 1 102",
+    ]);
+    expect(conclusionOf(report).headline).toBe(
+      "3 accepted records missing, 1 more acknowledged record lost",
+    );
+    expect(report.findings[2]).toMatchObject({
+      fault: { kind: "kill" },
+      fix: report.findings[3]!.fix,
+    });
+  });
+
+  test("finds a record that a request without a response has stored", async () => {
+    const script = new Script();
+    script.send(["104"], { result: "no-response", isStored: true });
+    expect(linesOf(await script.audit(observed([0, 1, 2])))).toEqual([
+      "error missing stored 1 104",
+    ]);
+  });
+
+  test("does not claim that an id was never sent if the records show no id at all", async () => {
+    const script = new Script();
+    script.sendUnique(3);
+    const { findings } = await script.audit(observed([0, 1, 2]));
+    expect(findings[0]!.cause).toContain("not known");
+  });
+
+  test("reports an input that the cluster lost as lost", async () => {
+    const script = new Script({ minInsyncReplicas: 1 });
+    script.send(IDS, FED);
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 3, isUnclean: true });
+    const report = await script.audit(observed([0, 1, 2]));
+    expect(linesOf(report)).toEqual(["error lost 1 104"]);
+    expect(report.findings[0]!.clientId).toBeNull();
+  });
+
+  test.each([
+    ["a sink cannot be read", { sink: { error: "The query failed." } }, "The query failed."],
+    [
+      "the recovery was cut short",
+      { hasRecoveryEnded: false },
+      "3 accepted records had not arrived",
+    ],
+  ])("is inconclusive if %s", async (_, changes, reason) => {
+    const report = await pipeline().audit(observed([0], changes));
+    expect(report).toMatchObject({ verdict: "inconclusive", ok: false, findings: [] });
+    expect(report.doubts[0]!.reason).toContain(reason);
+  });
+
+  test("lists an unreadable sink once if the run has reported it too", async () => {
+    const doubts = [{ reason: "The query failed.", remedy: "Check --expect." }];
+    const changes = { doubts, sink: { error: "The query failed." } };
+    expect((await pipeline().audit(observed([], changes))).doubts).toEqual(doubts);
+  });
+
+  test("an abandoned write is a doubt without a sink, and harmless if it was not accepted", async () => {
+    const script = new Script();
+    script.send(["100"], { result: "MESSAGE_TOO_LARGE" });
+    script.send(IDS);
+    expect((await script.audit()).verdict).toBe("inconclusive");
+    expect(await script.audit(observed([0, 1, 2, 3]))).toMatchObject({ ok: true, findings: [] });
+  });
+});
+
+describe("stalled", () => {
+  test("takes the ids that are still pending, and names the process, its request and the fault", async () => {
+    const script = pipeline();
+    script.fault("move-coordinator");
+    const report = await script.audit(
+      observed([1], { stalls: [STALL, { ...STALL, process: "worker#1" }] }),
+    );
+    expect(linesOf(report)).toEqual(["error missing committed 1 101", "error stalled 2 103 104"]);
+    const { message, cause, fault } = report.findings[1]!;
+    expect(message).toContain('"worker#2" and "worker#1" made no progress for 30 s');
+    expect(cause).toContain("Heartbeat, which failed with NOT_COORDINATOR");
+    expect(fault?.kind).toBe("move-coordinator");
+  });
+
+  test("has the run's own count if there is no sink", async () => {
+    const report = await pipeline().audit(observed([], { delivery: null, stalls: [STALL] }));
+    expect([report.scope, linesOf(report)]).toEqual(["brokers", ["error stalled 99"]]);
+  });
+});
+
+describe("guarantees", () => {
+  test.each([
+    ["at-least-once", ["warning duplicated 1 101", "warning reordered 1 102"]],
+    ["exactly-once", ["error duplicated 1 101", "warning reordered 1 102"]],
+    ["ordered", ["error reordered 1 102", "warning duplicated 1 101"]],
+  ] as const)(
+    "%s sets the severities, and a first arrival decides the order",
+    async (guarantee, lines) => {
+      const report = await pipeline().audit({
+        guarantee: [guarantee],
+        ...observed([0, 2, 0, 1, 3]),
+      });
+      expect(linesOf(report)).toEqual(lines);
+    },
+  );
+
+  test("compares only ids that share a lane on both sides", async () => {
+    const changes = { input: { lanes: [0, 0, 0, 1] }, sink: { lanes: [0, 1, 0, 0] } };
+    const report = await pipeline().audit({
+      guarantee: ["ordered"],
+      ...observed([3, 2, 0, 1], changes),
+    });
+    expect(report).toMatchObject({ verdict: "passed", findings: [] });
+  });
+
+  test.each([
+    { when: "after", delayMs: 1, lines: [] },
+    { when: "before", delayMs: -50, lines: ["error reordered 1 101"] },
+  ])("orders a record that was accepted $when its retry", async ({ delayMs, lines }) => {
+    const script = new Script();
+    script.wait(100);
+    script.send(["102"], { sequence: 0, result: "REQUEST_TIMED_OUT", isStored: true });
+    script.send(["101"], { sequence: 1 });
+    script.send(["102"], { sequence: 0, ackAt: 0 });
+    const acceptedMs = [0, 1].map((each) => script.nowMs + delayMs + each);
+    const input = { ids: ["101", "102"], acceptedMs };
+    const report = await script.audit({
+      guarantee: ["ordered"],
+      ...observed([1, 0], { input, sink: { topic: "orders", offsets: [0, 1] } }),
+    });
+    expect(linesOf(report)).toEqual(lines);
+  });
+
+  test("is inconclusive if order is promised and the sink has none", async () => {
+    const changes = { sink: { lanes: [-1, -1, -1, -1] } };
+    const report = await pipeline().audit({
+      guarantee: ["ordered"],
+      ...observed([3, 2, 1, 0], changes),
+    });
+    expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });
+  });
+
+  test("a duplicate in the sink replaces the one at the brokers, and one that the sink removed is a warning", async () => {
+    const script = new Script();
+    script.send(["101"], { result: "no-response", isStored: true });
+    script.send(IDS, { connection: "second" });
+    const guarantee = ["exactly-once"] as const;
+    const sink = { topic: "orders", offsets: [0, 1, 2, 3, 4] };
+    const report = await script.audit({ guarantee, ...observed([0, 0, 1, 2, 3], { sink }) });
+    expect(linesOf(report)).toEqual(["error duplicated 1 101"]);
+    expect(report.findings[0]!.cause).toContain("Without idempotence");
+    expect(linesOf(await script.audit({ guarantee, ...observed([0, 1, 2, 3]) }))).toEqual([
+      "warning duplicated 1",
+    ]);
+  });
+});
+
+describe("traces", () => {
+  test("follow an input to the crash after its commit, and quote no record value", async () => {
+    const script = pipeline();
+    script.fault("application-crash");
+    const line = { timeMs: script.nowMs + 1, process: "worker", stream: "stderr" as const };
+    const output = [{ ...line, text: "Cannot store value of 102" }];
+    const { findings } = await script.audit(observed([0, 2, 3], { output }));
+    const { record, steps, outcome } = findings[0]!.trace;
+    expect(record).toBe("id 102");
+    expect(steps.map(({ text }) => text)).toEqual([
+      "It was accepted (stdin).",
+      "The feed sent it to orders-0 on node 1, with acks=all.",
+      "Node 1 acknowledged it at offset 1.",
+      'Client "reader" fetched it from orders-0 on node 1.',
+      'Group "billing" committed offset 2 of orders-0, past this record.',
+      "application-crash (for 0.5 s).",
+      "worker (stderr): Cannot store [record value]",
+    ]);
+    expect(outcome).toBe("orders-0 has it at offset 1. It did not arrive in file:out.");
+  });
+
+  test("follow a lost record without a run, and not the record that took its offset", async () => {
+    const script = new Script();
+    script.send(["a"], { result: "NOT_LEADER_OR_FOLLOWER", acks: 1 });
+    script.send(["a"], { acks: 1 });
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 0 });
+    script.send(["b"]);
+    script.fetch(0, 0);
+    const { record, steps, outcome } = (await script.audit()).findings[0]!.trace;
+    expect(record).toBe('the record with key "a" at offset 0 of orders-0');
+    expect(steps.map(({ kind }) => kind)).toEqual([
+      "attempt",
+      "response",
+      "attempt",
+      "response",
+      "fault",
+      "election",
+    ]);
+    expect(outcome).toContain("the log has another record at offset 0.");
+  });
+
+  test("stay short for a record with many attempts", async () => {
+    const script = new Script();
+    for (let count = 0; count < 100; count += 1)
+      script.send(["104"], { result: "NOT_ENOUGH_REPLICAS" });
+    const { trace } = (await script.audit(observed([0, 1, 2]))).findings[0]!;
+    expect(trace.steps).toHaveLength(25);
+    expect(trace.outcome).toContain("leaves out 88 of its attempts");
+  });
+});

@@ -1,0 +1,73 @@
+import { describe, expect, test } from "vitest";
+import { configOf } from "../../../../src/harness/engine/config.ts";
+import type { RunOptions } from "../../../../src/harness/engine/options.ts";
+import type { Scenario } from "../../../../src/harness/faults/types.ts";
+
+const command = ["true"];
+const plan = { version: 1, steps: [] } as const;
+const mine: Scenario = { apis: ["Produce"], needs: [], play: () => Promise.resolve() };
+
+describe("the options of run()", () => {
+  test.for<[object, string | RegExp]>([
+    [{ command: undefined }, "run: there is no application to run"],
+    [{ processes: { a: { command } } }, "command and processes exclude each other"],
+    [{ command: undefined, processes: { a: { command, driver: true } } }, "that is not a driver"],
+    [
+      { command: undefined, processes: { a: { command } }, instances: 2 },
+      "applies only to command",
+    ],
+    [{ command: undefined, processes: { a: { command, ready: "soon" } } }, "processes.a.ready"],
+    [
+      { command: undefined, processes: { a: { command, ready: "stdout:(" } } },
+      "regular expression",
+    ],
+    [{ instances: 0 }, "instances"],
+    [{ instances: 2, repeat: true }, "repeat is for a command that ends by itself"],
+    [{ instances: 2, service: false }, "Remove service: false"],
+    [{ guarantee: ["twice"] }, 'unknown guarantee "twice"'],
+    [{ feed: "queue:a", expect: ["topic:b"] }, "queue:a"],
+    [{ command: "node app.js" }, "run: command: must be a list"],
+    [{ command: [] }, "run: command: must be a list"],
+    [{ duration: 5 }, /unknown option "duration"; the options are .*durationMs/],
+    [{ durationMs: NaN }, "durationMs: must be a number of milliseconds"],
+    [{ nodes: "three" }, "nodes: must be a number of nodes"],
+    [{ faults: ["meteor"] }, 'Unknown scenario "meteor"'],
+    [{ plan, faults: ["none"] }, "plan and faults exclude each other"],
+    [{ plan, seed: 1 }, "seed has no effect on a plan"],
+    [{ plan: { version: 1, steps: [{}] } }, "run: plan: step 1"],
+    [{ plan: "missing.json" }, "Cannot read missing.json"],
+    [{ plan: "LICENSE" }, "LICENSE is not valid JSON"],
+    [{ ledger: false }, "the audit needs the ledger"],
+    [{ reporters: ["html"] }, "must be an object with methods"],
+    [{ signal: {} }, "must be an AbortSignal"],
+    [{ scenarios: ["missing.mjs"] }, "Cannot load scenarios from missing.mjs"],
+    [{ scenarios: { mine: { ...mine, play: 1 } } }, "mine.play: must be a function"],
+    [{ scenarios: { "lost-ack": mine } }, '"lost-ack" is already in use'],
+    [{ scenarios: { all: mine } }, '"all" is already in use'],
+  ])("reject %j", ([options, message]) => {
+    expect(() => configOf({ command, ...options })).toThrow(message);
+  });
+
+  test.for<[Partial<RunOptions>, string[]]>([
+    [{}, ["default"]],
+    [{ scenarios: { mine } }, ["mine"]],
+    [{ scenarios: { mine }, faults: ["lost-ack", "mine"] }, ["lost-ack", "mine"]],
+  ])("select the scenarios of %j", ([options, names]) => {
+    expect(configOf({ command, ...options }).schedule).toMatchObject({ kind: "rounds", names });
+  });
+});
+
+const sink = { expect: ["topic:out"] };
+const driver = { command, driver: true, instances: 5 };
+
+test.for<[RunOptions, isService: boolean, instanceCount: number, survivesKill: boolean]>([
+  [{ command }, false, 1, false],
+  [{ command, instances: 3 }, true, 3, false],
+  [{ command, feed: "topic:in", ...sink }, true, 1, true],
+  [{ command, feed: "http://localhost/", ...sink }, true, 1, true],
+  [{ command, feed: "stdin", ...sink }, true, 1, false],
+  [{ processes: { worker: { command, instances: 2 }, driver } }, true, 2, true],
+])("derives the situation from %j", ([options, isService, instanceCount, survivesKill]) => {
+  const situation = { profile: "durable", isService, instanceCount, survivesKill };
+  expect(configOf(options)).toMatchObject({ isService, situation });
+});

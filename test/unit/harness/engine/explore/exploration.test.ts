@@ -1,0 +1,206 @@
+import { describe, expect, test } from "vitest";
+import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
+import { mergeStates } from "../../../../../src/harness/engine/explore/merge.ts";
+import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
+import { exploreModel, type Model, nameOf } from "./support.ts";
+
+const at = (name: string) => (history: readonly string[]) => history.at(-1) === name;
+const idsOf = ({ points }: ExplorationReport, state?: string): string[] =>
+  points.flatMap((point) => (state === undefined || point.state === state ? point.id : [])).sort();
+const plansOf = ({ failures }: ExplorationReport) =>
+  failures.map(({ plan }) => plan.steps.map(nameOf));
+
+describe("a correct application", () => {
+  test("passes once every point has hit it, with many points in each run", async () => {
+    const { report, runs } = await exploreModel({});
+    expect(report).toMatchObject({ verdict: "passed", end: "complete", doubts: [] });
+    expect(idsOf(report, "survived")).toEqual(idsOf(report));
+    expect(new Set(idsOf(report)).size).toBe(report.points.length);
+    expect(runs[0]).toEqual([]);
+    expect(runs.length).toBeLessThan(report.points.length / 5);
+  });
+
+  test("gets points for the requests of its recoveries, its starts and its shutdown", async () => {
+    const { report } = await exploreModel({});
+    expect(report.points.map(({ subject }) => subject)).toEqual(
+      expect.arrayContaining([
+        "Metadata in a recovery",
+        "OffsetForLeaderEpoch in a recovery",
+        "InitProducerId at startup",
+        "ListOffsets at the first start",
+        "LeaveGroup at shutdown",
+        "Produce at shutdown",
+      ]),
+    );
+  });
+
+  test("gets single faults before pairs, and likely ones before rare ones", async () => {
+    const order: string[] = [];
+    const reporters = [{ onPoint: ({ id }: { id: string }) => void order.push(id) }];
+    const { report } = await exploreModel({}, { depth: 2, reporters });
+    const pairs = new Set(
+      report.points.flatMap(({ id, faultCount }) => (faultCount === 2 ? id : [])),
+    );
+    expect(pairs.size).toBeGreaterThan(0);
+    const indexOf = (id: string): number => order.indexOf(id);
+    expect(indexOf("Produce: lost-response")).toBeLessThan(
+      indexOf("Produce: UNKNOWN_SERVER_ERROR"),
+    );
+    expect(indexOf("Produce: silent-connection")).toBeLessThan(
+      order.findIndex((id) => pairs.has(id)),
+    );
+  });
+
+  test("is inconclusive if a fault never hits a steady request, but not if it misses a provoked one", async () => {
+    const steady = await exploreModel({ misses: (step) => step === "Fetch UNKNOWN_SERVER_ERROR" });
+    expect(steady.report.verdict).toBe("inconclusive");
+    expect(steady.report.doubts[0]?.reason).toContain('"Fetch: UNKNOWN_SERVER_ERROR"');
+    const provoked = await exploreModel({ misses: (step) => step.startsWith("Metadata ") });
+    expect(provoked.report.verdict).toBe("passed");
+    expect(idsOf(provoked.report, "not-reached")).toContain("Metadata in a recovery: lost-request");
+  });
+});
+
+test("a name in the option faults that hits nothing is inconclusive", async () => {
+  const { report } = await exploreModel({}, { faults: ["Produce", "EndTxn", "lost-request"] });
+  expect(report.doubts).toMatchObject([{ reason: "No point for EndTxn hit the application." }]);
+});
+
+test("a scenario that has nothing to test is not reached, and prevents no pass", async () => {
+  const { report } = await exploreModel({ skips: (step) => step === "reassignment" });
+  expect([report.verdict, idsOf(report, "not-reached")]).toEqual([
+    "passed",
+    ["Scenario: reassignment"],
+  ]);
+});
+
+describe("failures", () => {
+  test("one does not hide another, and equal ones are reported once", async () => {
+    const harm: Model["harm"] = (history) => {
+      if (at("OffsetCommit UNKNOWN_SERVER_ERROR")(history)) return { kind: "stalled" };
+      return history.at(-1)?.startsWith("Produce NOT_ENOUGH_REPLICAS") === true ? {} : null;
+    };
+    const { report } = await exploreModel({ harm });
+    expect(report).toMatchObject({ verdict: "failed", end: "complete" });
+    expect(report.failures.map(({ findings }) => findings[0]?.kind)).toEqual([
+      "missing",
+      "stalled",
+    ]);
+    expect(report.failures[0]?.points.length).toBeGreaterThan(1);
+    expect(plansOf(report)[1]).toEqual(["OffsetCommit UNKNOWN_SERVER_ERROR"]);
+    expect(report.failures[1]).toMatchObject({ isShrunk: true, replays: { count: 3, failed: 3 } });
+    expect(idsOf(report, "untried")).toEqual([]);
+  });
+
+  test("a duplicate, which only the audit shows, is blamed on its own point", async () => {
+    const harm: Model["harm"] = (history) =>
+      at("Produce drop-response")(history) ? { kind: "duplicated" } : null;
+    const { report } = await exploreModel({ harm }, { faults: ["Produce"], bail: true });
+    expect(idsOf(report, "failed")).toEqual(["Produce: lost-response"]);
+    expect(report.end).toBe("bail");
+  });
+
+  test("one that needs two faults in order is shrunk to those two", async () => {
+    const steps = ["Produce drop-response", "Produce NOT_LEADER_OR_FOLLOWER"];
+    const harm: Model["harm"] = (history) =>
+      history.slice(-2).join() === steps.join() ? {} : null;
+    const { report } = await exploreModel({ harm }, { depth: 2, bail: true });
+    expect(plansOf(report)).toEqual([steps]);
+  });
+
+  test("one that needs a much earlier point of its run keeps only that", async () => {
+    const steps = ["Fetch move-leader", "Fetch UNKNOWN_LEADER_EPOCH"];
+    const harm: Model["harm"] = (history) =>
+      history.includes(steps[0]!) && at(steps[1]!)(history) ? {} : null;
+    const { report } = await exploreModel({ harm }, { faults: ["Fetch"] });
+    expect(plansOf(report)).toEqual([steps]);
+    expect(report.points.find(({ state }) => state === "failed")?.note).toContain(
+      '"Fetch: leader-moved"',
+    );
+  });
+
+  test("one that no replay repeats is still reported", async () => {
+    let count = 0;
+    const harm: Model["harm"] = (history) =>
+      at("Produce drop-response")(history) && ++count === 1 ? {} : null;
+    const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
+    expect(report.verdict).toBe("failed");
+    expect(report.failures[0]?.replays).toEqual({ count: 3, failed: 0 });
+  });
+
+  test("an exit at a fatal error excuses only input that cannot be delivered again", async () => {
+    const step = "Produce UNKNOWN_SERVER_ERROR";
+    const silent: Model = { harm: (history) => (at(step)(history) ? {} : null) };
+    const loud = { ...silent, crashes: (each: string) => each === step };
+    const inMemory = { accepted: "stdout:accepted (\\S+)", faults: ["Produce"] };
+    expect((await exploreModel(loud, inMemory)).report.verdict).toBe("passed");
+    expect((await exploreModel(silent, inMemory)).report.verdict).toBe("failed");
+    expect((await exploreModel(loud, { faults: ["Produce"] })).report.verdict).toBe("failed");
+  });
+});
+
+describe("an application that cannot be explored", () => {
+  test("one that fails without faults gets none", async () => {
+    const { report, runs } = await exploreModel({ harm: () => ({}) });
+    expect(report).toMatchObject({ verdict: "failed", end: "failed-without-faults", points: [] });
+    expect(runs).toEqual([[]]);
+  });
+
+  test("one that does not start has broken", async () => {
+    const { report } = await exploreModel({ starts: () => false });
+    expect(report).toMatchObject({ verdict: "inconclusive", end: "broke", runCount: 1 });
+  });
+
+  test("one that starts only once is told to reset its state", async () => {
+    const { report } = await exploreModel(
+      { starts: (_running, runCount) => runCount === 1 },
+      { jobs: 2 },
+    );
+    expect(report.end).toBe("broke");
+    expect(report.doubts[0]?.remedy).toContain("--reset");
+  });
+
+  test("one whose copies are in each other's way is explored with one job", async () => {
+    const { report } = await exploreModel(
+      { starts: (runningCount) => runningCount === 1 },
+      { jobs: 3 },
+    );
+    expect(report.verdict).toBe("passed");
+    expect(report.notices).toEqual([expect.stringContaining("continues with one job")]);
+  });
+});
+
+describe("splitting the work", () => {
+  test("an exhausted budget is inconclusive, and later calls repeat no point", async () => {
+    const whole = await exploreModel({});
+    const played: string[] = [];
+    const options = {
+      budgetMs: 200_000,
+      reporters: [{ onPoint: ({ id }: { id: string }) => void played.push(id) }],
+    };
+    let last = await exploreModel({}, options);
+    expect(last.report).toMatchObject({ verdict: "inconclusive", end: "budget" });
+    while (last.report.end === "budget") last = await exploreModel({}, options, last.state);
+    expect(last.report.verdict).toBe("passed");
+    expect(played.sort()).toEqual(idsOf(whole.report));
+  });
+
+  test.for([1, 2] as const)(
+    "shards and jobs cover the points of one run at depth %i",
+    async (depth) => {
+      const whole = await exploreModel({}, { depth });
+      const shards = await Promise.all(
+        [1, 2, 3].map((index) =>
+          exploreModel({}, { depth, jobs: index, shard: { index, count: 3 } }),
+        ),
+      );
+      for (const { report } of shards)
+        expect(report.points.length).toBeLessThan(0.6 * whole.report.points.length);
+      const merge = (some: typeof shards) =>
+        reportOf(mergeStates(some.map(({ state }) => state)), "out", []);
+      expect(merge(shards)).toMatchObject({ verdict: "passed", end: "complete", shard: null });
+      expect(idsOf(merge(shards), "survived")).toEqual(idsOf(whole.report));
+      expect(merge(shards.slice(1)).verdict).toBe("inconclusive");
+    },
+  );
+});

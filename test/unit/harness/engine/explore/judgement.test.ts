@@ -1,0 +1,111 @@
+import { describe, expect, test } from "vitest";
+import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
+import { Judge } from "../../../../../src/harness/engine/explore/judgement.ts";
+import type { Attempt } from "../../../../../src/harness/engine/explore/series.ts";
+
+const SERVICE = { isService: true, survivesKill: false };
+const COMMAND = { isService: false, survivesKill: false };
+const MISSING = { kind: "missing", severity: "error", fault: null, startMs: 15, endMs: 15 };
+
+interface Played {
+  /** Whether each of its steps has hit. */
+  readonly hits?: readonly boolean[];
+  readonly isFatal?: boolean;
+  readonly hasCrashed?: boolean;
+  readonly hasRecovered?: boolean;
+}
+
+/** The points begin at the times 10, 20 and so on. */
+function statesOf(
+  situation: typeof SERVICE,
+  played: readonly Played[],
+  run: { findings?: object[]; exitCode?: number; isInterrupted?: boolean },
+): string[] {
+  const { findings = [], exitCode = 0, isInterrupted = false } = run;
+  const attempts = played.map(
+    ({ hits = [true], isFatal = false, hasCrashed = false, hasRecovered = true }, index) => ({
+      point: { isFatal },
+      steps: hits,
+      results: hits.map((metTraffic) => ({ metTraffic })),
+      startMs: 10 * (index + 1),
+      recoveredMs: hasRecovered ? 10 * (index + 2) : null,
+      hasCrashed,
+    }),
+  ) as unknown as Attempt[];
+  const doubts = exitCode === 0 ? [] : [{ reason: "The command exited with code 1.", remedy: "" }];
+  const report = {
+    findings,
+    doubts,
+    scope: "end-to-end",
+    run: { exitCode, isInterrupted },
+  } as unknown as RunReport;
+  const judge = new Judge(attempts, report, situation);
+  return attempts.map((attempt) => judge.judge(attempt).state);
+}
+
+describe("a service", () => {
+  test("has survived the points before the one after which it did not catch up", () => {
+    expect(statesOf(SERVICE, [{}, {}, { hasRecovered: false }], { findings: [MISSING] })).toEqual([
+      "survived",
+      "survived",
+      "failed",
+    ]);
+  });
+
+  test("is harmed by the last point that struck, not by one that waited for it in vain", () => {
+    const played = [{}, { hits: [false], hasRecovered: false }];
+    expect(statesOf(SERVICE, played, { findings: [{ ...MISSING, kind: "stalled" }] })).toEqual([
+      "failed",
+      "unknown",
+    ]);
+  });
+
+  test("is in doubt if its input arrives only when it is stopped", () => {
+    expect(statesOf(SERVICE, [{}, {}, { hasRecovered: false }], {})).toEqual([
+      "survived",
+      "inconclusive",
+      "inconclusive",
+    ]);
+  });
+
+  test("has no excuse for an exit at a fatal error that was never injected", () => {
+    const played = { isFatal: true, hasCrashed: true, hasRecovered: false };
+    expect(statesOf(SERVICE, [{ ...played, hits: [true, true] }], { findings: [MISSING] })).toEqual(
+      ["survived"],
+    );
+    expect(
+      statesOf(SERVICE, [{ ...played, hits: [true, false] }], { findings: [MISSING] }),
+    ).toEqual(["failed"]);
+  });
+
+  test("keeps the points from which it had recovered before an interruption", () => {
+    expect(statesOf(SERVICE, [{}, { hasRecovered: false }], { isInterrupted: true })).toEqual([
+      "survived",
+      "unknown",
+    ]);
+  });
+});
+
+describe("a command", () => {
+  test("is harmed by the point during which the records were accepted", () => {
+    expect(statesOf(COMMAND, [{}, {}], { findings: [MISSING] })).toEqual(["failed", "survived"]);
+  });
+
+  test.for([{ findings: [] }, { findings: [MISSING] }])(
+    "that fails after a fatal error clears no earlier point",
+    ({ findings }) => {
+      const fatal = { isFatal: true, hasRecovered: false };
+      expect(statesOf(COMMAND, [{}, fatal], { findings, exitCode: 1 })).toEqual([
+        "inconclusive",
+        "inconclusive",
+      ]);
+      expect(statesOf(COMMAND, [fatal], { findings, exitCode: 1 })).toEqual(["survived"]);
+    },
+  );
+
+  test("that fails at its end, as a test suite does, leaves every point in doubt", () => {
+    expect(statesOf(COMMAND, [{}, {}, {}, { hasRecovered: false }], { exitCode: 1 })).toEqual(
+      Array(4).fill("inconclusive"),
+    );
+  });
+});

@@ -1,0 +1,62 @@
+import { expect, test } from "vitest";
+import {
+  defaultJobsOf,
+  exploreConfigOf,
+} from "../../../../../src/harness/engine/explore/config.ts";
+import { exploreModel } from "./support.ts";
+
+const OPTIONS = { command: ["app"], report: "out" };
+const GIB = 1024 ** 3;
+
+test("an exploration of a running cluster plays only faults on requests and on the application", async () => {
+  const { report, runs } = await exploreModel({}, { target: "staging:9093" });
+  expect(report).toMatchObject({ verdict: "passed", target: { kind: "external" } });
+  expect(report.unsupportedScenarios).toContain("leader-crash");
+  expect(runs.flat()).toContain("Produce drop-response");
+  expect(runs.flat().join()).not.toMatch(/move|rebalance|kill|expire|freeze|leader-crash/);
+});
+
+test.for(["leader-crash", "member-expired"])(
+  "naming %s, which the target cannot do, is inconclusive without any run",
+  async (name) => {
+    const { report, runs } = await exploreModel({}, { target: "staging:9093", faults: [name] });
+    expect(report).toMatchObject({ verdict: "inconclusive", end: "unsupported" });
+    expect(report.doubts[0]?.reason).toMatch(/cannot be played on the cluster at staging:9093/);
+    expect(runs).toEqual([]);
+  },
+);
+
+test("a failure has a command for Apache Kafka only if Kafka can do its plan", async () => {
+  const commandFor = async (name: string) => {
+    const harm = (history: readonly string[]) => (history.at(-1) === name ? {} : null);
+    return (await exploreModel({ harm }, { faults: [name] })).report.failures.map(
+      (each) => each.replayOnKafka,
+    );
+  };
+  expect(await commandFor("leader-crash")).toEqual([
+    "holdfast replay out/failures/1 --target kafka",
+  ]);
+  expect(await commandFor("full-disk")).toEqual([undefined]);
+});
+
+test("each target and each version of Apache Kafka has its own fingerprint", () => {
+  const [implicit, ...hashes] = [
+    {},
+    { target: "holdfast" },
+    { target: "kafka" },
+    { target: "kafka", kafkaVersion: "3.9.1" },
+    { target: "staging:9093" },
+  ].map((each) => exploreConfigOf({ ...OPTIONS, ...each }).fingerprint.options);
+  expect(implicit).toBe(hashes[0]);
+  expect(new Set(hashes).size).toBe(hashes.length);
+});
+
+test("jobs on Apache Kafka are limited by memory, and a running cluster gets only one", () => {
+  expect(defaultJobsOf("holdfast", { cores: 8, bytes: 8 * GIB })).toBe(4);
+  expect(defaultJobsOf("kafka", { cores: 8, bytes: 8 * GIB })).toBe(2);
+  expect(defaultJobsOf("kafka", { cores: 1, bytes: 2 * GIB })).toBe(1);
+  expect(exploreConfigOf({ ...OPTIONS, target: "staging:9093" }).jobs).toBe(1);
+  expect(() => exploreConfigOf({ ...OPTIONS, target: "staging:9093", jobs: 2 })).toThrow(
+    "would share the topics and groups of the cluster at staging:9093",
+  );
+});

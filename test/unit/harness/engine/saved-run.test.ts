@@ -1,0 +1,216 @@
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { auditCluster } from "../../../../src/harness/checks/audit.ts";
+import { saveEvidence } from "../../../../src/harness/timeline/saved.ts";
+import { writeReports } from "../../../../src/harness/report/files.ts";
+import { configOf } from "../../../../src/harness/engine/config.ts";
+import type { RunOptions } from "../../../../src/harness/engine/options.ts";
+import {
+  openSavedEvidence,
+  readSavedRun,
+  RunDirectory,
+} from "../../../../src/harness/engine/saved-run.ts";
+import { auditReport, DUPLICATED, LOST } from "../../../support/audit-reports.ts";
+import { Script } from "../checks/support/script.ts";
+
+const command = ["node", "app.js"];
+const plan = { version: 1, steps: [{ scenario: "lost-ack", seed: 4 }] } as const;
+
+function emptyDirectory(): string {
+  const directory = fs.mkdtempSync(join(tmpdir(), "holdfast-saved-"));
+  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+  return directory;
+}
+
+/** Saves a run that has lost a record, and has committed past one that it never processed. */
+async function save(options: Partial<RunOptions> = {}) {
+  const path = emptyDirectory();
+  const directory = await RunDirectory.prepare(path, configOf({ command, ...options }));
+  await directory.save(plan);
+  const script = new Script();
+  script.send(["a", "b"], { acks: 1 });
+  script.join();
+  script.fetch(0, 1);
+  script.commit(2);
+  script.send(["c"], { acks: 1 });
+  script.fault("kill", [1]);
+  script.elect(2, { keep: 2 });
+  const processed = [{ topic: "orders", partition: 0, offset: 1 }];
+  const evidence = { source: script.source(), options: { processed } };
+  return { path, evidence, problem: saveEvidence(evidence, directory.evidence) };
+}
+
+test("the observations are saved with the evidence", async () => {
+  const path = emptyDirectory();
+  const directory = await RunDirectory.prepare(path, configOf({ command }));
+  await directory.save(plan);
+  const doubts = [{ reason: "No fault hit.", remedy: "Use --repeat." }];
+  const observations = { delivery: null, stalls: [], output: [], doubts, hasRecoveryEnded: true };
+  saveEvidence({ source: new Script().source(), options: {}, observations }, directory.evidence);
+  expect(openSavedEvidence(path).observations).toEqual(observations);
+});
+
+describe("the saved options", () => {
+  test("name the target, but not the file with its credentials", async () => {
+    const { path } = await save({ target: "staging:9093", commandConfig: "secret.properties" });
+    const { options, omitted } = readSavedRun(path);
+    expect(options).toEqual({ command, plan, target: "staging:9093" });
+    expect(omitted).toEqual(["commandConfig"]);
+  });
+
+  test("come with the kinds of the report's errors", async () => {
+    const { path } = await save();
+    await writeReports(
+      path,
+      auditReport({ findings: [LOST, { ...DUPLICATED, severity: "warning" }] }),
+    );
+    expect(readSavedRun(path).errorKinds).toEqual(["lost"]);
+  });
+
+  test("come back with the plan, and without secrets, environment and functions", async () => {
+    const { path } = await save({
+      durationMs: Infinity,
+      config: {
+        "min.insync.replicas": 1,
+        "holdfast.disk.page.cache": "os",
+        "ssl.key.password": "SECRET",
+      },
+      nodes: [{ rack: "a", config: { "listener.name.x.ssl.keystore.key": "SECRET" } }],
+      security: { sasl: "plain", users: { shop: "SECRET" } },
+      control: { token: "SECRET" },
+      env: { NAME: "SECRET" },
+      scenarios: { mine: { apis: ["Fetch"], needs: [], play: () => Promise.resolve() } },
+    });
+    expect(fs.readFileSync(join(path, "run.json"), "utf8")).not.toContain("SECRET");
+    expect(readSavedRun(path)).toEqual({
+      errorKinds: [],
+      options: {
+        command,
+        plan,
+        durationMs: Infinity,
+        config: { "min.insync.replicas": 1, "holdfast.disk.page.cache": "os" },
+        nodes: [{ rack: "a", config: {} }],
+        security: { sasl: "plain", users: ["shop"] },
+      },
+      omitted: [
+        "env",
+        "control",
+        "scenarios (functions)",
+        "security.users (passwords)",
+        "nodes[0].config listener.name.x.ssl.keystore.key",
+        "config ssl.key.password",
+      ],
+    });
+  });
+
+  test("keep the description, without the processes' variables and credentials in headers", async () => {
+    const description = { feed: "http://localhost:8080/", expect: ["topic:orders"], reset: "true" };
+    const headers = { "Content-Type": "text/plain", "X-Id": "{id}" };
+    const { path } = await save({
+      ...description,
+      command: undefined,
+      processes: { api: { command, instances: 2, env: { URL: "SECRET" } } },
+      headers: { ...headers, "X-Tenant": "SECRET" },
+    });
+    expect(readSavedRun(path)).toEqual({
+      errorKinds: [],
+      options: { ...description, plan, headers, processes: { api: { command, instances: 2 } } },
+      omitted: ["processes.api.env", "headers X-Tenant"],
+    });
+  });
+
+  test.for<[string, string, (text: string) => string, RegExp]>([
+    ["run.json", "truncated", (text) => text.slice(0, 50), /is not valid JSON.*run it again/],
+    ["run.json", "another program's", () => "{}", /format.*run it again/],
+    [
+      "run.json",
+      "newer",
+      (text) => text.replace('"version": 1', '"version": 2'),
+      /Upgrade Holdfast/,
+    ],
+    [
+      "run.json",
+      "invalid",
+      (text) => text.replace('"command"', '"program"'),
+      /unknown option "program".*command/,
+    ],
+    ["plan.json", "empty", () => "", /is not valid JSON.*run it again/],
+    ["plan.json", "newer", () => '{"version":2}', /Upgrade Holdfast/],
+  ])("are rejected if %s is %s", async ([name, , change, message]) => {
+    const { path } = await save();
+    const file = join(path, name);
+    fs.writeFileSync(file, change(fs.readFileSync(file, "utf8")));
+    expect(() => readSavedRun(path)).toThrow(message);
+    expect(() => readSavedRun(path)).toThrow(file);
+  });
+});
+
+describe("the saved evidence", () => {
+  test("gives the report of the original", async () => {
+    const { path, evidence } = await save();
+    const { source, options } = openSavedEvidence(path);
+    const report = await auditCluster(source, options);
+    expect(report.findings.map(({ kind }) => kind)).toEqual(["lost", "unprocessed"]);
+    expect(report).toEqual(await auditCluster(evidence.source, evidence.options));
+  });
+
+  test.for(["events", "log-0", "manifest"])(
+    "is rejected if %s is truncated at or within any frame, corrupt, foreign or missing",
+    async (name) => {
+      const [{ path }, other] = [await save(), await save()];
+      const file = join(path, "evidence", name);
+      const expectRejection = (problem: string): void =>
+        expect(() => openSavedEvidence(path)).toThrow(`${file} ${problem}`);
+      const bytes = fs.readFileSync(file);
+      // A frame starts with its size.
+      const sizes: number[] = [];
+      for (let at = 0; at < bytes.length; at += bytes.readUInt32BE(at)) sizes.unshift(at + 20, at);
+      for (const size of sizes) {
+        fs.truncateSync(file, size);
+        expectRejection("is truncated");
+      }
+      fs.writeFileSync(
+        file,
+        bytes.map((byte, index) => (index === bytes.length - 1 ? byte ^ 1 : byte)),
+      );
+      expectRejection("is corrupt");
+      fs.copyFileSync(join(other.path, "evidence", name), file);
+      expectRejection("belongs to another run");
+      fs.rmSync(file);
+      expectRejection("cannot be read");
+    },
+  );
+
+  test("is dropped whole if it exceeds its limit", async () => {
+    const { path, problem } = await save({ maxEvidenceBytes: 2_000 });
+    expect(problem).toContain("larger than the limit of 2000 bytes");
+    expect(fs.readdirSync(join(path, "evidence"))).toEqual([".gitignore", "manifest"]);
+    expect(() => openSavedEvidence(path)).toThrow(/did not save its evidence.*--max-evidence/);
+  });
+});
+
+describe("a new run", () => {
+  test("removes the earlier one, but neither other files nor the plan that it was given", async () => {
+    const { path } = await save();
+    for (const name of ["report.json", "notes.txt"]) fs.writeFileSync(join(path, name), "");
+    const remaining = () => fs.readdirSync(path, { recursive: true }).sort();
+    await RunDirectory.prepare(path, configOf({ command, plan: join(path, "plan.json") }));
+    expect(remaining()).toEqual(["evidence", "evidence/.gitignore", "notes.txt", "plan.json"]);
+    await RunDirectory.prepare(path, configOf({ command }));
+    expect(remaining()).toEqual(["evidence", "evidence/.gitignore", "notes.txt"]);
+  });
+
+  test.for(["plan.json", "run.json", "evidence/photo.jpg"])(
+    "does not replace a %s of the user's",
+    async (name) => {
+      const path = emptyDirectory();
+      fs.cpSync("LICENSE", join(path, name));
+      await expect(RunDirectory.prepare(path, configOf({ command }))).rejects.toThrow(
+        "which no run has written",
+      );
+      expect(fs.existsSync(join(path, name))).toBe(true);
+    },
+  );
+});

@@ -1,0 +1,58 @@
+import { expect, test } from "vitest";
+import { jaasConfig, propertiesText } from "../../../../src/harness/control/api/client-config.ts";
+import { redactObservations, redactorOf } from "../../../../src/harness/engine/secrets.ts";
+import { propertiesFile } from "../../../support/properties-file.ts";
+
+const redact = redactorOf(
+  {
+    env: { API_KEY: "key-of-the-run", TOPIC: "orders" },
+    headers: { Authorization: "Bearer abcdef" },
+    processes: { worker: { command: ["worker"], env: { DB_SECRET: "key-of-the-run-too" } } },
+  },
+  { KAFKA_SASL_PASSWORD: "hunter22", USE_TOKEN: "1", UNSET_TOKEN: undefined },
+);
+
+test.for([
+  ["sasl.password: hunter22", "sasl.password: [hidden]"],
+  ["key-of-the-run-too, key-of-the-run", "[hidden], [hidden]"],
+  ["got Bearer abcdef", "got [hidden]"],
+  ["psql postgres://shop:pw@localhost:5432/db", "psql postgres://shop:[hidden]@localhost:5432/db"],
+  ["PGPASSWORD='a b' psql", "PGPASSWORD=[hidden] psql"],
+  ["http://localhost:80/?token=abc&all", "http://localhost:80/?token=[hidden]&all"],
+  ["sent 1 to orders", "sent 1 to orders"],
+] as const)("%s becomes %s", ([text, expected]) => {
+  expect(redact(text)).toBe(expected);
+});
+
+test("no text of the observations keeps a secret", () => {
+  const text = "with hunter22";
+  const lists = { indexes: [], lanes: [], offsets: [] };
+  const sinks = [{ ...lists, name: text, topic: null, error: text }];
+  const redacted = redactObservations(
+    {
+      delivery: { ...lists, source: text, inputTopic: null, ids: [], acceptedMs: [], sinks },
+      stalls: [],
+      output: [{ timeMs: 0, process: "application", stream: "stderr", text }],
+      doubts: [{ reason: text, remedy: "" }],
+      hasRecoveryEnded: true,
+    },
+    redact,
+  );
+  expect(JSON.stringify(redacted)).not.toContain("hunter22");
+});
+
+test.for(['p"a\\ss wörd', "pw1"])(
+  "hides the password %s of commandConfig in each spelling",
+  (password) => {
+    const properties = {
+      "sasl.jaas.config": jaasConfig("plain", { password }).replace("password=", "password = "),
+      "ssl.keystore.password": "of-the-store",
+    };
+    const hide = redactorOf({ commandConfig: propertiesFile(properties) }, {});
+    expect(hide(`${password}, ${JSON.stringify(password)}, of-the-store, pw10`)).toBe(
+      '[hidden], "[hidden]", [hidden], pw10',
+    );
+    expect(hide(JSON.stringify(properties))).toContain(String.raw`password = \"[hidden]\";`);
+    expect(hide(propertiesText(properties))).toContain('password = "[hidden]";');
+  },
+);

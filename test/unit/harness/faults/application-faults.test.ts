@@ -1,0 +1,88 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { playScenario } from "../../../../src/harness/faults/play.ts";
+import type { TriggerApi } from "../../../../src/harness/faults/target.ts";
+import type { Situation } from "../../../../src/harness/faults/types.ts";
+import { FakeTarget } from "./fake-target.ts";
+import { COMMAND } from "./situation.ts";
+
+const KILL = "application-crash of worker#2 | SIGKILL | release all | expire 40000 and abort";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+async function play(name: ScenarioName, target: FakeTarget): Promise<boolean> {
+  const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
+  const stage = { session, application: target.application, log: () => undefined };
+  const playing = playScenario(SCENARIOS[name], {}, stage);
+  await vi.runAllTimersAsync();
+  return playing;
+}
+
+test.for<[ScenarioName, TriggerApi[], string]>([
+  ["application-crash", ["Produce", "OffsetCommit"], `SIGSTOP | delay-response 1 | ${KILL}`],
+  ["application-crash", ["Produce", "Produce"], `SIGSTOP | blackhole 1 | ${KILL}`],
+  ["application-crash-before-commit", ["Produce", "EndTxn"], `SIGSTOP | blackhole 1 | ${KILL}`],
+  [
+    "application-restart",
+    ["Fetch"],
+    "application-restart of worker#2 | SIGTERM | release all | expire 40000 and abort",
+  ],
+  [
+    "application-freeze",
+    ["Heartbeat"],
+    "application-freeze of worker#2 | SIGSTOP | expire 40000 | release all | wait for billing",
+  ],
+])("%s at %j hits the sender, and ends when it runs again", async ([name, requests, calls]) => {
+  const target = new FakeTarget(requests);
+  expect(await play(name, target)).toBe(true);
+  expect(target.calls.slice(1).join(" | ")).toBe(`${calls} | resume | end of the fault`);
+});
+
+test("application-crash does not wait for a commit of an application that has long sent none", async () => {
+  const target = new FakeTarget(["Produce", "OffsetCommit"]);
+  target.absenceMs = 60_000;
+  await play("application-crash", target);
+  expect(target.calls).toContain("blackhole 0");
+});
+
+test("application-scale announces its phases, and waits for a member that it did not have to expire", async () => {
+  const target = new FakeTarget(["Fetch", "Heartbeat"]);
+  const session = {
+    ...(await target.open({ scenario: null, apis: [] })),
+    expireClients: () => Promise.resolve([]),
+  };
+  const beforePhase = (phase: string) => Promise.resolve(void target.calls.push(phase));
+  const stage = { session, application: target.application, log: () => undefined, beforePhase };
+  const playing = playScenario(SCENARIOS["application-scale"], {}, stage);
+  await vi.runAllTimersAsync();
+  await playing;
+  expect(target.calls.slice(3).join(" | ")).toBe(
+    "recovery | shutdown | SIGTERM | wait for billing | startup | resume | end of the fault | " +
+      "release 1 | release all | wait for billing",
+  );
+});
+
+test("a scenario is not injected if the sender is a driver or has exited", async () => {
+  const target = new FakeTarget(["OffsetCommit"]);
+  target.application.instanceAt = () => Promise.resolve(null);
+  expect(await play("application-crash", target)).toBe(false);
+  expect(target.calls).toEqual(["open application-crash"]);
+});
+
+test.for<[Partial<Situation>, string]>([
+  [{}, "power-loss-all"],
+  [{ profile: "kafka", isService: true }, "application-restart"],
+  [
+    { isService: true, survivesKill: true, instanceCount: 2 },
+    "power-loss-all application-restart application-crash application-crash-before-commit application-freeze application-scale",
+  ],
+])("the situation %j adds the default scenarios %s", ([given, names]) => {
+  const added = Object.entries(SCENARIOS).filter(
+    ([name, { isDefault }]) =>
+      /^(application|power)-/.test(name) &&
+      typeof isDefault === "function" &&
+      isDefault({ ...COMMAND, ...given }),
+  );
+  expect(added.map(([name]) => name).join(" ")).toBe(names);
+});

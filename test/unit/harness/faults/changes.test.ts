@@ -1,0 +1,60 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { FeedControl } from "../../../../src/harness/faults/application.ts";
+import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { playScenario } from "../../../../src/harness/faults/play.ts";
+import type { TopicOverview } from "../../../../src/harness/faults/target.ts";
+import { FakeTarget } from "./fake-target.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** Plays a scenario with a feed into `orders`, and returns the calls. */
+async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
+  const feed: FeedControl = {
+    topic: "orders",
+    inputCount: () => 0,
+    waitForInputs: () => Promise.resolve(true),
+    usePartitions: (count) => void target.calls.push(`feed ${count} partitions`),
+    whileDrained: (action) => action(),
+  };
+  const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
+  const stage = { session, application: { ...target.application, feed }, log: () => undefined };
+  const playing = playScenario(SCENARIOS[name], {}, stage);
+  await vi.runAllTimersAsync();
+  await playing;
+  return target.calls.join(" | ");
+}
+
+function withTopics(target: FakeTarget, ...changes: Partial<TopicOverview>[]): FakeTarget {
+  const topics = changes.map((change) => ({ ...target.overview.topics[0]!, ...change }));
+  target.overview = { ...target.overview, topics };
+  return target;
+}
+
+test("reassignment replaces the leader with a spare broker, or else only removes it", async () => {
+  expect(await play("reassignment", new FakeTarget(["Produce"]))).toContain('"replicas":[1,3]');
+  const target = new FakeTarget(["Produce"]);
+  target.overview = { ...target.overview, brokerIds: [1, 2, 3, 4] };
+  expect(await play("reassignment", target)).toContain('"replicas":[4,1,3]');
+});
+
+test("reassignment does not go below min.insync.replicas", async () => {
+  const target = withTopics(new FakeTarget(["Produce"]), { minInsyncReplicas: 3 });
+  expect(await play("reassignment", target)).toBe("open reassignment");
+});
+
+test("the feed uses a new partition only if a consumer looks up its offset", async () => {
+  const name = "added-input-partition";
+  // A real target returns the same held lookup twice.
+  const target = new FakeTarget(["Fetch", "ListOffsets", "ListOffsets"]);
+  expect(await play(name, target)).toContain("feed 2 partitions");
+  expect(await play(name, new FakeTarget(["Fetch"]))).not.toContain("feed");
+});
+
+test.for<Partial<TopicOverview>[]>([
+  [{ isCompacted: true }],
+  [{}, { name: "app-counts-changelog" }],
+])("no partition is added if state depends on the partition count (%#)", async (topics) => {
+  const target = withTopics(new FakeTarget(["Produce"]), ...topics);
+  expect(await play("added-output-partition", target)).not.toContain("add-partitions");
+});

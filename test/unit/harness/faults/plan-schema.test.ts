@@ -1,0 +1,114 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { SCENARIO_NAMES, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { CLUSTER_FAULTS } from "../../../../src/harness/faults/faults.ts";
+import { parsePlan, parseScenarios } from "../../../../src/harness/faults/plan-schema.ts";
+
+const guide = readFileSync("docs/testing/plans.md", "utf8");
+const write = { api: "Produce" };
+const heal = { kind: "heal" };
+const restart = { fault: { kind: "application-restart" } };
+const error = { kind: "error", error: "NOT_COORDINATOR" };
+const during = (phase: string) => ({ trigger: { ...write, during: phase }, fault: heal });
+
+describe("parsePlan", () => {
+  test("accepts the guide's example", () => {
+    const example: unknown = JSON.parse(/```json\n(.*?)```/s.exec(guide)![1]!);
+    expect(parsePlan("plan.json", example)).toEqual(example);
+  });
+
+  test.for<[string, readonly object[]]>([
+    [
+      'step 1: fault.kind: unknown kind "app-kill"; the choices are kill,',
+      [{ fault: { kind: "app-kill" } }],
+    ],
+    ['step 2: unknown option "pause"', [{ fault: heal }, { scenario: "lost-ack", pause: 1 }]],
+    [
+      'trigger.api: unknown API "CreateTopics"',
+      [{ trigger: { api: "CreateTopics" }, fault: heal }],
+    ],
+    ["drop-response acts on a request. Add a trigger.", [{ fault: { kind: "drop-response" } }]],
+    ['Remove "at"', [{ trigger: { ...write, at: "after" }, fault: { kind: "blackhole" } }]],
+    ['Remove "group"', [{ trigger: { ...write, group: "g" }, fault: heal }]],
+    ['"failover" refers to a request', [{ fault: heal, until: "failover" }]],
+    ['step 1: "failover" refers to a request', [{ fault: heal, until: [{ ms: 1 }, "failover"] }]],
+    [
+      'until: must be "failover", "response", "disconnect", { "ms": N }',
+      [{ fault: heal, until: { isr: [1] } }],
+    ],
+    [
+      'must be "receiver", a node id',
+      [{ trigger: write, fault: { kind: "isolate", node: "followers" } }],
+    ],
+    [
+      'step 2: "receiver" refers to a request',
+      [{ trigger: write, fault: heal }, { fault: { kind: "kill", nodes: ["receiver"] } }],
+    ],
+    ['Remove "keep"', [{ fault: heal, keep: true }, { scenario: "lost-ack" }]],
+    ['Remove "repeatMs"', [{ trigger: write, fault: heal, repeatMs: 1 }]],
+    [
+      "blackhole cannot hit only one",
+      [{ trigger: write, fault: { kind: "blackhole" }, partial: true }],
+    ],
+    [
+      "EndTxn requests cannot fail for only",
+      [{ trigger: { api: "EndTxn" }, fault: error, partial: true }],
+    ],
+    [
+      "AddPartitionsToTxn requests cannot fail for only",
+      [{ trigger: { api: "AddPartitionsToTxn" }, fault: error, partial: true }],
+    ],
+    [
+      "expire-member always strikes before",
+      [{ trigger: { api: "Heartbeat", at: "after" }, fault: { kind: "expire-member" } }],
+    ],
+    ['"rebalance" refers to a request', [{ fault: { kind: "rebalance" } }]],
+    ['"disconnect" refers to a request', [{ fault: heal, until: "disconnect" }]],
+    ['needs both "topic" and "partition"', [{ fault: { kind: "move-leader", topic: "t" } }]],
+    [
+      "Metadata requests have none",
+      [{ trigger: { api: "Metadata" }, fault: { kind: "move-leader" } }],
+    ],
+    ["no step precedes it", [during("recovery")]],
+    ['Remove "pauseMs" from the previous', [{ fault: heal, pauseMs: 0 }, during("recovery")]],
+    ['instead of "keep"', [{ fault: heal, keep: true }, during("recovery")]],
+    [
+      "step 3: the previous step already overlaps",
+      [restart, during("startup"), during("recovery")],
+    ],
+    ["sends no SIGTERM", [{ fault: heal }, during("shutdown")]],
+    ["starts no process", [{ fault: heal }, during("startup")]],
+    ["two faults on the application", [restart, { ...during("startup"), ...restart }]],
+    ['Use "until"', [{ fault: heal, keep: true, pauseMs: 1 }, { fault: heal }]],
+  ])("reports: %s", ([message, steps]) => {
+    expect(() => parsePlan("plan.json", { version: 1, steps })).toThrow(message);
+  });
+
+  test("keeps catchUp, and lets a step overlap with one that is aimed at the first start", () => {
+    const plan = { version: 1, steps: [during("startup"), during("recovery")], catchUp: true };
+    expect(parsePlan("plan.json", plan)).toEqual(plan);
+  });
+
+  test("rejects a newer version before it looks at the steps", () => {
+    expect(() => parsePlan("plan.json", { version: 2, phases: [] })).toThrow(
+      "plan.json: the plan has version 2, but this Holdfast reads only version 1. Upgrade Holdfast.",
+    );
+  });
+});
+
+test("parseScenarios names the scenario and the property at fault", () => {
+  expect(() => parseScenarios("own.mjs", { mine: { apis: ["Produce"], needs: [] } })).toThrow(
+    "own.mjs: mine.play: must be a function",
+  );
+});
+
+test("parseScenarios accepts every property that a built-in scenario has", () => {
+  expect(parseScenarios("own.mjs", SCENARIOS)).toEqual(SCENARIOS);
+});
+
+test("the guides list every fault and every scenario", () => {
+  const missingIn = (page: string, names: readonly string[]) =>
+    names.filter((name) => !page.includes(`\`${name}\``));
+  expect(missingIn(guide, Object.keys(CLUSTER_FAULTS))).toEqual([]);
+  expect(missingIn(readFileSync("docs/testing/scenarios.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
+});

@@ -1,0 +1,44 @@
+import { expect, test } from "vitest";
+import { type ScenarioName, SCENARIOS } from "../../../../../src/harness/faults/scenarios/table.ts";
+import { playScenario } from "../../../../../src/harness/faults/play.ts";
+import type { ScenarioAim } from "../../../../../src/harness/faults/types.ts";
+import { FakeTarget } from "../fake-target.ts";
+
+/** Plays a scenario at a write, and returns the target's calls. */
+async function callsOf(
+  name: ScenarioName,
+  aim: ScenarioAim = {},
+  partitions?: FakeTarget["partitions"],
+): Promise<string[]> {
+  const target = new FakeTarget(["Produce"]);
+  target.partitions = partitions ?? target.partitions;
+  const session = await target.open({ scenario: name, apis: ["Produce"] });
+  const waitUntilServed = () => Promise.resolve(target.calls.push("wait for the client") > 0);
+  const application = { ...target.application, waitUntilServed };
+  await playScenario(SCENARIOS[name], aim, { session, application, log: () => undefined });
+  return target.calls.slice(1);
+}
+
+test("leader-stays-down waits for the client after the failover", async () => {
+  expect(await callsOf("leader-stays-down")).toEqual([
+    '{"kind":"kill","nodes":[2]}',
+    "release all",
+    "wait for a failover",
+    "wait for the client",
+  ]);
+});
+
+test("leader-stays-down expects nothing of the client while a partition is offline", async () => {
+  const offline = { topic: "unreplicated", partition: 0, leader: null, isr: [2] };
+  expect(await callsOf("leader-stays-down", {}, [offline])).not.toContain("wait for the client");
+});
+
+test.for([
+  [undefined, 130_000],
+  [700, 700],
+])("long-outage with outageMs %s lasts %i ms", async ([outageMs, expected]) => {
+  expect(await callsOf("long-outage", { outageMs })).toEqual([
+    '{"kind":"kill","nodes":["all"]}',
+    `[] for ${expected} ms`,
+  ]);
+});

@@ -1,0 +1,14 @@
+import type { Situation } from "../../../../src/harness/faults/types.ts";
+
+/** The situation of a run with only a command. */
+export const COMMAND: Situation = {
+  profile: "durable",
+  isService: false,
+  instanceCount: 1,
+  survivesKill: false,
+  brokerCount: 3,
+  hasTopicFeed: false,
+  allowsUncleanElection: false,
+  hasFixedAddresses: false,
+  hasSasl: false,
+};

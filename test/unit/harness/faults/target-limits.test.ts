@@ -1,0 +1,66 @@
+import { expect, test } from "vitest";
+import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
+import {
+  splitBySupport,
+  unsupportedScenariosOf,
+} from "../../../../src/harness/faults/target-limits.ts";
+
+const scenarios = new Map(Object.entries(SCENARIOS));
+
+test("Holdfast can do every scenario, and Apache Kafka those that need no power, disk or internal hook", () => {
+  expect(unsupportedScenariosOf("holdfast", scenarios)).toEqual([]);
+  expect(unsupportedScenariosOf("kafka", scenarios)).toEqual([
+    "power-loss-all",
+    "isr-shrink-power-loss",
+    "full-disk",
+    "slow-disk",
+    "coordinator-loading",
+    "transaction-coordinator-loading",
+    "expired-producer-id",
+    "expired-transactional-id",
+    "expired-sasl-sessions",
+  ]);
+});
+
+test("a running cluster gets only the scenarios that leave its brokers and groups alone", () => {
+  const unsupported = unsupportedScenariosOf("external", scenarios);
+  expect([...scenarios.keys()].filter((name) => !unsupported.includes(name))).toEqual([
+    "lost-ack",
+    "retriable-errors",
+    "below-min-isr",
+    "throttling",
+    "long-below-min-isr",
+    "application-restart",
+    "application-crash",
+    "application-crash-before-commit",
+  ]);
+});
+
+test.for(["application-freeze", "expire-member", "expire-transaction", "rebalance"] as const)(
+  "%s is left out on a running cluster, but not on Apache Kafka",
+  (kind) => {
+    const step = { trigger: { api: "Heartbeat" }, fault: { kind } };
+    const { steps } = parsePlan("plan", { version: 1, steps: [step] });
+    expect(splitBySupport("external", steps, scenarios).leftOut).toEqual(steps);
+    expect(splitBySupport("kafka", steps, scenarios).kept).toEqual(steps);
+  },
+);
+
+test("steps that depend on an unsupported one are left out with it, and their pause stays", () => {
+  const { steps } = parsePlan("plan", {
+    version: 1,
+    steps: [
+      { scenario: "lost-ack" },
+      { trigger: { api: "Produce" }, fault: { kind: "isolate", node: "receiver" }, keep: true },
+      { fault: { kind: "power-off", nodes: ["receiver"] }, pauseMs: 700 },
+      { scenario: "full-disk" },
+      { trigger: { api: "Metadata", during: "recovery" }, fault: { kind: "drop-request" } },
+      { scenario: "leader-move" },
+    ],
+  });
+  expect(splitBySupport("kafka", steps, scenarios)).toEqual({
+    kept: [{ scenario: "lost-ack", pauseMs: 700 }, { scenario: "leader-move" }],
+    leftOut: steps.slice(1, -1),
+  });
+});

@@ -1,0 +1,177 @@
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { writeReports } from "../../../../src/harness/report/files.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { renderJunit } from "../../../../src/harness/report/junit.ts";
+import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import {
+  auditReport,
+  DUPLICATED,
+  HOSTILE_SHOWN,
+  hostileAudit,
+  LOST,
+  RUN,
+} from "../../../support/audit-reports.ts";
+
+const FAILING = auditReport({ findings: [LOST, DUPLICATED] });
+const FAILED_RUN = { ...RUN, failures: ["The command never connected."] };
+const INCONCLUSIVE = auditReport({
+  doubts: [{ reason: "The ledger of node 2 is unreadable.", remedy: "Audit again." }],
+});
+const IDLE = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 };
+
+describe("the summary", () => {
+  test("gives the verdict, then each finding with its cause and fix", () => {
+    expect(formatSummary(FAILING, { run: RUN })).toMatchInlineSnapshot(`
+      "FAILED: 12 acknowledged records lost
+        Records: 1,010 sent, 1,000 acknowledged, 989 stored, 0 delivered
+        1 fault in 10.0 s on Holdfast, profile durable, seed 7
+
+      error [lost]: 12 acknowledged records lost
+        - 12 acknowledged records are missing from orders-0.
+          Offsets: 300-310, 315
+          Keys:    "order-300", "order-301"
+          Client:  checkout
+          Fault:   Node 1 was killed (at 4.0 s, scenario unreplicated-tail)
+          Cause:   With acks=1 the leader acknowledged records that no follower had.
+        Trace of the record at offset 300 of orders-0:
+             3.500 s  Node 1 acknowledged it at offset 300.
+          In the end  orders-0 does not have it.
+        Fix: Wait for the ISR. (producer: acks=all)
+
+      warning [duplicated]: 1 record duplicated
+        - 1 record is stored twice in orders-0.
+          Offsets: 900
+          Client:  checkout
+          Cause:   The producer retried without idempotence.
+        Fix: Set enable.idempotence=true.
+
+      The audit cannot see:
+        - Records that never reached a broker."
+    `);
+  });
+
+  test.each([
+    [
+      "PASSED: Every accepted record arrived (end to end)",
+      auditReport({ scope: "end-to-end" }),
+      RUN,
+    ],
+    ["PASSED: No acknowledged record lost (at the brokers only)", auditReport(), RUN],
+    [
+      "PASSED: No record was produced or consumed (at the brokers only)",
+      auditReport({ totals: IDLE }),
+      undefined,
+    ],
+    [
+      "PASSED: No acknowledged record lost (at the brokers only), but 1 record duplicated",
+      auditReport({ findings: [DUPLICATED] }),
+      RUN,
+    ],
+    ["FAILED: 24 acknowledged records lost", auditReport({ findings: [LOST, LOST] }), FAILED_RUN],
+    ["INCONCLUSIVE: The command never connected", auditReport(), FAILED_RUN],
+    ["INCONCLUSIVE: Data loss is neither shown nor ruled out", INCONCLUSIVE, RUN],
+  ])("opens with %s", (verdict, report, run) => {
+    expect(formatSummary(report, { run }).split("\n")[0]).toBe(verdict);
+  });
+
+  test("stays short however many findings there are", () => {
+    const findings = Array.from({ length: 500 }, (_, partition) => ({ ...LOST, partition }));
+    const summary = formatSummary(auditReport({ findings }));
+    expect(summary).toContain("497 more findings");
+    expect(summary.split("\n").length).toBeLessThan(40);
+  });
+
+  test("adds only colors when colors are on", () => {
+    const colored = formatSummary(FAILING, { color: true });
+    expect(colored).not.toBe(formatSummary(FAILING));
+    expect(stripVTControlCharacters(colored)).toBe(formatSummary(FAILING));
+  });
+
+  test("shows control characters from a client as escapes", () => {
+    const [report, run] = hostileAudit();
+    const summary = formatSummary(report, { run });
+    expect(summary).toContain(`Client:  ${HOSTILE_SHOWN}\n`);
+    expect(summary).toMatch(/^[\n -~]+$/);
+  });
+});
+
+test.each([
+  ["summary", (...[report, run]: Parameters<typeof renderHtml>) => formatSummary(report, { run })],
+  ["HTML page", renderHtml],
+  ["JUnit file", renderJunit],
+])("the %s shows remedies, notices and the options that widen a pass", (_name, render) => {
+  const text = render(INCONCLUSIVE, { ...RUN, notices: ["The service was restarted."] });
+  expect(text).toContain("Audit again.");
+  expect(text).toContain("The service was restarted.");
+  expect(render(auditReport(), RUN)).toContain("--expect");
+  expect(render(auditReport({ scope: "end-to-end" }), RUN)).not.toContain("--expect");
+});
+
+describe("the JUnit file", () => {
+  const failedCases = (xml: string) =>
+    [...xml.matchAll(/name="([^"]*)">\s*<(?:failure|error)/g)].map(([, name]) => name);
+
+  test.each([
+    ["no test case for a warning", auditReport({ findings: [DUPLICATED] }), RUN, []],
+    ["the test case of an error's kind", FAILING, undefined, ["no lost records"]],
+    ["a test case for an inconclusive audit", INCONCLUSIVE, RUN, ["the audit is conclusive"]],
+    ["a test case for a failed run", auditReport(), FAILED_RUN, ["the application ran"]],
+  ])("fails %s", (_name, report, run, expected) => {
+    const xml = renderJunit(report, run);
+    expect(failedCases(xml)).toEqual(expected);
+    const count = (element: string) => xml.split(`<${element} `).length - 1;
+    expect(xml).toContain(
+      `tests="${count("testcase")}" failures="${count("failure")}" errors="${count("error")}"`,
+    );
+  });
+
+  test("contains no markup and no invalid character from a client", () => {
+    const xml = renderJunit(...hostileAudit());
+    expect(xml).toMatch(/^[\n -~]+$/);
+    expect(xml).not.toMatch(/<img|]]>|&amp;/);
+  });
+});
+
+describe("the HTML page", () => {
+  test("contains no markup from a client", () => {
+    expect(renderHtml(...hostileAudit())).not.toContain("<img");
+  });
+
+  test("places a node's roles and the lost offsets on the time axis", () => {
+    const page = renderHtml(FAILING);
+    const lane = page.slice(page.indexOf("<b>Node 1</b>"), page.indexOf("<b>Node 2</b>"));
+    const bars = [...lane.matchAll(/class="bar-(?!fault)(\S+)" x="(\d+)\S+ width="(\d+)/g)];
+    expect(bars.map((bar) => bar.slice(1).join(" "))).toEqual([
+      "leader 0 40",
+      "offline 40 5",
+      "out-of-sync 45 35",
+      "in-sync 80 20",
+    ]);
+    expect(page).toMatch(
+      /"bar-finding" x="35.00%" width="4.00%".*>orders-0: offsets 300-310, 315</,
+    );
+  });
+
+  test("includes the license of uPlot", () => {
+    expect(renderHtml(FAILING)).toMatch(/Copyright \(c\) \d+ Leon Sorokin\s+Permission is hereby/);
+  });
+});
+
+test("writeReports creates the directory, and report.json of a failed run is not ok", async () => {
+  const parent = await mkdtemp(join(tmpdir(), "holdfast-report-"));
+  onTestFinished(() => rm(parent, { recursive: true }));
+  const report = auditReport();
+  const paths = await writeReports(join(parent, "a", "b"), report, FAILED_RUN);
+  expect(JSON.parse(await readFile(paths.json, "utf8"))).toEqual({
+    ...report,
+    verdict: "inconclusive",
+    ok: false,
+    run: FAILED_RUN,
+  });
+  expect(await readFile(paths.junit, "utf8")).toBe(renderJunit(report, FAILED_RUN));
+  expect(await readFile(paths.html, "utf8")).toBe(renderHtml(report, FAILED_RUN));
+});

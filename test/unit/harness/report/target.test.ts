@@ -1,0 +1,53 @@
+import { expect, test } from "vitest";
+import type { AuditReport } from "../../../../src/harness/checks/types.ts";
+import { renderExplorationHtml } from "../../../../src/harness/report/exploration/html.ts";
+import { renderExplorationJunit } from "../../../../src/harness/report/exploration/junit.ts";
+import { formatExploration } from "../../../../src/harness/report/exploration/summary.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { renderJunit } from "../../../../src/harness/report/junit.ts";
+import type { Reproduction } from "../../../../src/harness/report/reporter.ts";
+import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { auditReport, DUPLICATED, LOST, RUN } from "../../../support/audit-reports.ts";
+import { PASSED_EXPLORATION } from "../../../support/exploration-reports.ts";
+
+const target = { kind: "kafka", name: "Apache Kafka 4.3.1" } as const;
+const unsupportedScenarios = ["full-disk"];
+const report = auditReport({ target });
+const run = { ...RUN, unsupportedScenarios };
+const exploration = { ...PASSED_EXPLORATION, target, unsupportedScenarios };
+
+test.for(
+  Object.entries({
+    summary: () => formatSummary(report, { run }),
+    HTML: () => renderHtml(report, run),
+    JUnit: () => renderJunit(report, run),
+    "exploration summary": () => formatExploration(exploration),
+    "exploration HTML": () => renderExplorationHtml(exploration),
+    "exploration JUnit": () => renderExplorationJunit(exploration),
+  }),
+)("the %s of a pass on Apache Kafka states its limits, and no profile", ([, render]) => {
+  const text = render();
+  expect(text).toContain("This pass covers the faults that are possible on Apache Kafka 4.3.1");
+  expect(text).toMatch(/Scenarios that cannot be played on Apache Kafka 4\.3\.1.*full-disk/s);
+  expect(text).not.toContain("durable");
+});
+
+test("a replay says below its verdict whether it has reproduced the failure", () => {
+  const lineOf = (
+    changes: Partial<AuditReport>,
+    reproducedKinds: Reproduction["reproducedKinds"],
+  ) =>
+    formatSummary(auditReport({ target, ...changes }), {
+      run: { ...RUN, reproduction: { savedKinds: ["lost", "stalled"], reproducedKinds } },
+    }).split("\n")[1];
+  expect(lineOf({ findings: [LOST] }, ["lost"])).toBe(
+    "  The saved run's failure (lost) was reproduced on Apache Kafka 4.3.1. Not found again: stalled.",
+  );
+  expect(lineOf({}, [])).toMatch(/was not reproduced: .* has passed/);
+  expect(lineOf({ findings: [{ ...DUPLICATED, severity: "error" }] }, [])).toMatch(
+    /was not reproduced: .* has failed in another way/,
+  );
+  expect(lineOf({ doubts: [{ reason: "", remedy: "" }] }, [])).toMatch(
+    /was not reproduced: .* does not rule that failure out/,
+  );
+});
