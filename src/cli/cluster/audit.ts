@@ -67,7 +67,7 @@ async function audit(options: Options): Promise<void> {
 /** The options of the run's own audit apply, unless others are given. */
 async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {
   const { openSavedEvidence } = await import("../../harness/engine/saved-run.ts");
-  const { auditCluster } = await import("../../harness/checks/audit.ts");
+  const { auditCluster } = await import("../../harness/report/audit.ts");
   const { source, options, observations } = openSavedEvidence(directory);
   const {
     failOn = options.failOn,

@@ -16,6 +16,7 @@ import { sortHistories } from "./evidence/retries.ts";
 import { findRisks } from "./findings/risks.ts";
 import type { AuditOptions, AuditReport, Doubt, Timeline } from "./types.ts";
 import { ProcessedOffsets } from "./findings/processed-offsets.ts";
+import type { CodedDoubt } from "./doubt.ts";
 
 /** The options of an audit, and what a run has observed if there is one. */
 export interface AuditRequest extends AuditOptions {
@@ -34,11 +35,11 @@ export interface AuditLimits {
  * Compares what the brokers saw with what their logs hold in the end. It blocks the event loop while
  * it reads.
  */
-export async function auditCluster(
+export async function runChecks(
   source: AuditSource,
   { observations, ...options }: AuditRequest = {},
   { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
-): Promise<AuditReport> {
+): Promise<Omit<AuditReport, "doubts"> & { readonly doubts: readonly (Doubt | CodedDoubt)[] }> {
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);

@@ -27,7 +27,7 @@ import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import type { RunOptions } from "./options.ts";
 import { aimedAt } from "./phases/aim.ts";
 import { conclude, concludeShared } from "./phases/conclusion.ts";
-import { FaultPhase } from "./phases/faults.ts";
+import { FaultPhase, type FaultPhaseDependencies } from "./phases/faults.ts";
 import type { Guide } from "./phases/guide.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
@@ -47,6 +47,7 @@ import { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
 import { type Redact, redactObservations, redactorOf } from "./secrets.ts";
 import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
+import { runEventsPathOf, TimelineWriter } from "../timeline/writer.ts";
 
 /** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
 const START_TIMEOUT_MS = { holdfast: 120_000, kafka: 300_000, external: 120_000 };
@@ -167,6 +168,7 @@ class Run {
   readonly #config: RunConfig;
   readonly #reporters: Reporters<Reporter>;
   readonly #interrupted: AbortSignal;
+  readonly #timeline: TimelineWriter;
   readonly #application: Application;
   readonly #tracker: DeliveryTracker;
   readonly #monitor: Monitor;
@@ -182,15 +184,18 @@ class Run {
   constructor(dependencies: RunDependencies, config: RunConfig) {
     const { owned, reporters, guide } = dependencies;
     const { options } = config;
-    const { cluster } = owned;
+    const { dataDir } = owned.cluster;
     const connect = (clientId: string): ClusterClient => clientOf(owned, clientId, options);
     this.#dependencies = dependencies;
     this.#config = config;
     this.#reporters = reporters;
     this.#redact = redactorOf(options, variablesOf(dependencies));
     this.#interrupted = options.signal ?? new AbortController().signal;
+    const timeline = new TimelineWriter(runEventsPathOf(dataDir), clock);
+    this.#timeline = timeline;
     const application = this.#newApplication();
     const tracker = new DeliveryTracker({
+      timeline,
       options,
       connect,
       catchUp: config.catchUp,
@@ -198,7 +203,8 @@ class Run {
     });
     this.#shared = isExternal(options) ? new SharedCluster(tracker.fedRecords) : undefined;
     const state = new Monitor({
-      requestLogPaths: () => cluster.nodes.map(({ id }) => requestLogPathOf(cluster.dataDir, id)),
+      timeline,
+      requestLogPaths: () => owned.cluster.nodes.map(({ id }) => requestLogPathOf(dataDir, id)),
       shared: this.#shared,
       application,
       tracker,
@@ -213,8 +219,7 @@ class Run {
         guide,
         target: aimedAt(application, owned.target),
         application: withDraining(application.control, tracker),
-        onNext: (names) => reporters.emit((each) => each.onNextSteps?.(names)),
-        onResult: (result) => reporters.emit((each) => each.onStepEnd?.(result)),
+        ...this.#stepListeners(),
       },
       config,
     );
@@ -231,15 +236,17 @@ class Run {
       },
       config,
     );
-    [this.#application, this.#tracker, this.#monitor, this.#faults] = [
-      application,
-      tracker,
-      state,
-      faults,
-    ];
+    this.#application = application;
+    this.#tracker = tracker;
+    this.#monitor = state;
+    this.#faults = faults;
   }
 
-  async execute(): Promise<GuidedRun> {
+  execute(): Promise<GuidedRun> {
+    return this.#execute().finally(() => this.#timeline.close());
+  }
+
+  async #execute(): Promise<GuidedRun> {
     const { schedule, options, durationMs, catchUp } = this.#config;
     const { owned, directory } = this.#dependencies;
     const seed = schedule.kind === "plan" ? null : schedule.seed;
@@ -286,6 +293,20 @@ class Run {
       ...(directory !== null &&
         flags !== null && { replayOnKafka: `${directory.replayCommand} ${flags}` }),
       ...(replay !== undefined && { reproduction: reproductionOf(replay, audit) }),
+    };
+  }
+
+  #stepListeners(): Pick<FaultPhaseDependencies, "onNext" | "onResult"> {
+    const [timeline, reporters] = [this.#timeline, this.#reporters];
+    return {
+      onNext(names) {
+        timeline.append({ kind: "step-begin", names });
+        reporters.emit((each) => each.onNextSteps?.(names));
+      },
+      onResult(result) {
+        timeline.append({ kind: "step-end", name: result.name });
+        reporters.emit((each) => each.onStepEnd?.(result));
+      },
     };
   }
 
@@ -442,6 +463,7 @@ class Run {
 
   #enter(phase: RunPhase): void {
     this.#phase = phase;
+    this.#timeline.append({ kind: "phase", phase });
     this.#reporters.emit((each) => each.onPhase?.(phase));
   }
 }

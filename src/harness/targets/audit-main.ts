@@ -1,6 +1,6 @@
 // The entry point of an audit process (dist/bin/audit.js). An audit computes for seconds without a
 // pause, so it cannot run in the supervisor, on which requests with a fault wait.
-import { auditCluster } from "../checks/audit.ts";
+import { auditCluster } from "../report/audit.ts";
 import { hideForeignRecords } from "../checks/evidence/foreign-records.ts";
 import type { AuditJob } from "../timeline/job.ts";
 import { openAuditSource } from "../timeline/open.ts";

@@ -41,6 +41,8 @@ export interface AuditJob extends Pick<
   /** How long to wait for the partitions whose logs are not final yet. */
   readonly timeoutMs: number;
   readonly options: AuditOptions;
+  /** The file with the events of the run, if there is one. */
+  readonly runEventsPath?: string | undefined;
   readonly observations?: Observations | undefined;
   /** The destination of the evidence, if it is to be saved. */
   readonly evidence?: EvidenceDestination | undefined;

@@ -5,6 +5,7 @@ import { copyProxiedLogs } from "./proxied-logs.ts";
 import { LedgerReader } from "./reader.ts";
 import type { AuditSource } from "./source.ts";
 import { findUsedPartitions, TopicResolver } from "./used-partitions.ts";
+import { readRunEvents } from "./writer.ts";
 
 /** Copies the logs of a running cluster, and opens its ledger. Pass the result through `hideForeignRecords`. */
 export async function openAuditSource(job: AuditJob): Promise<AuditSource> {
@@ -70,5 +71,6 @@ function sourceOf(
       return ledger.problems.length > 0;
     },
     events,
+    runEvents: () => (job.runEventsPath === undefined ? [] : readRunEvents(job.runEventsPath)),
   };
 }

@@ -15,6 +15,7 @@ import type { AuditOptions, EvidenceDestination } from "../checks/types.ts";
 import { readFrames } from "./frame-reader.ts";
 import { eventOf } from "./reader.ts";
 import type { AuditSource, FinalBatch, FinalLog } from "./source.ts";
+import type { RunEvent } from "./run-events.ts";
 
 /** The arguments of `auditCluster`. */
 export interface SavedEvidence {
@@ -28,7 +29,7 @@ type Manifest =
   | {
       readonly kind: "saved";
       /** Versions that could test only Holdfast's own brokers saved no `target`. */
-      readonly source: Omit<AuditSource, "events" | "finalLogs" | "target"> &
+      readonly source: Omit<AuditSource, "events" | "runEvents" | "finalLogs" | "target"> &
         Partial<Pick<AuditSource, "target">>;
       readonly logs: readonly Omit<FinalLog, "batches">[];
       readonly options: AuditOptions;
@@ -49,6 +50,7 @@ export function saveEvidence(
   const writer = new EvidenceWriter(destination);
   try {
     writer.write("events", entriesOfEvents(source));
+    writer.write("run-events", entriesOfRunEvents(source));
     for (const [index, log] of source.finalLogs.entries()) {
       writer.write(`log-${index}`, entriesOfLog(log));
     }
@@ -90,6 +92,10 @@ export function openEvidence(directory: string, runId: string): SavedEvidence {
   function* events(): ReturnType<AuditSource["events"]> {
     for (const each of read("events")) yield eventOf(each);
   }
+  function* runEvents(): Generator<RunEvent> {
+    // The value is what `entriesOfRunEvents` has yielded.
+    for (const { value } of read("run-events")) yield value as RunEvent;
+  }
   const finalLogs = logs.map((log, index) => ({
     ...log,
     *batches(): Generator<FinalBatch> {
@@ -103,7 +109,7 @@ export function openEvidence(directory: string, runId: string): SavedEvidence {
   // The value is what `saveEvidence` has written.
   const observations = observed?.value as Observations | undefined;
   const target = source.target ?? ({ kind: "holdfast", name: "Holdfast" } as const);
-  return { source: { ...source, target, finalLogs, events }, options, observations };
+  return { source: { ...source, target, finalLogs, events, runEvents }, options, observations };
 }
 
 /** Writes files of frames up to a total size. */
@@ -161,6 +167,10 @@ function* entriesOfEvents(source: AuditSource): Generator<Entry> {
     }));
     yield [{ ...event, partitions }, event.partitions.map(({ batch }) => batch)];
   }
+}
+
+function* entriesOfRunEvents(source: AuditSource): Generator<Entry> {
+  for (const event of source.runEvents()) yield [event];
 }
 
 function* entriesOfLog(log: FinalLog): Generator<Entry> {

@@ -2,6 +2,7 @@ import type { TopicDurability } from "../../intercept/ledger/metadata-changes.ts
 import type { FaultKind } from "../faults/faults.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { LedgerEvent } from "./events.ts";
+import type { RunEvent } from "./run-events.ts";
 
 export type { TopicDurability };
 
@@ -49,6 +50,8 @@ export interface AuditSource {
   readonly hasMissingEvents: boolean;
   /** The events of all nodes, ordered by time. */
   events(): Iterable<LedgerEvent>;
+  /** The events that a run has recorded, ordered by time. Empty for an audit outside a run. */
+  runEvents(): Iterable<RunEvent>;
 }
 
 /** One incarnation of a topic. */

@@ -1,6 +1,5 @@
 import type { LiveTopic } from "../../client/live-topic.ts";
 // The result of `holdfast explain`, which the console also shows.
-import type { Profile } from "../../server/config/profiles.ts";
 import type { Acks } from "./cells.ts";
 import { explain, type Explanation, type TopicDurability } from "./explain.ts";
 

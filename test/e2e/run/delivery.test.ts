@@ -28,7 +28,12 @@ function connect(clientId: string): ClusterClient {
 }
 
 async function prepare(options: RunOptions): Promise<DeliveryTracker> {
-  const tracker = new DeliveryTracker({ options, connect, writeStdin: () => expect.unreachable() });
+  const tracker = new DeliveryTracker({
+    timeline: { append: () => undefined },
+    options,
+    connect,
+    writeStdin: () => expect.unreachable(),
+  });
   await tracker.prepare();
   return tracker;
 }

@@ -35,8 +35,10 @@ import { TopicSink } from "./sinks/topic.ts";
 import { type FinalRead, SinkWatcher } from "./sinks/watcher.ts";
 import { type DeliverySpec, deliverySpecOf, type FeedSpec, type SinkSpec } from "./spec.ts";
 import { reasonOf } from "./common/text.ts";
+import type { EventSink } from "../../timeline/writer.ts";
 
 export interface DeliveryTrackerDependencies {
+  readonly timeline: EventSink;
   readonly options: RunOptions;
   /** Creates a client for the cluster with this client id. The tracker closes it. */
   readonly connect: (clientId: string) => ClusterClient;
@@ -95,12 +97,12 @@ export class DeliveryTracker {
 
   /** Throws ClusterError INVALID_ARGUMENT if the options are invalid. */
   constructor(dependencies: DeliveryTrackerDependencies) {
-    const { options, clock = new SystemClock() } = dependencies;
+    const { options, timeline, clock = new SystemClock() } = dependencies;
     this.#spec = deliverySpecOf(options);
     this.#clock = clock;
     this.#catchUp = dependencies.catchUp === true;
     const { feed: feedSpec, accepted: source, rate } = this.#spec;
-    const accepted = new AcceptedIds(feedSpec === null ? "reported" : "fed");
+    const accepted = new AcceptedIds(feedSpec === null ? "reported" : "fed", timeline);
     const feed = feedSpec && feedOf(feedSpec, this.#spec, dependencies);
     const firstId = randomInt(FIRST_FED_ID.min, FIRST_FED_ID.max);
     this.#accepted = accepted;
@@ -113,7 +115,14 @@ export class DeliveryTracker {
       return {
         spec,
         sink,
-        watcher: new SinkWatcher({ spec, sink, accepted, arrivals: this.#arrivals, clock }),
+        watcher: new SinkWatcher({
+          spec,
+          sink,
+          accepted,
+          arrivals: this.#arrivals,
+          clock,
+          timeline,
+        }),
       };
     });
   }

@@ -6,17 +6,7 @@ import { doubtForeignInput } from "./other-clients.ts";
 import type { ProcessedOffsets } from "./processed-offsets.ts";
 import { doubtOrder } from "./reordered.ts";
 import { agree, list, quote, records } from "./text.ts";
-
-const NOTHING_RECEIVED: Doubt = {
-  reason: "The application's consumers received no record.",
-  remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
-};
-
-const NO_TRAFFIC: Doubt = {
-  reason: "No client has produced or consumed a record.",
-  remedy:
-    "Check that the application uses this cluster's bootstrap servers, and audit after it has worked.",
-};
+import type { CodedDoubt } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
@@ -44,7 +34,7 @@ export function findDoubts(
   options: AuditOptions,
   observations: Observations | undefined,
   results: CheckResults,
-): Doubt[] {
+): (Doubt | CodedDoubt)[] {
   const { source } = evidence;
   const { arrivals } = results;
   const observed = observations?.doubts ?? [];
@@ -74,13 +64,15 @@ function doubtTraffic(
   { source, producers, consumers }: Evidence,
   observations: Observations | undefined,
   arrivals: Arrivals | null,
-): Doubt[] {
+): CodedDoubt[] {
   if (consumers.deliveredCount > 0) return [];
   // A run has watched its application connect, which may then stop at a fault before its first write.
   if (observations !== undefined) {
-    return observations.hasFetched && arrivals === null ? [NOTHING_RECEIVED] : [];
+    return observations.hasFetched && arrivals === null ? [{ code: "nothing-received" }] : [];
   }
-  return producers.sentCount === 0 && source.incomplete.length === 0 ? [NO_TRAFFIC] : [];
+  return producers.sentCount === 0 && source.incomplete.length === 0
+    ? [{ code: "no-traffic" }]
+    : [];
 }
 
 /** `observed` has the run's own doubts, which are more specific than these. */

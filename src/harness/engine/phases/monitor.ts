@@ -10,6 +10,7 @@ import type { Application } from "../../application/processes/application.ts";
 import type { Guide } from "./guide.ts";
 import type { SharedCluster } from "./shared-cluster.ts";
 import { Traffic, UNKNOWN_PROCESS } from "./traffic.ts";
+import type { EventSink } from "../../timeline/writer.ts";
 
 const TRAFFIC_POLL_MS = 50;
 const DELIVERY_POLL_MS = 200;
@@ -20,6 +21,7 @@ const MEMBER_POLL_MS = 1_000;
 const clock = new SystemClock();
 
 export interface MonitorDependencies {
+  readonly timeline: EventSink;
   /** Returns the path of each node's request log. A later call may add paths at the end. */
   readonly requestLogPaths: () => readonly string[];
   readonly application: Pick<Application, "instanceAt" | "names" | "restartCount">;
@@ -155,7 +157,9 @@ export class Monitor implements LiveState {
       const instance = await application.instanceAt(request.sender.port);
       if (instance?.isDriver === true) continue;
       const [only = UNKNOWN_PROCESS, ...others] = application.names;
-      this.traffic.add(request, instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS));
+      const process = instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS);
+      this.#dependencies.timeline.append({ kind: "request", process, request });
+      this.traffic.add(request, process);
       if (request.errors === null) guide?.onRequest(request);
     }
   }
@@ -184,6 +188,13 @@ export class Monitor implements LiveState {
       const lag = await groupLag(client, name, [...topics], shared?.lagScope(this.traffic));
       if (lag === null) continue;
       const { pending, committed, committedBacklog = 0 } = lag;
+      this.#dependencies.timeline.append({
+        kind: "group-lag",
+        group: name,
+        startMs: timeMs,
+        pending,
+        committed,
+      });
       this.lags.set(name, { pending, committed, timeMs });
       const gain = committedBacklog - (this.#committedBacklogs.get(name) ?? 0);
       if (gain <= 0) continue;

@@ -47,6 +47,7 @@ import { StartedScenarios } from "./started-scenarios.ts";
 import { Deadline, Pending, within } from "../../../client/wait.ts";
 import { ClusterTarget } from "./target.ts";
 import * as topicChanges from "./topic-changes.ts";
+import { runEventsPathOf } from "../../timeline/writer.ts";
 
 /** How long an admin operation keeps later mutations waiting. One that takes longer is waiting for the cluster. */
 const ADMIN_HOLD_MS = 1_000;
@@ -265,6 +266,7 @@ export class Supervisor implements Operations {
       timeoutMs: deadline.remainingMs,
       options,
       evidence,
+      runEventsPath: observations && runEventsPathOf(this.#host.dataDir),
       observations,
     };
     return runAudit(job, { dataDir: this.#host.dataDir, signal: this.#host.signal });

@@ -1,5 +1,5 @@
 import type { AuditReport, ProcessedOffset } from "../../../harness/checks/types.ts";
-import { auditCluster } from "../../../harness/checks/audit.ts";
+import { auditCluster } from "../../../harness/report/audit.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import { partitionsOf } from "../../clients/cluster-client.ts";
 import { TransactionHistory } from "../../clients/transaction-history.ts";

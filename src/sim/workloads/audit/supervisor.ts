@@ -128,6 +128,7 @@ export class SimSupervisor {
         return ledger.problems.length > 0;
       },
       events: () => ledger.events(),
+      runEvents: () => [],
     };
   }
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { auditCluster } from "../../../../src/harness/checks/audit.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { identifyRecords } from "../../../../src/harness/checks/evidence/identity.ts";
 import { OffsetSet } from "../../../../src/harness/checks/evidence/offset-set.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { auditCluster } from "../../../../src/harness/checks/audit.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { Script } from "./support/script.ts";
 
 // Each harm is followed by the nearest case that is none.

@@ -7,7 +7,7 @@ import {
   type Observations,
   type Stall,
 } from "../../../../src/harness/timeline/observations.ts";
-import { auditCluster } from "../../../../src/harness/checks/audit.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { hideForeignRecords } from "../../../../src/harness/checks/evidence/foreign-records.ts";
 import { openEvidence, saveEvidence } from "../../../../src/harness/timeline/saved.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";

@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { auditCluster } from "../../../../src/harness/checks/audit.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { saveEvidence } from "../../../../src/harness/timeline/saved.ts";
 import { writeReports } from "../../../../src/harness/report/files.ts";
 import { configOf } from "../../../../src/harness/engine/config.ts";

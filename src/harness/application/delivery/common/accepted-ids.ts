@@ -1,4 +1,5 @@
 import { IdMatcher } from "../../../checks/evidence/id-matcher.ts";
+import type { EventSink } from "../../../timeline/writer.ts";
 
 /** The position at which an input was accepted. `Delivery` in src/harness/timeline/observations.ts defines the fields. */
 export interface Receipt {
@@ -20,13 +21,17 @@ export class AcceptedIds {
   readonly offsets: number[] = [];
   readonly #matcher: IdMatcher;
 
-  constructor(origin: "fed" | "reported") {
+  readonly #timeline: EventSink;
+
+  constructor(origin: "fed" | "reported", timeline: EventSink) {
+    this.#timeline = timeline;
     this.#matcher = new IdMatcher(origin);
   }
 
   /** Adds an id, unless it is empty or known. */
   add(id: string, timeMs: number, { lane, offset }: Receipt): void {
     if (!this.#matcher.add(id)) return;
+    this.#timeline.append({ kind: "input", id, partition: lane, offset });
     this.ids.push(id);
     this.acceptedMs.push(timeMs);
     this.lanes.push(lane);

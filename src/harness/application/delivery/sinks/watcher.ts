@@ -4,8 +4,10 @@ import type { AcceptedIds } from "../common/accepted-ids.ts";
 import type { Arrivals } from "../common/arrivals.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Caveat, Sink, Visit } from "./sink.ts";
+import type { EventSink } from "../../../timeline/writer.ts";
 
 export interface WatcherOptions {
+  readonly timeline: EventSink;
   readonly spec: { readonly name: string; readonly topic?: string };
   readonly sink: Sink;
   readonly accepted: AcceptedIds;
@@ -83,11 +85,15 @@ export class SinkWatcher {
     const hasPendingId = arrivals.count < accepted.ids.length;
     const hasRestarted = (isQuery || hasPendingId) && this.#maybeRestartScan();
     if (isQuery && !hasRestarted) return;
+    const arrived: number[] = [];
     const [scan, find] = [this.#scan, this.#newSearch()];
     try {
       await sink.read((text) => {
         const found = find(text);
-        for (const index of found) arrivals.add(index);
+        for (const index of found) {
+          if (!arrivals.has(index)) arrived.push(index);
+          arrivals.add(index);
+        }
         scan.textCount += 1;
         scan.arrivalCount += found.length;
       }, this.#stopped.signal);
@@ -96,6 +102,9 @@ export class SinkWatcher {
       this.error = this.#errorOf(cause);
     }
     this.arrivalCount = Math.max(this.arrivalCount, scan.arrivalCount);
+    const { arrivalCount, error } = this;
+    const { timeline, spec } = this.#options;
+    timeline.append({ kind: "sink-read", sink: spec.name, arrived, arrivalCount, error });
   }
 
   #maybeRestartScan(): boolean {

@@ -5,7 +5,7 @@ const UUID = "123e4567-e89b-12d3-a456-426614174000";
 const FED = "31234567890120";
 
 function search(origin: "fed" | "reported", ids: readonly string[], text: string) {
-  const accepted = new AcceptedIds(origin);
+  const accepted = new AcceptedIds(origin, { append: () => undefined });
   for (const id of ids) accepted.add(id, 0, { lane: 0 });
   return accepted.find(text).map((index) => accepted.ids[index]);
 }

@@ -5,7 +5,10 @@ import { Feeder } from "../../../../../src/harness/application/delivery/feeds/fe
 import { ManualClock } from "../../../../support/manual-clock.ts";
 
 function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ lane: 0 })) {
-  const [clock, accepted] = [new ManualClock(), new AcceptedIds("fed")];
+  const [clock, accepted] = [
+    new ManualClock(),
+    new AcceptedIds("fed", { append: () => undefined }),
+  ];
   const feeder = new Feeder({ feed: { maxInFlight: 2, send }, accepted, clock, firstId: 1, rate });
   feeder.onProgress(0, -1);
   feeder.start();

@@ -37,6 +37,7 @@ async function prepare(
 ) {
   const clock = new ManualClock();
   const tracker = new DeliveryTracker({
+    timeline: { append: () => undefined },
     options,
     clock,
     writeStdin,
@@ -89,6 +90,7 @@ describe("accepted ids", () => {
   test("a poll before the preparation does not accept the ids of an earlier run", async () => {
     writeFileSync(path, "old\n");
     const tracker = new DeliveryTracker({
+      timeline: { append: () => undefined },
       options: { accepted: `file:${path}`, expect: ["stdout:(.*)"] },
       writeStdin: () => expect.unreachable(),
       connect: () => expect.unreachable(),

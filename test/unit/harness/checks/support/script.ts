@@ -1,5 +1,6 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
-import { auditCluster, type AuditRequest } from "../../../../../src/harness/checks/audit.ts";
+import type { AuditRequest } from "../../../../../src/harness/checks/audit.ts";
+import { auditCluster } from "../../../../../src/harness/report/audit.ts";
 import type { AuditReport } from "../../../../../src/harness/checks/types.ts";
 import { hideForeignRecords } from "../../../../../src/harness/checks/evidence/foreign-records.ts";
 import type {
@@ -346,6 +347,7 @@ export class Script {
       target: { kind: this.target, name: this.target === "holdfast" ? "Holdfast" : "Kafka" },
       hasMissingEvents: this.incomplete.length > 0,
       events: () => events,
+      runEvents: () => [],
       ...this.sample({ topics: this.#topics, partitionStates: this.#states }),
     };
   }

@@ -1,0 +1,84 @@
+// The events that a run records beside those of the brokers. They are facts: what they mean is for the checks to decide.
+import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
+
+/** An event with its time, in ms since the epoch. */
+export type RunEvent = RunFact & { readonly timeMs: number };
+
+/** An event before it has its time. */
+export type RunFact =
+  | PhaseEvent
+  | StepBeginEvent
+  | StepEndEvent
+  | RequestEvent
+  | GroupLagEvent
+  | InputEvent
+  | SinkReadEvent;
+
+/** The run has entered a phase. */
+export interface PhaseEvent {
+  readonly kind: "phase";
+  readonly phase:
+    | "starting"
+    | "baseline"
+    | "faults"
+    | "recovery"
+    | "stopping"
+    | "auditing"
+    | "finished";
+}
+
+/** Steps of the plan have begun. They follow each other without a pause. */
+export interface StepBeginEvent {
+  readonly kind: "step-begin";
+  /** The names of their scenarios, or the kinds of their faults. */
+  readonly names: readonly string[];
+}
+
+/** A step of the plan has ended. */
+export interface StepEndEvent {
+  readonly kind: "step-end";
+  readonly name: string;
+}
+
+/** A request of the application has arrived at a broker or, if it has `errors`, has got its response. */
+export interface RequestEvent {
+  readonly kind: "request";
+  /** The instance that has sent it, such as "worker#2". */
+  readonly process: string;
+  readonly request: RequestLogEntry;
+}
+
+/** The offsets of a consumer group have been measured. */
+export interface GroupLagEvent {
+  readonly kind: "group-lag";
+  readonly group: string;
+  /** When the measurement began. */
+  readonly startMs: number;
+  /** The number of records beyond its committed offsets. */
+  readonly pending: number;
+  /** The sum of its committed offsets. */
+  readonly committed: number;
+}
+
+/** The application has accepted an input. The inputs of a timeline are numbered from 0, in this order. */
+export interface InputEvent {
+  readonly kind: "input";
+  readonly id: string;
+  /** The partition of a topic, or the number of a process, file or connection. -1 if the input has no order. */
+  readonly partition: number;
+  /** Set for a record of a topic. */
+  readonly offset?: number | undefined;
+}
+
+/** A sink has been read. */
+export interface SinkReadEvent {
+  readonly kind: "sink-read";
+  /** The option that names it, such as `topic:invoices`. */
+  readonly sink: string;
+  /** The numbers of the inputs that no earlier read has found in this sink. */
+  readonly arrived: readonly number[];
+  /** The number of its records or lines with the id of an input, including duplicates. */
+  readonly arrivalCount: number;
+  /** Why it could not be read. */
+  readonly error: string | null;
+}
