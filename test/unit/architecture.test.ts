@@ -32,7 +32,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness":
     "timeline < wire, faults < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
-  "src/harness/checks": "types.ts, doubt.ts, deliveries.ts < evidence < findings < trace < .",
+  "src/harness/checks":
+    "types.ts, doubt.ts, deliveries.ts, traffic.ts < evidence < findings < trace < .",
   "src/harness/report": ". < exploration",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < kafka, security < external < supervisor",

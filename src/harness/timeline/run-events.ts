@@ -10,6 +10,8 @@ export type RunFact =
   | StepBeginEvent
   | StepEndEvent
   | RequestEvent
+  | WriteHeldEvent
+  | TopicConfigEvent
   | GroupLagEvent
   | InputEvent
   | SinkReadEvent;
@@ -46,6 +48,26 @@ export interface RequestEvent {
   /** The instance that has sent it, such as "worker#2". */
   readonly process: string;
   readonly request: RequestLogEntry;
+}
+
+/** A broker holds a Produce request of the application for a fault. Its `request` event follows once it is released. */
+export interface WriteHeldEvent {
+  readonly kind: "write-held";
+  readonly topic: string;
+  readonly isAcksAll: boolean;
+}
+
+/** The config of a topic to which the application writes has been read. */
+export interface TopicConfigEvent {
+  readonly kind: "topic-config";
+  readonly topic: string;
+  readonly config: {
+    readonly replicationFactor: number;
+    readonly minInsyncReplicas: number;
+    /** The config `flush.messages`, or null for no limit. */
+    readonly flushMessages: number | null;
+    readonly isUncleanElectionEnabled: boolean;
+  };
 }
 
 /** The offsets of a consumer group have been measured. */

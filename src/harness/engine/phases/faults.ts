@@ -161,7 +161,8 @@ export class FaultPhase {
         timeoutMs: FIRST_WRITE_POLL_MS,
       });
       if (write === null) continue;
-      traffic.addHeldWrite(write, clock.wallMs());
+      const { topic, isAcksAll } = write;
+      this.#dependencies.state.append({ kind: "write-held", topic, isAcksAll });
       return;
     }
   }

@@ -7,10 +7,11 @@ import { describeTopic } from "../../../client/live-topic.ts";
 import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryProgress, DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
+import type { RunFact } from "../../timeline/run-events.ts";
 import type { Guide } from "./guide.ts";
 import type { SharedCluster } from "./shared-cluster.ts";
-import { Traffic, UNKNOWN_PROCESS } from "./traffic.ts";
-import type { EventSink } from "../../timeline/writer.ts";
+import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
+import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";
 
 const TRAFFIC_POLL_MS = 50;
 const DELIVERY_POLL_MS = 200;
@@ -21,7 +22,7 @@ const MEMBER_POLL_MS = 1_000;
 const clock = new SystemClock();
 
 export interface MonitorDependencies {
-  readonly timeline: EventSink;
+  readonly timeline: Pick<TimelineWriter, "append" | "follow">;
   /** Returns the path of each node's request log. A later call may add paths at the end. */
   readonly requestLogPaths: () => readonly string[];
   readonly application: Pick<Application, "instanceAt" | "names" | "restartCount">;
@@ -44,7 +45,7 @@ export interface GroupLag {
 }
 
 /** The live state of the application, on which the phases of a run base their decisions. */
-export interface LiveState {
+export interface LiveState extends EventSink {
   readonly traffic: Traffic;
   readonly delivery: DeliveryProgress & { readonly timeMs: number };
   /** By group. Only groups that have committed have a lag. */
@@ -92,6 +93,7 @@ export class Monitor implements LiveState {
   /** Starts to poll. Call `stop` in the end. */
   constructor(dependencies: MonitorDependencies) {
     this.#dependencies = dependencies;
+    dependencies.timeline.follow(this.traffic);
     this.#loops = Promise.all([
       this.#every(TRAFFIC_POLL_MS, () => this.#readTraffic()),
       this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),
@@ -107,6 +109,10 @@ export class Monitor implements LiveState {
 
   get restartCount(): number {
     return this.#dependencies.application.restartCount;
+  }
+
+  append(fact: RunFact): void {
+    this.#dependencies.timeline.append(fact);
   }
 
   countPending(count: number): number {
@@ -158,8 +164,7 @@ export class Monitor implements LiveState {
       if (instance?.isDriver === true) continue;
       const [only = UNKNOWN_PROCESS, ...others] = application.names;
       const process = instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS);
-      this.#dependencies.timeline.append({ kind: "request", process, request });
-      this.traffic.add(request, process);
+      this.append({ kind: "request", process, request });
       if (request.errors === null) guide?.onRequest(request);
     }
   }
@@ -177,7 +182,8 @@ export class Monitor implements LiveState {
       const described = await this.#dependencies.client
         .withAnyBroker((send) => describeTopic(send, topic, null))
         .catch(() => null);
-      if (described !== null) topicConfigs.set(topic, described.config);
+      if (described !== null)
+        this.append({ kind: "topic-config", topic, config: described.config });
     }
   }
 

@@ -1,6 +1,6 @@
 import type { RunOptions } from "../options.ts";
 import type { GroupLag, LiveState } from "./monitor.ts";
-import { type ProcessTraffic, UNKNOWN_PROCESS } from "./traffic.ts";
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 
 /** Beyond this many arrivals for each accepted id, more duplicates are a loop and not progress. */
 const MAX_ARRIVALS_PER_ID = 10;

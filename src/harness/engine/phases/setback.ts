@@ -7,7 +7,7 @@ import type { RunOptions } from "../options.ts";
 import type { StuckWork } from "./client-failover.ts";
 import type { GroupLag, LiveState } from "./monitor.ts";
 import { type ApplicationProgress, hasFailedWrite, type Mark } from "./progress.ts";
-import { type ProcessTraffic, UNKNOWN_PROCESS } from "./traffic.ts";
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 
 /** A consumer that has sent no Fetch for this long has stopped. Long polls take well under this time. */
 const SILENT_CONSUMER_MS = 20_000;

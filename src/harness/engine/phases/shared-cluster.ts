@@ -6,7 +6,7 @@ import type { ClusterClient } from "../../../client/cluster-client.ts";
 import type { LagScope, RecordPositions } from "../../../client/group-lag.ts";
 import { Deadline } from "../../../client/wait.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import type { GroupTraffic, Traffic } from "./traffic.ts";
+import type { GroupTraffic, Traffic } from "../../checks/traffic.ts";
 
 const DESCRIBE_TIMEOUT_MS = 2_000;
 const MAX_NAMED_MEMBERS = 3;

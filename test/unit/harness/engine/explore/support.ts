@@ -10,7 +10,7 @@ import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
 import { initialState, type State } from "../../../../../src/harness/engine/explore/state.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import type { Guide } from "../../../../../src/harness/engine/phases/guide.ts";
-import { Traffic } from "../../../../../src/harness/engine/phases/traffic.ts";
+import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
 import { Reporters } from "../../../../../src/harness/engine/reporters.ts";
 import type { GuidedRun } from "../../../../../src/harness/engine/run.ts";
 import { TARGET_CAPABILITIES } from "../../../../../src/harness/faults/faults.ts";
@@ -185,7 +185,12 @@ class World {
         transactionalIds: [],
         sender: { port: 1, acks: api === "Produce" ? -1 : null, timeoutMs: 30_000 },
       };
-      traffic.add(request, "application");
+      traffic.read({
+        kind: "request",
+        process: "application",
+        request,
+        timeMs: request.timestampMs,
+      });
       guide?.onRequest(request);
       this.timeMs += 10;
     }

@@ -4,7 +4,7 @@ import {
   FaultPhase,
   type FaultPhaseDependencies,
 } from "../../../../../src/harness/engine/phases/faults.ts";
-import { Traffic } from "../../../../../src/harness/engine/phases/traffic.ts";
+import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
 import { TARGET_CAPABILITIES } from "../../../../../src/harness/faults/faults.ts";
 import { FakeTarget } from "../../faults/fake-target.ts";
 

@@ -1,5 +1,6 @@
 import type { GroupLag, LiveState } from "../../../../../src/harness/engine/phases/monitor.ts";
-import { Traffic } from "../../../../../src/harness/engine/phases/traffic.ts";
+import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
+import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 
 export interface RequestOptions {
   readonly partition?: number;
@@ -30,6 +31,10 @@ export class ScriptedState implements LiveState {
   restartCount = 0;
   backlogProgress = 0;
   onTick = (): void => undefined;
+
+  append(fact: RunFact): void {
+    this.traffic.read({ ...fact, timeMs: this.nowMs });
+  }
 
   /** The ids that have not arrived follow each other from `firstPendingIndex` on. */
   countPending(count: number): number {
@@ -82,8 +87,8 @@ export class ScriptedState implements LiveState {
       transactionalIds: [],
       sender: { port: 40_000, acks, timeoutMs },
     };
-    this.traffic.add(arrival, process);
-    if (errors !== null) this.traffic.add({ ...arrival, errors }, process);
+    this.append({ kind: "request", process, request: arrival });
+    if (errors !== null) this.append({ kind: "request", process, request: { ...arrival, errors } });
   }
 
   /** Sends a request each second, for long enough that the requests are steady. */

@@ -1,6 +1,7 @@
-import type { Interval, TrafficView, Writer } from "../../faults/rounds.ts";
-import type { TopicFilter } from "../../faults/types.ts";
-import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { Interval, TrafficView, Writer } from "../faults/rounds.ts";
+import type { TopicFilter } from "../faults/types.ts";
+import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
+import type { RunEvent } from "../timeline/run-events.ts";
 
 /** Stands for the instances whose connection had closed before its owner was found. */
 export const UNKNOWN_PROCESS = "the application";
@@ -63,7 +64,7 @@ export interface GroupTraffic {
   readonly firstMs: number;
 }
 
-/** Learns from the brokers' request logs which processes use which APIs, topics and groups. */
+/** Learns from a timeline which processes use which APIs, topics and groups. */
 export class Traffic implements TrafficView {
   readonly processes = new Map<string, ProcessTraffic>();
   readonly groups = new Map<string, GroupTraffic>();
@@ -111,27 +112,13 @@ export class Traffic implements TrafficView {
     );
   }
 
-  /** Adds the arrival of a request or, if it has `errors`, its response. */
-  add(request: RequestLogEntry, processName: string): void {
-    const process = this.processes.get(processName) ?? {
-      name: processName,
-      writes: new Occurrences(),
-      fetches: new Occurrences(),
-      lastWrite: null,
-      lastRequest: request,
-    };
-    this.processes.set(processName, process);
-    // The logs of the nodes are read one after another, so a request may be older than the last one.
-    if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
-    if (request.api === "Produce") this.#addWrite(request, process);
-    if (request.errors === null) this.#addArrival(request, process);
-    if (isServed(request)) this.onServed?.(request);
-  }
-
-  /** Adds a write that a broker holds, and has therefore not logged yet. */
-  addHeldWrite(write: Writer, timeMs: number): void {
-    this.#addOccurrence("Produce", timeMs);
-    this.#addWriter(write);
+  read(event: RunEvent): void {
+    if (event.kind === "request") this.#addRequest(event.request, event.process);
+    else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
+    else if (event.kind === "write-held") {
+      this.#addOccurrence("Produce", event.timeMs);
+      this.#addWriter(event);
+    }
   }
 
   intervalOf(apis: readonly string[]): Interval | null {
@@ -160,6 +147,22 @@ export class Traffic implements TrafficView {
 
   get #firstMs(): number {
     return Math.min(...Array.from(this.#apis.values(), ({ firstMs }) => firstMs));
+  }
+
+  #addRequest(request: RequestLogEntry, processName: string): void {
+    const process = this.processes.get(processName) ?? {
+      name: processName,
+      writes: new Occurrences(),
+      fetches: new Occurrences(),
+      lastWrite: null,
+      lastRequest: request,
+    };
+    this.processes.set(processName, process);
+    // The logs of the nodes are read one after another, so a request may be older than the last one.
+    if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
+    if (request.api === "Produce") this.#addWrite(request, process);
+    if (request.errors === null) this.#addArrival(request, process);
+    if (isServed(request)) this.onServed?.(request);
   }
 
   #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
