@@ -38,7 +38,6 @@ export type {
   LastSeen,
   OffsetRange,
   PartitionChange,
-  ProcessedOffset,
   Risk,
   Timeline,
   Trace,

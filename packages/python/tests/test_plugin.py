@@ -88,8 +88,8 @@ def test_the_audit_takes_options_and_shows_its_summary(holdfast: Cluster, tmp_pa
     with pytest.raises(AssertionError, match="FAILED"):
         holdfast.assert_no_data_loss(fail_on=["duplicated"])
     assert holdfast.audit(fail_on=["duplicated"])["findings"][0]["severity"] == "error"
-    with pytest.raises(HoldfastError, match=r"absent\.log"):
-        holdfast.assert_no_data_loss(processed=tmp_path / "absent.log")
+    with pytest.raises(HoldfastError, match="Cannot write the report"):
+        holdfast.assert_no_data_loss(report=tmp_path / "report.json" / "below-a-file")
 
 
 @pytest.mark.parametrize("count", [1, 2], ids=["only write", "first write"])

@@ -7,8 +7,7 @@ import type {
   Guarantee,
 } from "../../harness/checks/types.ts";
 import { formatSummary } from "../../harness/report/summary.ts";
-import { readProcessedFile } from "../../harness/engine/processed-file.ts";
-import { failOnOption, guaranteeOption, hasColor, processedOption } from "../common/audit.ts";
+import { failOnOption, guaranteeOption, hasColor } from "../common/audit.ts";
 import { VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
 import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
@@ -17,7 +16,6 @@ interface Options extends ClusterLocation {
   readonly from?: string;
   readonly failOn?: readonly FindingKind[];
   readonly guarantee?: readonly Guarantee[];
-  readonly processed?: string;
   readonly report?: string;
   readonly json?: true;
 }
@@ -41,7 +39,6 @@ export function auditCommand(): Command {
     )
     .addOption(guaranteeOption())
     .addOption(failOnOption())
-    .addOption(processedOption())
     .option(
       "--report <directory>",
       "Write report.html, report.json, report.md and junit.xml to this directory",
@@ -51,9 +48,7 @@ export function auditCommand(): Command {
 }
 
 async function audit(options: Options): Promise<void> {
-  const processed =
-    options.processed === undefined ? undefined : await readProcessedFile(options.processed);
-  const given = { failOn: options.failOn, guarantee: options.guarantee, processed };
+  const given = { failOn: options.failOn, guarantee: options.guarantee };
   const report =
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
@@ -69,12 +64,8 @@ async function auditSavedRun(directory: string, given: AuditOptions): Promise<Au
   const { openSavedEvidence } = await import("../../harness/engine/saved-run.ts");
   const { auditCluster } = await import("../../harness/report/audit.ts");
   const { source, options, observations } = openSavedEvidence(directory);
-  const {
-    failOn = options.failOn,
-    guarantee = options.guarantee,
-    processed = options.processed,
-  } = given;
-  return auditCluster(source, { failOn, guarantee, processed, observations });
+  const { failOn = options.failOn, guarantee = options.guarantee } = given;
+  return auditCluster(source, { failOn, guarantee, observations });
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {

@@ -18,14 +18,6 @@ export function guaranteeOption(): Option {
   ).argParser(collectorOf(GUARANTEES));
 }
 
-/** `--processed`, whose value is a path for `readProcessedFile`. */
-export function processedOption(): Option {
-  return new Option(
-    "--processed <file>",
-    'The records that the application has processed, one per line: "TOPIC PARTITION OFFSET [GROUP]", or a JSON object with these fields',
-  );
-}
-
 /** Whether stdout is a terminal that shows colors. Node takes NO_COLOR and TERM into account. */
 export function hasColor(): boolean {
   return process.stdout.isTTY && process.stdout.hasColors();

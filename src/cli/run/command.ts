@@ -11,7 +11,7 @@ import {
   parseNumber,
   profileOption,
 } from "../common/arguments.ts";
-import { failOnOption, processedOption } from "../common/audit.ts";
+import { failOnOption } from "../common/audit.ts";
 import { printDiagnostic } from "../common/output.ts";
 import { addSecurityOptions, securityFileOption } from "../common/security.ts";
 import { addTargetOptions } from "../common/target.ts";
@@ -57,7 +57,6 @@ export function addRunOptions(
   return command
     .optionsGroup("The report:")
     .addOption(failOnOption())
-    .addOption(processedOption())
     .addOption(report)
     .option(
       "--max-evidence <size>",

@@ -122,8 +122,6 @@ function describeReplay(directory: string, options: RunOptions): string[] {
       if (value !== undefined) lines.push(`With ${name}: ${value}`);
   if (isModuleList(options.scenarios))
     lines.push(`Loading scenarios: ${options.scenarios.join(", ")}`);
-  if (options.processed !== undefined)
-    lines.push(`Emptying the processed file: ${options.processed}`);
   if (options.kafkaHome !== undefined) lines.push(`Running Apache Kafka from ${options.kafkaHome}`);
   return lines;
 }

@@ -110,7 +110,6 @@ const schema = input({
   sasl: oneOf("mechanism", SASL_MECHANISMS).describe("The SASL mechanism to require"),
   security: security.describe("The tls, sasl, users and acls of the cluster"),
   "fail-on": listOf(oneOf("kind of finding", FINDING_KINDS)).describe("Findings that are errors"),
-  processed: text.describe("The file with the records that the application has processed"),
   report: text.describe("The directory for the report and the saved run"),
   "max-evidence": size.describe("Save the evidence only up to this size"),
 }).partial();

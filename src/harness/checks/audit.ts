@@ -15,7 +15,6 @@ import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
 import { findRisks } from "./findings/risks.ts";
 import type { AuditOptions, AuditReport, Doubt, Timeline } from "./types.ts";
-import { ProcessedOffsets } from "./findings/processed-offsets.ts";
 import type { CodedDoubt } from "./doubt.ts";
 
 /** The options of an audit, and what a run has observed if there is one. */
@@ -48,13 +47,11 @@ export async function runChecks(
     haveProducersFinished: observations?.hasCommandSucceeded === true,
     suspectsPerPass,
   });
-  const processed =
-    options.processed === undefined ? null : new ProcessedOffsets(options.processed);
-  const uncheckedGroups = auditConsumers(evidence, processed, collected);
+  const uncheckedGroups = auditConsumers(evidence, collected);
   const { arrivals, runDoubts } = auditRun(evidence, observations, options, collected);
   const traces = traceFindings(evidence, collected.settle(), arrivals, observations?.output ?? []);
   const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
-  const results = { findings, uncheckedGroups, processed, arrivals, ...producerResults };
+  const results = { findings, uncheckedGroups, arrivals, ...producerResults };
   const doubts = [...findDoubts(evidence, options, observations, results), ...runDoubts];
   const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
   const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
@@ -70,7 +67,7 @@ export async function runChecks(
       arrivals === null ? results.topicsWithEqualPayloads : new Set(),
       uncheckedGroups,
     ),
-    blindSpots: listBlindSpots(evidence, options, arrivals !== null),
+    blindSpots: listBlindSpots(evidence, arrivals !== null),
     target: source.target,
     profile: source.profile,
     totals: {
@@ -121,11 +118,7 @@ function auditProducers(
 }
 
 /** Adds the findings about consumers. Returns the groups whose last commit may have been lost. */
-function auditConsumers(
-  evidence: Evidence,
-  processed: ProcessedOffsets | null,
-  findings: Findings,
-): Set<string> {
+function auditConsumers(evidence: Evidence, findings: Findings): Set<string> {
   const checks = Object.values(CHECKS);
   const uncheckedGroups = new Set<string>();
   for (const log of evidence.logs.all) {
@@ -136,8 +129,7 @@ function auditConsumers(
         uncheckedGroups.add(progress.group);
         continue;
       }
-      for (const { onGroup } of checks)
-        onGroup?.(evidence, { progress, passed, processed }, findings);
+      for (const { onGroup } of checks) onGroup?.(evidence, { progress, passed }, findings);
     }
   }
   return uncheckedGroups;

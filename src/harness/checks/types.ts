@@ -12,7 +12,6 @@ export const FINDING_TITLES = {
   stalled: { noun: "record", fate: "pending in a stalled application" },
   lost: { noun: "acknowledged record", fate: "lost" },
   "read-then-lost": { noun: "record", fate: "lost after delivery to a consumer" },
-  unprocessed: { noun: "record", fate: "committed but never processed" },
   skipped: { noun: "record", fate: "skipped by a consumer group" },
   abandoned: { noun: "record", fate: "abandoned by a producer" },
   duplicated: { noun: "record", fate: "duplicated" },
@@ -46,20 +45,8 @@ export interface Doubt {
 export interface AuditOptions {
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
-  /** The records that the application has processed. Without it there is no `unprocessed` finding. */
-  readonly processed?: readonly ProcessedOffset[] | undefined;
   /** Default: `["at-least-once"]`. */
   readonly guarantee?: readonly Guarantee[] | undefined;
-}
-
-/** A record that the application has processed. */
-export interface ProcessedOffset {
-  readonly topic: string;
-  readonly partition: number;
-  /** A string is accepted because kafkajs represents offsets as strings. */
-  readonly offset: number | string;
-  /** The consumer group that processed the record. Default: every group that consumes the topic. */
-  readonly group?: string | undefined;
 }
 
 /**

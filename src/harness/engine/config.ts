@@ -117,7 +117,6 @@ const schema = input({
   recoveryTimeoutMs: timeMs.optional(),
   commandTimeoutMs: timeMs.optional(),
   failOn: z.array(oneOf("kind of finding", FINDING_KINDS)).optional(),
-  processed: path.optional(),
   report: path.optional(),
   maxEvidenceBytes: z.int().min(0).optional(),
   reporters: z

@@ -85,8 +85,6 @@ export interface RunOptions extends ClusterSpec {
   readonly commandTimeoutMs?: number | undefined;
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
-  /** The file to which the command appends the records that it has processed. It is emptied first. */
-  readonly processed?: string | undefined;
   /** The directory for the report files and the saved run, which replace an earlier run's. Default: nothing is written. */
   readonly report?: string | undefined;
   /** The max size of the evidence in `report`. Evidence that is larger is not saved. Default: 256 MiB. */

@@ -1,18 +1,17 @@
 import { rm, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { join } from "node:path";
 import { FEED_CLIENT_ID, type Observations, type OutputLine } from "../timeline/observations.ts";
-import type { AuditReport, Doubt, ProcessedOffset } from "../checks/types.ts";
+import type { AuditReport, Doubt } from "../checks/types.ts";
 import { SystemClock } from "../../base/clock.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
-import { ClusterError, errorBodyOf, messageOf } from "../../client/errors.ts";
 import { environmentOf, propertiesText } from "../control/api/client-config.ts";
 import type { Cluster } from "../control/client/cluster.ts";
 import { checkPlatform, type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
 import { isExternal } from "../targets/external/options.ts";
 import { withFilePaths } from "../targets/security/files.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
-import { createDirectories, fileReporters } from "../report/files.ts";
+import { fileReporters } from "../report/files.ts";
 import type { Reporter, RunDetails, RunPhase, RunReport } from "../report/reporter.ts";
 import { runReportOf } from "../report/verdict.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
@@ -34,7 +33,6 @@ import { Phases } from "./phases/phases.ts";
 import { Recovery } from "./phases/recovery.ts";
 import { SharedCluster } from "./phases/shared-cluster.ts";
 import { checkPorts } from "./ports.ts";
-import { readProcessedFile } from "./processed-file.ts";
 import { Application, type ApplicationExit } from "../application/processes/application.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 import {
@@ -106,7 +104,6 @@ async function runOnCluster(config: RunConfig, context: RunContext): Promise<Gui
   const stack = options.compose === undefined ? undefined : await ComposeStack.load(config);
   const directory =
     options.report === undefined ? null : await RunDirectory.prepare(options.report, config);
-  if (options.processed !== undefined) await emptyProcessedFile(options.processed);
   const reporters = reportersOf(options);
   let owned: OwnedCluster | undefined;
   let result: GuidedRun;
@@ -257,12 +254,11 @@ class Run {
     const steps = this.#faults.played;
     await directory?.save({ version: PLAN_VERSION, ...(catchUp && { catchUp }), steps });
     this.#enter("auditing");
-    const processed = await this.#readProcessed(failures);
     const redact = this.#redact;
     const observations = redactObservations(await this.#observe(failures), redact);
     const { failOn, guarantee } = options;
     const audit = await owned.auditAndSave(
-      { failOn, guarantee, processed },
+      { failOn, guarantee },
       directory?.evidence,
       observations,
     );
@@ -321,7 +317,6 @@ class Run {
       env: {
         ...clientEnvironment,
         HOLDFAST_CONTROL_URL: controlUrl,
-        HOLDFAST_PROCESSED_FILE: options.processed && resolve(options.processed),
       },
       onLine: (line) => this.#onLine(line),
       onOutput: (text, stream) => reporters.emit((each) => each.onOutput?.(text, stream)),
@@ -418,17 +413,6 @@ class Run {
     };
   }
 
-  /** A malformed file breaks the run, but the other findings are still reported. */
-  async #readProcessed(failures: string[]): Promise<ProcessedOffset[] | undefined> {
-    const { processed } = this.#config.options;
-    try {
-      return processed === undefined ? undefined : await readProcessedFile(processed);
-    } catch (error) {
-      failures.push(errorBodyOf(error).message);
-      return undefined;
-    }
-  }
-
   #onLine(line: OutputLine): void {
     this.#tracker.onOutput(line);
     // The redaction of the observations would not recognize the beginning of a secret.
@@ -512,17 +496,6 @@ function signalNameOf({ reason }: { readonly reason: unknown }): NodeJS.Signals 
   return typeof reason === "string" && Object.hasOwn(constants.signals, reason)
     ? (reason as NodeJS.Signals)
     : null;
-}
-
-/** The offsets of an earlier run would hide this run's unprocessed records. */
-async function emptyProcessedFile(path: string): Promise<void> {
-  try {
-    await createDirectories(dirname(path));
-    await writeFile(path, "");
-  } catch (cause) {
-    const message = `Cannot write to ${path} (${messageOf(cause)}). Choose another file with --processed.`;
-    throw new ClusterError("INVALID_ARGUMENT", message, { cause });
-  }
 }
 
 /** Returns the variables with which the command connects as the first user, and writes the file that one names. */

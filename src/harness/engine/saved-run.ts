@@ -51,7 +51,6 @@ const SAVED_OPTIONS = [
   "recoveryTimeoutMs",
   "commandTimeoutMs",
   "failOn",
-  "processed",
   "maxEvidenceBytes",
   "target",
   "kafkaHome",

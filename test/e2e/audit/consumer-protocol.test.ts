@@ -11,7 +11,7 @@ import {
   TOPIC,
   waitForProgress,
 } from "./clients.ts";
-import { expectNoFindings, positionOf, recordsOf, WAIT, withAdmin } from "./support.ts";
+import { expectNoFindings, WAIT, withAdmin } from "./support.ts";
 
 const CONSUMER_PROTOCOL = "group.protocol=consumer";
 
@@ -46,7 +46,7 @@ describe("a group with group.protocol=consumer", () => {
     return topic!.partitions.filter(({ offset }) => Number(offset) > 0).length;
   };
 
-  test("survives the group faults, and has a finding only for a record that was not processed", async () => {
+  test("survives the group faults without a finding", async () => {
     const group = "billing";
     await using consumer = librdkafkaConsumer(cluster, group, CONSUMER_PROTOCOL);
     await waitForProgress([consumer]);
@@ -91,16 +91,7 @@ describe("a group with group.protocol=consumer", () => {
     await consumer.finish();
     expect(await cluster.requests({ api: "JoinGroup" })).toEqual([]);
 
-    const processed = consumer
-      .records()
-      .map(({ partition, offset }) => ({ topic: TOPIC, group, partition, offset }));
-    expectNoFindings(await cluster.audit({ processed, ...WAIT }));
-    const { findings } = await cluster.audit({
-      processed: processed.filter((each) => positionOf(each) !== "1@3"),
-      ...WAIT,
-    });
-    expect(findings).toMatchObject([{ kind: "unprocessed", group }]);
-    expect(recordsOf(findings, "unprocessed").map(positionOf)).toEqual(["1@3"]);
+    expectNoFindings(await cluster.audit(WAIT));
   });
 
   test("skips records that only another group has fetched, and revokes a partition in a rebalance", async () => {

@@ -1,9 +1,9 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { type AuditReport, type Cluster, startCluster } from "../../../src/index.ts";
+import { type Cluster, startCluster } from "../../../src/index.ts";
 import { type CliResult, holdfast, textWith } from "../../support/cli.ts";
 import { axeViolations, hasBrowser, openPage } from "../../support/browser.ts";
 
@@ -75,16 +75,6 @@ describe("before the power loss", () => {
     expect(await page.locator("code").allTextContents()).toContain(CLIENT_ID_SHOWN);
     expect(await axeViolations(page)).toEqual([]);
     expect(problems).toEqual([]);
-  });
-
-  test.each([
-    ["payments 0 0\n", 0, []],
-    ["", 3, ["unprocessed"]],
-  ])("--processed with %j exits with %i", async (lines, code, kinds) => {
-    await writeFile(join(directory, "processed.txt"), lines);
-    const { code: actual, stdout } = await audit("--processed processed.txt --json");
-    expect((JSON.parse(stdout) as AuditReport).findings.map(({ kind }) => kind)).toEqual(kinds);
-    expect(actual).toBe(code);
   });
 
   test.each(["passing/report.html", "/proc/report"])(

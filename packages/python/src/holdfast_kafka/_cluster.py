@@ -130,7 +130,6 @@ class Cluster:
         *,
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
-        processed: str | os.PathLike[str] | None = None,
         report: str | os.PathLike[str] | None = None,
     ) -> None:
         """Asserts that an audit passes. An inconclusive audit does not.
@@ -138,7 +137,6 @@ class Cluster:
         Args:
             guarantee: What the application promises. The default is at-least-once.
             fail_on: The kinds of finding to treat as errors.
-            processed: A file with a line "TOPIC PARTITION OFFSET [GROUP]" per processed record.
             report: A directory for report.html, report.json and junit.xml.
 
         Raises:
@@ -149,8 +147,6 @@ class Cluster:
         command = engine_command("audit", f"--url={self.control_url}")
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
-        if processed is not None:
-            command.append(f"--processed={os.fspath(processed)}")
         if report is not None:
             command.append(f"--report={os.fspath(report)}")
         audit = subprocess.run(

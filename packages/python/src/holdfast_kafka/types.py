@@ -32,7 +32,6 @@ FindingKind = Literal[
     "stalled",
     "lost",
     "read-then-lost",
-    "unprocessed",
     "skipped",
     "abandoned",
     "duplicated",

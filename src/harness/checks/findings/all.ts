@@ -11,7 +11,6 @@ import { findReordered } from "./reordered.ts";
 import { findLateArrivals, findRepeatedArrivals } from "./sink-arrivals.ts";
 import { findSkipped } from "./skipped.ts";
 import { findStalled } from "./stalled.ts";
-import { findUnprocessed } from "./unprocessed.ts";
 
 /** The check for each kind of finding. A kind without one does not compile. */
 export const CHECKS: Readonly<Record<FindingKind, Check>> = {
@@ -19,7 +18,6 @@ export const CHECKS: Readonly<Record<FindingKind, Check>> = {
   stalled: { onRun: findStalled },
   lost: { onSuspects: findLost },
   "read-then-lost": { onPartition: findReadThenLost },
-  unprocessed: { onGroup: findUnprocessed },
   skipped: { onGroup: findSkipped },
   abandoned: { onSuspects: findAbandoned },
   duplicated: { onSuspects: findDuplicated, onRun: findRepeatedArrivals },

@@ -2,7 +2,6 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import { topicsWithoutOwnRecords } from "./other-clients.ts";
 import { list, quote } from "./text.ts";
-import type { AuditOptions } from "../types.ts";
 
 const SAMPLED =
   "The exact history of leaders and ISR. The proxy samples them, so the timeline is late and may lack changes, and it shows no unclean election.";
@@ -44,7 +43,7 @@ export function findCaveats(
   for (const group of [...uncheckedGroups].sort()) {
     caveats.push(
       `A fault may have destroyed the last offset commit of group ${quote(group)} for a partition, ` +
-        "so the audit does not report skipped or unprocessed records there. Let the group commit " +
+        "so the audit does not report skipped records there. Let the group commit " +
         "again before the audit.",
     );
   }
@@ -88,16 +87,10 @@ function findProxyCaveats(evidence: Evidence): string[] {
 }
 
 /** Returns what no audit can see. */
-export function listBlindSpots(
-  { source }: Evidence,
-  { processed }: AuditOptions,
-  isEndToEnd: boolean,
-): string[] {
+export function listBlindSpots({ source }: Evidence, isEndToEnd: boolean): string[] {
   const atBrokers = [
     "Records that never reached a broker, such as those in a producer's buffer when the application exits.",
-    processed === undefined
-      ? "What the application did with a record after fetching it. Pass the processed offsets to have that checked."
-      : "What the application did with a record, beyond the processed offsets that it reported.",
+    "What the application did with a record after fetching it. Name its output with --expect to have that checked.",
   ];
   return [
     ...(isEndToEnd

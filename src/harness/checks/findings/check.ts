@@ -8,7 +8,6 @@ import type { OffsetSet } from "../evidence/offset-set.ts";
 import type { SortedHistories } from "../evidence/retries.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Findings } from "./findings.ts";
-import type { ProcessedOffsets } from "./processed-offsets.ts";
 
 /**
  * The search for one kind of finding. It has a function for each subject that it looks at, and adds what it
@@ -49,6 +48,4 @@ export interface GroupCommits {
   readonly progress: GroupProgress;
   /** The offsets of the final log that the group has certainly committed past. */
   readonly passed: OffsetSet;
-  /** The records that the application says it has processed, or null if it has not said. */
-  readonly processed: ProcessedOffsets | null;
 }

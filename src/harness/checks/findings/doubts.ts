@@ -3,7 +3,6 @@ import type { AuditOptions, Doubt, Finding, FindingKind } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtForeignInput } from "./other-clients.ts";
-import type { ProcessedOffsets } from "./processed-offsets.ts";
 import { doubtOrder } from "./reordered.ts";
 import { agree, list, quote, records } from "./text.ts";
 import type { CodedDoubt } from "../doubt.ts";
@@ -16,7 +15,6 @@ export interface CheckResults {
   readonly unresolvedCount: number;
   /** The groups whose last commit may have been lost. */
   readonly uncheckedGroups: ReadonlySet<string>;
-  readonly processed: ProcessedOffsets | null;
   readonly arrivals: Arrivals | null;
 }
 
@@ -56,7 +54,6 @@ export function findDoubts(
       : doubtArrivals(options, arrivals, observed)),
     ...doubtCommits(options, results.uncheckedGroups),
     ...doubtForeignInput(evidence, options, arrivals !== null),
-    ...(results.processed?.doubts() ?? []),
   ];
 }
 
@@ -151,11 +148,9 @@ function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>):
 }
 
 function doubtCommits(options: AuditOptions, groups: ReadonlySet<string>): Doubt[] {
-  const isRequested =
-    options.processed !== undefined ||
-    failingKindsOf(options).some((kind) => kind === "skipped" || kind === "unprocessed");
+  const isRequested = failingKindsOf(options).includes("skipped");
   return (isRequested ? [...groups].sort() : []).map((group) => ({
-    reason: `Group ${quote(group)} could not be checked for skipped or unprocessed records: a fault may have destroyed its last offset commit.`,
+    reason: `Group ${quote(group)} could not be checked for skipped records: a fault may have destroyed its last offset commit.`,
     remedy: "Let the group commit again before the audit.",
   }));
 }

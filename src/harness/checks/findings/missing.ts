@@ -140,9 +140,7 @@ class MissingRecords {
     }
     if ("attempt" in sighting) return this.#placeOfAttempt(sighting.attempt);
     const { log, offset, clientId, group } = sighting;
-    const known =
-      this.#findings.tallyAt(log, "skipped", offset) ??
-      this.#findings.tallyAt(log, "unprocessed", offset);
+    const known = this.#findings.tallyAt(log, "skipped", offset);
     const explain = () => explainUnconsumed(evidence, sighting, timeMs);
     return { log, clientId, group, offset, timeMs, known, explain };
   }

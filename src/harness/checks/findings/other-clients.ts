@@ -110,21 +110,16 @@ export function topicsWithoutOwnRecords({ source, logs, consumers }: Evidence): 
 /** Returns a doubt if the consumers' checks were requested or are the only ones, and had no record to check. */
 export function doubtForeignInput(
   evidence: Evidence,
-  { processed, failOn = [] }: AuditOptions,
+  { failOn = [] }: AuditOptions,
   isEndToEnd: boolean,
 ): Doubt[] {
   const hasNothingElse = !isEndToEnd && evidence.logs.all.every((log) => log.recordCount() === 0);
-  const topics = topicsWithoutOwnRecords(evidence).filter(
-    (topic) =>
-      hasNothingElse ||
-      failOn.includes("skipped") ||
-      processed?.length === 0 ||
-      processed?.some((each) => each.topic === topic) === true,
-  );
+  const topics =
+    hasNothingElse || failOn.includes("skipped") ? topicsWithoutOwnRecords(evidence) : [];
   if (topics.length === 0) return [];
   return [
     {
-      reason: `The check for skipped or unprocessed records could not be made in ${list(topics)}: only records that were written through the proxy are checked, and there are none.`,
+      reason: `The check for skipped records could not be made in ${list(topics)}: only records that were written through the proxy are checked, and there are none.`,
       remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
     },
   ];

@@ -22,7 +22,6 @@ import {
   name,
   nodeInfo,
   positive,
-  processedOffset,
   requestFaultRule,
   requestMatch,
   status,
@@ -54,8 +53,6 @@ export interface Operation {
   readonly commandDefaults?: Readonly<Record<string, string | number>>;
   /** Whether the route also responds to GET, for curl and browsers. Only for a query without input or secrets. */
   readonly allowsGet?: boolean;
-  /** The max size of the HTTP request's body. Default: 64 KiB. */
-  readonly maxBodyBytes?: number;
   /** A valid input, for docs/testing/control-api.md. Required unless `{}` is valid. */
   readonly example?: object;
 }
@@ -150,16 +147,10 @@ const TABLE = {
         .describe(
           "The application's promises: exactly-once makes duplicates errors, and ordered reordering",
         ),
-      processed: z
-        .array(processedOffset)
-        .optional()
-        .describe("The records that the application has processed"),
       ...wait,
     }),
     output: auditReport,
-    // Enough for the offsets of about a million processed records.
-    maxBodyBytes: 128 * 1024 * 1024,
-    example: { failOn: ["duplicated"], processed: [{ topic: "orders", partition: 0, offset: 7 }] },
+    example: { failOn: ["duplicated"] },
   },
   kill: onNodes("Crash nodes with SIGKILL; written data survives, fsynced or not", FAULTS.kill),
   powerOff: onNodes(

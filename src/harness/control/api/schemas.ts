@@ -96,14 +96,6 @@ export const clusterSpec = input({
   ...wait,
 });
 
-/** Other properties are ignored, so that a test can pass the messages that it has consumed. */
-export const processedOffset = z.object({
-  topic: name,
-  partition: count,
-  offset: z.union([z.int().min(0), z.string().regex(/^\d{1,15}$/)], "must be an offset"),
-  group: z.string().optional(),
-});
-
 export const requestMatch = {
   api: oneOf<string>(
     "API",

@@ -6,7 +6,7 @@ import { invoke, OPERATION_NAMES, OPERATIONS, type Operations } from "../api/ope
 import { OPENAPI_PATH, READY_PATH } from "./routes.ts";
 import type { ControlOptions } from "../api/types.ts";
 import { checkControlOptions } from "./access.ts";
-import { type HttpServer, inputOf, MAX_BODY_BYTES, PUBLIC_ROUTE, startHttpServer } from "./http.ts";
+import { type HttpServer, inputOf, PUBLIC_ROUTE, startHttpServer } from "./http.ts";
 import { openApiDocument } from "./openapi.ts";
 
 /**
@@ -28,11 +28,10 @@ export async function startControlServer(
 function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boolean): void {
   const served = needsToken ? operations : withoutRealCredentials(operations);
   for (const name of OPERATION_NAMES) {
-    const { allowsGet = false, maxBodyBytes = MAX_BODY_BYTES } = OPERATIONS[name];
+    const { allowsGet = false } = OPERATIONS[name];
     app.route({
       method: allowsGet ? ["GET", "POST"] : "POST",
       url: pathOf(name),
-      bodyLimit: maxBodyBytes,
       handler: (request) => invoke(served, name, inputOf(request)),
     });
   }

@@ -171,7 +171,7 @@ function sharedResourceOf(options: RunOptions): string | null {
     ([, each]) => each.ready?.startsWith("stdout:") === false,
   )?.[1].ready;
   if (ready !== undefined) return `the target of the readiness check ${ready}`;
-  const { basePort, advertise, control, dataDir, reset, processed, compose } = options;
+  const { basePort, advertise, control, dataDir, reset, compose } = options;
   const others = {
     "the ports and bind mounts of --compose": compose,
     "the ports of --base-port": basePort,
@@ -179,7 +179,6 @@ function sharedResourceOf(options: RunOptions): string | null {
     "the port of the control API": control?.port,
     "the directory of --data-dir": dataDir,
     "the state that --reset clears": reset,
-    "the file of --processed": processed,
   };
   return Object.entries(others).find(([, value]) => value !== undefined)?.[0] ?? null;
 }
@@ -189,7 +188,6 @@ function fingerprintOf(options: RunOptions, seed: number): Fingerprint {
   const outputs = [feed, accepted, ...sinks].flatMap((each) =>
     each?.kind === "file" ? each.path : [],
   );
-  if (options.processed !== undefined) outputs.push(resolve(options.processed));
   const paths = [
     ...processesOf(options).flatMap(([, { command }]) => command),
     ...(isModuleList(options.scenarios) ? options.scenarios : []),

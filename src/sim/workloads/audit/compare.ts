@@ -7,7 +7,6 @@ import { PAYMENTS } from "./plan.ts";
 const BY_KEY: ReadonlySet<FindingKind> = new Set(["lost", "abandoned"]);
 const OF_CONSUMERS: ReadonlySet<FindingKind> = new Set([
   "read-then-lost",
-  "unprocessed",
   "skipped",
   "aborted-read",
 ]);

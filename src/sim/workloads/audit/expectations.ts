@@ -203,21 +203,17 @@ function* abortedReads(log: StoredLog, group: GroupTruth): Generator<Expectation
   }
 }
 
-/** The records that a group will never read again, and has not both received and processed. */
+/** The records that a group will never read again, and has not received. */
 function* passedRecords(truth: Truth, log: StoredLog, group: GroupTruth): Generator<Expectation> {
-  const { options, lastCommit, committedOffset, processed } = group;
+  const { options, lastCommit, committedOffset } = group;
   const [received, possible] = [receivedFrom(log, group), possiblyDelivered(group)];
   const isStable = lastCommit !== null && lastCommit.sentMs >= truth.stableSinceMs;
   for (const { offset, state } of log.records.values()) {
     if (state !== "committed" || offset >= committedOffset) continue;
     const record = recordName(log.partition.key, options.name, offset);
     const isRequired = isStable && offset < lastCommit.offset;
-    if (received.has(offset)) {
-      if (!processed.has(offset)) yield { kinds: ["unprocessed"], record, isRequired };
-    } else if (!possible.has(offset)) yield { kinds: ["skipped"], record, isRequired };
-    // The application reports only offsets, and may have processed a lost record at this one.
-    else if (processed.has(offset)) yield { kinds: ["skipped"], record, isRequired: false };
-    else yield { kinds: ["skipped", "unprocessed"], record, isRequired };
+    if (received.has(offset)) continue;
+    yield { kinds: ["skipped"], record, isRequired: isRequired && !possible.has(offset) };
   }
 }
 

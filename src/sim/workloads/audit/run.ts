@@ -1,4 +1,4 @@
-import type { AuditReport, ProcessedOffset } from "../../../harness/checks/types.ts";
+import type { AuditReport } from "../../../harness/checks/types.ts";
 import { auditCluster } from "../../../harness/report/audit.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import { partitionsOf } from "../../clients/cluster-client.ts";
@@ -58,11 +58,7 @@ export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult
     const summary = { ...run, plan, faultyMs, faults };
     if (truth === null) return { ...summary, storedCount: 0, coverage: {} };
     const source = supervisor.source(plan.profile, truth.logs);
-    const report = await auditCluster(
-      source,
-      { processed: truth.groups.flatMap(processedBy) },
-      { sampleKeyCount: Infinity },
-    );
+    const report = await auditCluster(source, {}, { sampleKeyCount: Infinity });
     const { incomplete } = source;
     world.result.check("audit-no-miss", incomplete.length === 0, () => incomplete.join(" "));
     const coverage = checkReport(world, plan, report, truth);
@@ -72,14 +68,6 @@ export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult
   } finally {
     supervisor.close();
   }
-}
-
-function processedBy({ partition, processed, options }: GroupTruth): ProcessedOffset[] {
-  const { topic, partitionIndex } = partition;
-  // An audit skips a group that the list does not name, so name it even if it has processed nothing.
-  return [-1, ...processed].map((offset) => {
-    return { topic, partition: partitionIndex, offset, group: options.name };
-  });
 }
 
 function checkReport(

@@ -30,7 +30,6 @@ const HARMS: Readonly<Record<FindingKind, Harm>> = {
   stalled: "stalled",
   lost: "missing",
   "read-then-lost": "missing",
-  unprocessed: "missing",
   skipped: "missing",
   abandoned: "missing",
   duplicated: "duplicated",

@@ -5,6 +5,8 @@ import {
   CHANGES,
   recipeOf,
 } from "../../../../src/harness/checks/findings/advice-table.ts";
+import { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
+import { adviseCommits } from "../../../../src/harness/checks/findings/advice.ts";
 import { Script } from "./support/script.ts";
 
 const REJECTED = { result: "NOT_ENOUGH_REPLICAS" } as const;
@@ -12,7 +14,7 @@ const REJECTED = { result: "NOT_ENOUGH_REPLICAS" } as const;
 const configsOf = ({ configs }: Advice) => configs.map(({ name, value }) => `${name}=${value}`);
 
 async function adviceOf(script: Script): Promise<Advice> {
-  const { findings } = await script.audit({ processed: [] });
+  const { findings } = await script.audit();
   expect(findings).toHaveLength(1);
   return findings[0]!.fix;
 }
@@ -157,7 +159,7 @@ describe("what the requests show", () => {
     ["after each record", [5000, 5000, 5000], 1, []],
     ["after each poll", [20, 20, 20], 3, []],
     ["irregularly", [1000, 2500, 7000], 3, []],
-  ])("a consumer that commits %s", async (_name, intervalsMs, step, configs) => {
+  ])("a consumer that commits %s", (_name, intervalsMs, step, configs) => {
     const script = new Script();
     script.connect("reader", "librdkafka");
     script.sendUnique(24);
@@ -167,7 +169,9 @@ describe("what the requests show", () => {
       script.wait(intervalMs);
       script.commit((index + 1) * step);
     }
-    expect(configsOf(await adviceOf(script))).toEqual(configs);
+    const evidence = new Evidence(script.source());
+    const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
+    expect(configsOf(adviseCommits(evidence, progress!))).toEqual(configs);
   });
 });
 

@@ -10,9 +10,6 @@ function withTenRecords(config = {}): Script {
   return script;
 }
 
-const processed = (...offsets: number[]) =>
-  offsets.map((offset) => ({ topic: "orders", partition: 0, offset: `${offset}` }));
-
 describe("skipped", () => {
   test("warns of a new group that starts at the end of the log", async () => {
     const script = withTenRecords();
@@ -140,57 +137,10 @@ describe("skipped", () => {
   });
 });
 
-describe("unprocessed", () => {
-  test("reports records that were committed before a crash and never processed", async () => {
-    const script = withTenRecords();
-    script.fetch(0, 5);
-    script.commit(6);
-    script.fault("application-crash");
-    script.fetch(6, 9);
-    script.commit(8);
-    expect((await script.audit({ processed: processed(7, 6, 0, 1, 2) })).findings).toMatchObject([
-      {
-        kind: "unprocessed",
-        severity: "error",
-        offsets: [{ first: 3, last: 5 }],
-        fault: { kind: "application-crash" },
-      },
-    ]);
-    expect(await script.findings()).toEqual([]);
-    expect(await script.findings({ processed: [] })).toEqual([
-      "error unprocessed orders-0 8 at 0-7",
-    ]);
-  });
-
-  test("checks only the topics and groups that the list names", async () => {
-    const script = withTenRecords();
-    script.fetch(0, 9);
-    script.commit(10);
-    const entry = { topic: "orders", partition: 0, offset: 0 };
-    const misspelled = await script.audit({ processed: [{ ...entry, topic: "other" }] });
-    expect(misspelled.findings).toEqual([]);
-    expect(misspelled.doubts[0]!.reason).toContain('offsets of topic "other" were not checked');
-    expect(await script.findings({ processed: [{ ...entry, group: "other" }] })).toEqual([]);
-    expect(await script.findings({ processed: [{ ...entry, group: "billing" }] })).toHaveLength(1);
-  });
-
-  test("does not report what another group with the same client id fetched", async () => {
-    const script = withTenRecords();
-    script.lookUpLatest();
-    script.send(["late"]);
-    script.fetch(10, 10);
-    script.commit(11);
-    script.join({ group: "verifier" });
-    script.fetch(0, 10);
-    expect(await script.findings({ processed: processed(10) })).toEqual([]);
-  });
-});
-
 describe("a commit that may have been lost", () => {
-  const BOTH = ["error unprocessed orders-0 1 at 2", "error skipped orders-0 4 at 3-6"];
-  const options = { processed: processed(0, 1, 7, 8, 9) };
+  const SKIPPED = ["error skipped orders-0 4 at 3-6"];
 
-  function withSkippedAndUnprocessed(flushMessages: number | null): Script {
+  function withSkipped(flushMessages: number | null): Script {
     const script = withTenRecords();
     script.offsetsConfig = { flushMessages };
     script.fetch(0, 2);
@@ -220,16 +170,16 @@ describe("a commit that may have been lost", () => {
       },
     ],
   ])("proves nothing after %s, until it is repeated", async (_name, flushMessages, breakIt) => {
-    const script = withSkippedAndUnprocessed(flushMessages);
+    const script = withSkipped(flushMessages);
     breakIt(script);
-    const { findings, caveats } = await script.audit(options);
+    const { findings, caveats } = await script.audit();
     expect(findings).toEqual([]);
     expect(caveats).toContainEqual(
       expect.stringContaining('last offset commit of group "billing"'),
     );
     script.wait(1000);
     script.commit(10);
-    expect(await script.findings(options)).toEqual(BOTH);
+    expect(await script.findings()).toEqual(SKIPPED);
   });
 
   test.each<[string, number | null, FaultKind, number[]]>([
@@ -237,20 +187,20 @@ describe("a commit that may have been lost", () => {
     ["a power loss of two of three replicas", null, "power-off", [1, 2]],
     ["a kill of all nodes", null, "kill", [1, 2, 3]],
   ])("still counts after %s", async (_name, flushMessages, kind, nodeIds) => {
-    const script = withSkippedAndUnprocessed(flushMessages);
+    const script = withSkipped(flushMessages);
     script.fault(kind, nodeIds);
-    expect(await script.findings(options)).toEqual(BOTH);
+    expect(await script.findings()).toEqual(SKIPPED);
   });
 
   test.each([
-    ["still counts after the last leader is elected uncleanly with its data", "power-off", BOTH],
+    ["still counts after the last leader is elected uncleanly with its data", "power-off", SKIPPED],
     ["proves nothing after the last leader is elected uncleanly without its data", "wipe-disk", []],
   ] as const)("%s", async (_name, kind, expected) => {
-    const script = withSkippedAndUnprocessed(1);
+    const script = withSkipped(1);
     script.fault(kind, [1]);
     script.changeOffsetsPartition({ leader: null, leaderEpoch: 1, isr: [] });
     script.changeOffsetsPartition({ leader: 1, leaderEpoch: 2, isr: [1], isUnclean: true });
-    expect(await script.findings(options)).toEqual(expected);
+    expect(await script.findings()).toEqual(expected);
   });
 });
 
@@ -276,12 +226,6 @@ describe("a commit for records that were then lost", () => {
     const script = withReusedOffsets(12);
     script.commit(10);
     expect(await script.findings()).toEqual(LOSSES);
-  });
-
-  test("does not make new records unprocessed that the group has only fetched", async () => {
-    const script = withReusedOffsets(12);
-    script.fetch(0, 11);
-    expect(await script.findings({ processed: [] })).toEqual(LOSSES);
   });
 
   test("does not hide that the group then jumped to the end of the log", async () => {

@@ -78,17 +78,6 @@ test("an offset reset is not a skip if the admin client shares the consumer's id
   expect(await script.findings()).toEqual([]);
 });
 
-test("records that a consumer had prefetched before an offset reset are not unprocessed", async () => {
-  const script = new Script();
-  script.sendUnique(10);
-  script.join();
-  script.fetch(0, 9);
-  script.commit(1);
-  script.commit(10, { clientId: "admin", memberId: "" });
-  const processed = [{ topic: "orders", partition: 0, offset: 0 }];
-  expect(await script.findings({ processed })).toEqual([]);
-});
-
 test("an offset reset is not counted with the seek right before it", async () => {
   const script = new Script();
   script.sendUnique(10);

@@ -203,7 +203,7 @@ describe("other clients' records", () => {
   test.each([
     { last: 5, expected: [] },
     { last: 3, expected: ["error skipped orders-0 1 at 5"] },
-  ])("are neither skipped nor unprocessed (fetched up to $last)", async ({ last, expected }) => {
+  ])("are not skipped (fetched up to $last)", async ({ last, expected }) => {
     const script = staging();
     script.send(["a"], FED);
     script.send(["x"], FOREIGN);
@@ -212,8 +212,7 @@ describe("other clients' records", () => {
     script.join();
     script.fetch(1, last);
     script.commit(7);
-    const processed = [3, 5].map((offset) => ({ topic: "orders", partition: 0, offset }));
-    expect(await script.findings({ processed })).toEqual(expected);
+    expect(await script.findings()).toEqual(expected);
     expect((await script.audit()).totals.stored).toBe(0);
   });
 

@@ -24,7 +24,7 @@ function emptyDirectory(): string {
   return directory;
 }
 
-/** Saves a run that has lost a record, and has committed past one that it never processed. */
+/** Saves a run that has lost a record. */
 async function save(options: Partial<RunOptions> = {}) {
   const path = emptyDirectory();
   const directory = await RunDirectory.prepare(path, configOf({ command, ...options }));
@@ -37,8 +37,7 @@ async function save(options: Partial<RunOptions> = {}) {
   script.send(["c"], { acks: 1 });
   script.fault("kill", [1]);
   script.elect(2, { keep: 2 });
-  const processed = [{ topic: "orders", partition: 0, offset: 1 }];
-  const evidence = { source: script.source(), options: { processed } };
+  const evidence = { source: script.source(), options: { failOn: ["duplicated" as const] } };
   return { path, evidence, problem: saveEvidence(evidence, directory.evidence) };
 }
 
@@ -152,7 +151,7 @@ describe("the saved evidence", () => {
     const { path, evidence } = await save();
     const { source, options } = openSavedEvidence(path);
     const report = await auditCluster(source, options);
-    expect(report.findings.map(({ kind }) => kind)).toEqual(["lost", "unprocessed"]);
+    expect(report.findings.map(({ kind }) => kind)).toEqual(["lost"]);
     expect(report).toEqual(await auditCluster(evidence.source, evidence.options));
   });
 

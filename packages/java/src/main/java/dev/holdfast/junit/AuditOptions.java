@@ -41,16 +41,6 @@ public final class AuditOptions {
   }
 
   /**
-   * Also checks that no group has committed a record that the application has not processed.
-   *
-   * @param file the processed records, one {@code TOPIC PARTITION OFFSET} per line
-   * @return a changed copy
-   */
-  public AuditOptions withProcessed(Path file) {
-    return with("--processed", file);
-  }
-
-  /**
    * Writes {@code report.html}, {@code report.json} and {@code junit.xml}.
    *
    * @param directory the directory for these files

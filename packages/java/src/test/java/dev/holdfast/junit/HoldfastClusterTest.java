@@ -80,8 +80,7 @@ class HoldfastClusterTest {
     send(CLUSTER, "orders");
     assertEquals(1, CLUSTER.waitForHit(fault));
 
-    Path processed = Files.createFile(report.resolve("processed"));
-    CLUSTER.assertNoDataLoss(AuditOptions.defaults().withProcessed(processed).withReport(report));
+    CLUSTER.assertNoDataLoss(AuditOptions.defaults().withReport(report));
     assertTrue(Files.exists(report.resolve("report.html")));
     AuditOptions exactlyOnce = AuditOptions.defaults().withGuarantees(Guarantee.EXACTLY_ONCE);
     assertFails("duplicated", () -> CLUSTER.assertNoDataLoss(exactlyOnce));
