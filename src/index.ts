@@ -25,6 +25,7 @@ export {
   type ConnectOptions,
   startCluster,
 } from "./harness/control/client/start-cluster.ts";
+export type { FaultCoverage } from "./harness/checks/coverage.ts";
 export type {
   Advice,
   AuditOptions,

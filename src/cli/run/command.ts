@@ -158,6 +158,11 @@ function addFaultOptions(command: Command): void {
 function addSharedFaultOptions(command: Command): void {
   command
     .option(
+      "--skip <scenarios>",
+      "Comma-separated scenarios to leave out, because you accept their risk",
+      collectNames,
+    )
+    .option(
       "--outage <time>",
       "How long the scenarios of a long outage last (default: 130s)",
       parseDuration,

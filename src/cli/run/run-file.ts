@@ -72,6 +72,7 @@ const schema = input({
   ),
   guarantee: listOf(oneOf("guarantee", GUARANTEES)).describe("What the application promises"),
   faults: listOf(text).describe("The scenarios to inject"),
+  skip: listOf(text).describe("The scenarios to leave out, because you accept their risk"),
   plan: text.describe("A JSON file with steps to play instead of faults"),
   scenario: listOf(text).describe("JavaScript modules with scenarios of your own"),
   "scenario-timeout": duration.describe("How long a scenario of your own may take"),

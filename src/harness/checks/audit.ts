@@ -14,7 +14,8 @@ import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
 import { findRisks } from "./findings/risks.ts";
-import type { AuditOptions, AuditReport, Doubt, Timeline } from "./types.ts";
+import type { AuditOptions, AuditReport, Doubt, Finding, Timeline } from "./types.ts";
+import { Coverage } from "./coverage.ts";
 import type { CodedDoubt } from "./doubt.ts";
 
 /** The options of an audit, and what a run has observed if there is one. */
@@ -52,7 +53,12 @@ export async function runChecks(
   const traces = traceFindings(evidence, collected.settle(), arrivals, observations?.output ?? []);
   const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
-  const doubts = [...findDoubts(evidence, options, observations, results), ...runDoubts];
+  const { doubts: faultDoubts, ...covered } = auditFaults(source, observations, findings);
+  const doubts = [
+    ...faultDoubts,
+    ...findDoubts(evidence, options, observations, results),
+    ...runDoubts,
+  ];
   const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
   const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
   return {
@@ -60,6 +66,7 @@ export async function runChecks(
     ok: verdict === "passed",
     scope: arrivals === null ? "brokers" : "end-to-end",
     doubts,
+    ...covered,
     findings,
     risks: findRisks(evidence),
     caveats: findCaveats(
@@ -83,6 +90,20 @@ export async function runChecks(
     },
     timeline: timelineOf(evidence),
   };
+}
+
+/** A run that has ended early has left faults out, but the reason for its end says more than that. */
+function auditFaults(
+  source: AuditSource,
+  observations: Observations | undefined,
+  findings: readonly Finding[],
+): Pick<AuditReport, "coverage"> & { readonly doubts: readonly CodedDoubt[] } {
+  if (observations === undefined) return { doubts: [] };
+  const coverage = new Coverage();
+  for (const event of source.runEvents()) coverage.read(event);
+  const hasEndedEarly =
+    observations.doubts.length > 0 || findings.some(({ kind }) => kind === "stalled");
+  return { coverage: coverage.result, doubts: hasEndedEarly ? [] : coverage.doubts() };
 }
 
 /** Whether duplicates fail the audit, and only equal payloads can show them. */

@@ -1,5 +1,6 @@
 import type { FaultKind } from "../faults/faults.ts";
 import type { TargetInfo } from "../faults/target.ts";
+import type { FaultCoverage } from "./coverage.ts";
 
 // The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it.
 
@@ -66,6 +67,8 @@ export interface AuditReport {
   readonly scope: "end-to-end" | "brokers";
   /** The reasons why the audit cannot pass even without an error, such as an unreadable ledger. */
   readonly doubts: readonly Doubt[];
+  /** The faults that have hit, and those that have not. Only the audit of a run has it. */
+  readonly coverage?: FaultCoverage | undefined;
   /** Errors first. */
   readonly findings: readonly Finding[];
   readonly risks: readonly Risk[];

@@ -15,9 +15,9 @@ import { bootstrapServersOf, externalTargetOf } from "../targets/external/option
 import type { Reporter } from "../report/reporter.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
-import type { Plan } from "../faults/plan.ts";
+import type { Plan, PlanStep } from "../faults/plan.ts";
 import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../faults/rounds.ts";
-import { unsupportedScenariosOf } from "../faults/target-limits.ts";
+import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, inputTopicOf } from "../application/delivery/spec.ts";
@@ -105,6 +105,7 @@ const schema = input({
   env: strings.optional(),
   stdio: oneOf("stdio", ["pipe", "inherit", "stderr"]).optional(),
   faults: z.array(z.string()).optional(),
+  skip: z.array(z.string()).optional(),
   seed: z.int().optional(),
   plan: z.union([path, object], "must be a plan, or the path of a JSON file").optional(),
   scenarios: z
@@ -178,6 +179,7 @@ export function configOf(options: RunOptions): RunConfig {
     scenarios,
     own.map(([name]) => name),
   );
+  checkSkip(options, scenarios, requestedStepsOf({ schedule, scenarios }).map(stepNameOf));
   const target = targetOf(options);
   return {
     options,
@@ -201,6 +203,33 @@ export function targetOf({ target = "holdfast", kafkaVersion }: ClusterSpec): Ta
   if (target === "kafka")
     return { kind: target, name: `Apache Kafka ${kafkaVersion ?? ""}`.trim() };
   return externalTargetOf(target);
+}
+
+/** Returns the steps that the user has asked for by name, and not through a set. */
+export function requestedStepsOf({
+  schedule,
+  scenarios,
+}: Pick<RunConfig, "schedule" | "scenarios">): readonly PlanStep[] {
+  if (schedule.kind === "plan") return schedule.plan.steps;
+  return schedule.names.filter((name) => scenarios.has(name)).map((scenario) => ({ scenario }));
+}
+
+/** Throws INVALID_ARGUMENT if the option `skip` has an unknown name, or one that is also `requested`. */
+export function checkSkip(
+  { skip = [] }: Pick<RunOptions, "skip">,
+  scenarios: Scenarios,
+  requested: readonly string[],
+): void {
+  for (const name of skip) {
+    if (!scenarios.has(name))
+      throw invalid(
+        `Unknown scenario "${name}" in --skip. The choices are ${[...scenarios.keys()].join(", ")}.`,
+      );
+    if (requested.includes(name))
+      throw invalid(
+        `--skip leaves out ${name}, but --faults or the plan names it. Remove it from one of them.`,
+      );
+  }
 }
 
 /** Whether the option `scenarios` lists modules. */
@@ -283,7 +312,11 @@ function scheduleOf(
   }
   if (plan !== undefined)
     return { kind: "plan", plan: withOutage(parsePlan("run: plan", plan), options) };
-  const names = faults ?? (ownNames.length > 0 ? ownNames : ["default"]);
+  const names =
+    faults ??
+    (ownNames.length > 0
+      ? ownNames.filter((name) => options.skip?.includes(name) !== true)
+      : ["default"]);
   // This only validates the names. The members of a set depend on the application's traffic.
   selectScenarios(names, scenarios, situationOf(options));
   return { kind: "rounds", names, seed };

@@ -59,6 +59,8 @@ export interface RunOptions extends ClusterSpec {
    * Default: those of `scenarios` if there are any, or else `["default"]`.
    */
   readonly faults?: readonly string[] | undefined;
+  /** The scenarios to leave out, because you accept their risk. The scope of a pass names them. */
+  readonly skip?: readonly string[] | undefined;
   /** Chooses the order and the details of the rounds. Default: random. */
   readonly seed?: number | undefined;
   /** How long the scenarios of a long outage last, in milliseconds. Default: 130,000. */

@@ -26,7 +26,7 @@ import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import type { RunOptions } from "./options.ts";
 import { aimedAt } from "./phases/aim.ts";
 import { conclude, concludeShared } from "./phases/conclusion.ts";
-import { FaultPhase, type FaultPhaseDependencies } from "./phases/faults.ts";
+import { FaultPhase } from "./phases/faults.ts";
 import type { Guide } from "./phases/guide.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
@@ -180,8 +180,7 @@ class Run {
 
   constructor(dependencies: RunDependencies, config: RunConfig) {
     const { owned, reporters, guide } = dependencies;
-    const { options } = config;
-    const { dataDir } = owned.cluster;
+    const [{ options }, { dataDir }] = [config, owned.cluster];
     const connect = (clientId: string): ClusterClient => clientOf(owned, clientId, options);
     this.#dependencies = dependencies;
     this.#config = config;
@@ -209,14 +208,16 @@ class Run {
       guide,
     });
     const recovery = new Recovery(state, options);
-    const faults = new FaultPhase(
+    this.#faults = new FaultPhase(
       {
+        timeline,
         state,
         recovery,
         guide,
         target: aimedAt(application, owned.target),
         application: withDraining(application.control, tracker),
-        ...this.#stepListeners(),
+        onNext: (names) => reporters.emit((each) => each.onNextSteps?.(names)),
+        onResult: (result) => reporters.emit((each) => each.onStepEnd?.(result)),
       },
       config,
     );
@@ -225,7 +226,7 @@ class Run {
         application,
         tracker,
         state,
-        faults,
+        faults: this.#faults,
         recovery,
         clusterProblems: async () => (await owned.cluster.status()).problems,
         enter: (phase) => this.#enter(phase),
@@ -236,7 +237,6 @@ class Run {
     this.#application = application;
     this.#tracker = tracker;
     this.#monitor = state;
-    this.#faults = faults;
   }
 
   execute(): Promise<GuidedRun> {
@@ -292,20 +292,6 @@ class Run {
     };
   }
 
-  #stepListeners(): Pick<FaultPhaseDependencies, "onNext" | "onResult"> {
-    const [timeline, reporters] = [this.#timeline, this.#reporters];
-    return {
-      onNext(names) {
-        timeline.append({ kind: "step-begin", names });
-        reporters.emit((each) => each.onNextSteps?.(names));
-      },
-      onResult(result) {
-        timeline.append({ kind: "step-end", name: result.name });
-        reporters.emit((each) => each.onStepEnd?.(result));
-      },
-    };
-  }
-
   #newApplication(): Application {
     const { owned, reporters, clientEnvironment, guide, stack } = this.#dependencies;
     const { bootstrapServers, controlUrl } = owned.cluster;
@@ -356,6 +342,7 @@ class Run {
       await this.#tracker.stopFeed();
       await application.stop();
       await this.#monitor.stop();
+      this.#faults.recordPlan();
     }
     const exit = await application.exited;
     this.#reporters.emit((each) => each.onExit?.({ exitStatus: exit.status, exitCode: exit.code }));
@@ -393,7 +380,6 @@ class Run {
         ? conclusion
         : concludeShared(conclusion, this.#shared.doubts(this.#monitor.traffic), delivery);
     const hasCommandEnded = !this.#config.isService && phases.hasRecoveryEnded;
-    const isCutShort = !phases.hasTriedAllFaults && !this.#interrupted.aborted;
     return {
       delivery,
       stalls,
@@ -406,9 +392,6 @@ class Run {
         ...this.#dependencies.doubts,
         ...(this.#dependencies.stack?.doubts() ?? []),
         ...doubts,
-        ...(failures.length > 0 || (isCutShort && doubts.length + stalls.length > 0)
-          ? []
-          : this.#faults.doubts(hasCommandEnded)),
       ],
     };
   }

@@ -44,6 +44,7 @@ const SAVED_OPTIONS = [
   "accepted",
   "expect",
   "guarantee",
+  "skip",
   "scenarioTimeoutMs",
   "outageMs",
   "durationMs",

@@ -1,9 +1,8 @@
 // The result of a run that asks for faults which its target cannot do.
 import type { Doubt } from "../checks/types.ts";
 import type { RunReport } from "../report/reporter.ts";
-import type { PlanStep } from "../faults/plan.ts";
 import { describeUnsupported, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
-import type { RunConfig } from "./config.ts";
+import { requestedStepsOf, type RunConfig } from "./config.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import { redactorOf } from "./secrets.ts";
 
@@ -61,9 +60,4 @@ export function unstartedReportOf(config: RunConfig, doubt: Doubt, nowMs: number
       notices: [],
     },
   };
-}
-
-function requestedStepsOf({ schedule, scenarios }: RunConfig): readonly PlanStep[] {
-  if (schedule.kind === "plan") return schedule.plan.steps;
-  return schedule.names.filter((name) => scenarios.has(name)).map((scenario) => ({ scenario }));
 }

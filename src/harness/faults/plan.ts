@@ -117,3 +117,18 @@ export type RequestFault<Action extends RequestAction = RequestAction> = Action 
 }
   ? never
   : { readonly kind: Action["action"] } & Omit<Action, "action">;
+
+/** Removes steps from a plan. The step before a gap gets the pause of the gap, unless it has one. */
+export function withoutSteps(
+  steps: readonly PlanStep[],
+  isLeftOut: (step: PlanStep, index: number) => boolean,
+): PlanStep[] {
+  const kept: PlanStep[] = [];
+  for (const [index, step] of steps.entries()) {
+    const previous = kept.at(-1);
+    if (!isLeftOut(step, index)) kept.push(step);
+    else if (previous !== undefined && previous.pauseMs === undefined && step.pauseMs !== undefined)
+      kept[kept.length - 1] = { ...previous, pauseMs: step.pauseMs };
+  }
+  return kept;
+}

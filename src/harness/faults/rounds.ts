@@ -1,6 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../base/random.ts";
 import { ClusterError } from "../../client/errors.ts";
+import type { StepIdentity } from "../timeline/run-events.ts";
 import type { ScenarioStep } from "./plan.ts";
 import type { Scenario, ScenarioResult, Situation, TopicFilter } from "./types.ts";
 
@@ -131,7 +132,6 @@ export class Rounds {
   readonly #begun = new Set<string>();
   /** The points without a result yet, oldest first. */
   readonly #playing: Point[] = [];
-  readonly #hit = new Set<string>();
   /** For APIs whose requests have ceased, the last one. Waiting for them again is of no use. */
   readonly #ceased = new Map<string, number>();
 
@@ -161,10 +161,6 @@ export class Rounds {
     return this.#open().length > 0;
   }
 
-  get hasHit(): boolean {
-    return this.#hit.size > 0;
-  }
-
   /**
    * Returns the next steps, of which only the last has a pause, or none at the end of the round. With
    * `isHurried`, brief scenarios have no pause, so that a short-lived command meets as many as possible.
@@ -177,7 +173,7 @@ export class Rounds {
     readonly isHurried: boolean;
     readonly maxPatienceMs: number;
     readonly outageMs?: number | undefined;
-  }): ScenarioStep[] {
+  }): { readonly id: string; readonly step: ScenarioStep }[] {
     const open = this.#open();
     const end =
       isHurried && this.count === 0
@@ -197,17 +193,16 @@ export class Rounds {
         timeoutMs,
         ...(outageMs !== undefined && { outageMs }),
       };
-      return index < points.length - 1
-        ? step
-        : { ...step, pauseMs: minMs + randomBelow(this.#random, maxMs - minMs) };
+      if (index < points.length - 1) return { id: point.key, step };
+      const pauseMs = minMs + randomBelow(this.#random, maxMs - minMs);
+      return { id: point.key, step: { ...step, pauseMs } };
     });
   }
 
   /** Takes the result of the oldest step that has none. */
   onResult({ metTraffic }: ScenarioResult): void {
-    const { key, scenario } = must(this.#playing.shift(), "a result must belong to a step");
-    if (metTraffic) this.#hit.add(key);
-    else
+    const { scenario } = must(this.#playing.shift(), "a result must belong to a step");
+    if (!metTraffic)
       for (const api of scenario.apis)
         this.#ceased.set(api, this.#traffic.intervalOf([api])?.lastMs ?? 0);
   }
@@ -220,17 +215,16 @@ export class Rounds {
   }
 
   /**
-   * The scenarios that were planned but never hit the application. `isIncidental` is true for one of a set
-   * whose requests never became steady, such as the writes that a consumer makes at its start.
+   * Returns the steps that the traffic so far calls for. With `onlyRecurring`, a set plans none for requests that
+   * do not recur, such as the writes that a consumer makes at its start.
    */
-  missed(): { readonly name: string; readonly isIncidental: boolean }[] {
-    return this.#selected.flatMap((selected) => {
-      const points = this.#pointsOf(selected);
-      if (points.length === 0 ? !selected.isNamed : points.every(({ key }) => this.#hit.has(key)))
-        return [];
-      const isSteady = this.#traffic.intervalOf(this.#scenarioOf(selected).apis)?.isSteady === true;
-      return { name: selected.name, isIncidental: !selected.isNamed && !isSteady };
-    });
+  planned(onlyRecurring: boolean): StepIdentity[] {
+    const recurs = ({ apis }: Scenario): boolean =>
+      this.#traffic.intervalOf(apis)?.isSteady === true;
+    return this.#selected
+      .flatMap((selected) => this.#pointsOf(selected))
+      .filter(({ isNamed, scenario }) => isNamed || !onlyRecurring || recurs(scenario))
+      .map(({ key, name }) => ({ id: key, name }));
   }
 
   #open(): Point[] {

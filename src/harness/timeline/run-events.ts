@@ -7,6 +7,8 @@ export type RunEvent = RunFact & { readonly timeMs: number };
 /** An event before it has its time. */
 export type RunFact =
   | PhaseEvent
+  | FaultsChosenEvent
+  | StepPlannedEvent
   | StepBeginEvent
   | StepEndEvent
   | RequestEvent
@@ -29,6 +31,29 @@ export interface PhaseEvent {
     | "finished";
 }
 
+/** The options have chosen the faults of the run. The lists have names of scenarios and kinds of fault. */
+export interface FaultsChosenEvent {
+  readonly kind: "faults-chosen";
+  /** Those that the option `faults` or the plan names. */
+  readonly named: readonly string[];
+  /** The other members of the chosen sets, such as `default`. */
+  readonly fromSets: readonly string[];
+  /** Those that the option `skip` leaves out. */
+  readonly skipped: readonly string[];
+}
+
+/** Identifies a step. Each round plays the same ids. */
+export interface StepIdentity {
+  readonly id: string;
+  /** The name of its scenario, or the kind of its fault. */
+  readonly name: string;
+}
+
+/** A step has been planned. The plan of a set grows with the application's traffic. */
+export interface StepPlannedEvent extends StepIdentity {
+  readonly kind: "step-planned";
+}
+
 /** Steps of the plan have begun. They follow each other without a pause. */
 export interface StepBeginEvent {
   readonly kind: "step-begin";
@@ -40,7 +65,13 @@ export interface StepBeginEvent {
 export interface StepEndEvent {
   readonly kind: "step-end";
   readonly name: string;
+  /** More than one for faults that were in force together. */
+  readonly steps: readonly StepIdentity[];
+  readonly outcome: StepOutcome;
 }
+
+/** A step has `missed` if no request to aim at arrived in time. One replica leaves a leader move `nothing-to-test`. */
+export type StepOutcome = "hit" | "missed" | "nothing-to-test";
 
 /** A request of the application has arrived at a broker or, if it has `errors`, has got its response. */
 export interface RequestEvent {

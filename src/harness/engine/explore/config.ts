@@ -12,7 +12,14 @@ import type { ExplorationReporter } from "../../report/exploration/types.ts";
 import type { TargetKind } from "../../faults/faults.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { describeUnsupported } from "../../faults/target-limits.ts";
-import { checkOptions, configOf, isModuleList, type RunConfig, targetOf } from "../config.ts";
+import {
+  checkOptions,
+  checkSkip,
+  configOf,
+  isModuleList,
+  type RunConfig,
+  targetOf,
+} from "../config.ts";
 import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
@@ -90,13 +97,7 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
   // The schema of a run checks the reporters and the signal too.
   checkOptions("explore", { ...shared, reporters, signal });
   const run = configOf({ ...shared, plan: { version: PLAN_VERSION, catchUp: true, steps: [] } });
-  const unknown = faults?.find((name) => !run.scenarios.has(name) && !isRequestName(name));
-  if (unknown !== undefined) {
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      `Unknown fault "${unknown}". Name an API such as OffsetCommit, an outcome such as lost-response or NOT_COORDINATOR, or one of the scenarios ${[...run.scenarios.keys()].join(", ")}.`,
-    );
-  }
+  checkNames(faults ?? [], run);
   return {
     run,
     settings: { depth, names: faults ?? null, shard, seed, outageMs: shared.outageMs },
@@ -108,6 +109,16 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
     reporters,
     signal,
   };
+}
+
+function checkNames(faults: readonly string[], { options, scenarios }: RunConfig): void {
+  checkSkip(options, scenarios, faults);
+  const unknown = faults.find((name) => !scenarios.has(name) && !isRequestName(name));
+  if (unknown === undefined) return;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `Unknown fault "${unknown}". Name an API such as OffsetCommit, an outcome such as lost-response or NOT_COORDINATOR, or one of the scenarios ${[...scenarios.keys()].join(", ")}.`,
+  );
 }
 
 /** An outcome counts only if the target can cause it for no request at all. */

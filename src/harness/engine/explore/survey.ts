@@ -153,6 +153,7 @@ export function surveyOf(
     scenarios: [...scenarios]
       .filter(([, scenario]) => scenario.needs.every((each) => capabilities.includes(each)))
       .filter(([, { apis }]) => steady.some(({ traits }) => apis.includes(traits.api)))
+      .filter(([name]) => options.skip?.includes(name) !== true)
       .filter(([, scenario]) => isExplored(scenario, situation))
       .flatMap(([name, scenario]) => aimsOf(name, scenario, traffic, situation, options.outageMs)),
   };

@@ -1,15 +1,16 @@
 // The second phase: a plan, or rounds of the scenarios that apply to the application's traffic.
-import type { Doubt } from "../../checks/types.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { RunProgress } from "../../report/reporter.ts";
-import type { PlanStep } from "../../faults/plan.ts";
+import { type PlanStep, withoutSteps } from "../../faults/plan.ts";
 import { burstsOf, PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { Rounds, selectScenarios } from "../../faults/rounds.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
+import type { StepIdentity, StepOutcome } from "../../timeline/run-events.ts";
+import type { EventSink } from "../../timeline/writer.ts";
 import type { RunConfig } from "../config.ts";
 import type { Guide } from "./guide.ts";
 import type { LiveState } from "./monitor.ts";
@@ -32,6 +33,7 @@ const MAX_STEP_TIMEOUT_MS = 2 ** 31 - 1;
 const clock = new SystemClock();
 
 export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenarios"> {
+  readonly timeline: EventSink;
   readonly state: LiveState;
   readonly recovery: Recovery;
   readonly guide: Guide | undefined;
@@ -56,10 +58,18 @@ export class FaultPhase {
   /** The first burst of a plan, if it begins before the application. */
   #armed: Promise<void> | null = null;
   #current: readonly string[] = [];
+  /** The ids of the planned steps. */
+  readonly #plannedIds = new Set<string>();
+  /** The steps that have begun and not ended, oldest first. */
+  readonly #playing: { readonly id: string; readonly step: PlanStep }[] = [];
+  /** The number of the plan's steps that have begun. */
+  #begunCount = 0;
+  readonly #withNothingToTest = new Set<PlanStep>();
   #endMs: number | undefined;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
     const { schedule, scenarios, situation, startTimeoutMs } = config;
+    const { skip: skipped = [] } = config.options;
     this.#dependencies = dependencies;
     this.#config = config;
     this.#player = new PlanPlayer({
@@ -70,7 +80,10 @@ export class FaultPhase {
           dependencies.recovery.waitUntilServed(request, this.#stopped.signal),
       },
       scenarios,
-      onNext: (names) => dependencies.onNext((this.#current = names)),
+      onNext: (names) => {
+        dependencies.timeline.append({ kind: "step-begin", names });
+        dependencies.onNext((this.#current = names));
+      },
       onResult: (result) => this.#onResult(result),
     });
     if (schedule.kind === "plan") {
@@ -78,20 +91,29 @@ export class FaultPhase {
       this.names = schedule.plan.steps.map(stepNameOf);
     } else {
       const selected = selectScenarios(schedule.names, scenarios, situation).filter(
-        ({ name }) => !config.unsupportedScenarios.includes(name),
+        ({ name }) => !config.unsupportedScenarios.includes(name) && !skipped.includes(name),
       );
       this.#rounds = new Rounds(selected, scenarios, dependencies.state.traffic, schedule.seed);
       this.names = selected.map(({ name }) => name);
     }
+    const isNamed = (name: string) => schedule.kind === "plan" || schedule.names.includes(name);
+    const [named, fromSets] = [
+      this.names.filter(isNamed),
+      this.names.filter((name) => !isNamed(name)),
+    ];
+    dependencies.timeline.append({ kind: "faults-chosen", named, fromSets, skipped });
+    this.recordPlan();
   }
 
   /** The steps that have begun. As a plan, they repeat this run. */
   get played(): readonly PlanStep[] {
     const { isService, startTimeoutMs } = this.#config;
-    const [first, ...rest] = this.#player.played;
+    if (this.#rounds === null) return this.#player.played;
+    // A plan that names a scenario with nothing to test is inconclusive.
+    const played = withoutSteps(this.#player.played, (step) => this.#withNothingToTest.has(step));
+    const [first, ...rest] = played;
     // In a replay, the first scenario also waits for the command to start.
-    if (isService || this.#rounds === null || first === undefined || !("scenario" in first))
-      return this.#player.played;
+    if (isService || first === undefined || !("scenario" in first)) return played;
     return withPatience([{ ...first, timeoutMs: undefined }, ...rest], startTimeoutMs);
   }
 
@@ -127,7 +149,7 @@ export class FaultPhase {
     if (burst !== null && isService && !isAtStartup(burst)) this.#bursts.unshift(burst);
     else if (burst !== null) {
       await new Promise<void>((onArmed) => {
-        this.#armed = this.#player.play(burst, onArmed);
+        this.#armed = this.#begin(this.#numbered(burst), onArmed);
         this.#armed.catch(ignore);
       });
     } else if (!isService && this.names.length > 0) {
@@ -196,32 +218,31 @@ export class FaultPhase {
     await this.#armed;
   }
 
-  /** Returns the reason why the faults do not support a pass, if any. Call it in the end. */
-  doubts(hasCommandEnded: boolean): Doubt[] {
-    const missed = this.#missed();
-    const remedy = hasCommandEnded
-      ? "The command ended first. Run it again and again with --repeat, or choose fewer scenarios with --faults."
-      : "The application sent no request that they aim at. Supply input with --feed, or leave them out with --faults.";
-    if (missed.length > 0)
-      return [{ reason: `These faults never hit the application: ${missed.join(", ")}.`, remedy }];
-    if (this.names.length === 0 || this.#rounds?.hasHit !== false) return [];
-    return [{ reason: "No fault hit the application.", remedy }];
+  /** Records the steps that have been planned since the last call. Call it after the application's last request too. */
+  recordPlan(): void {
+    const { isService, options } = this.#config;
+    // With a sink, the ids show what the application is for. Without one, any request may be its only work.
+    const planned: readonly StepIdentity[] =
+      this.#rounds?.planned(isService && (options.expect ?? []).length > 0) ??
+      this.names.map((name, index) => ({ id: String(index), name }));
+    for (const step of planned) {
+      if (this.#plannedIds.has(step.id)) continue;
+      this.#plannedIds.add(step.id);
+      this.#dependencies.timeline.append({ kind: "step-planned", ...step });
+    }
   }
 
-  #missed(): string[] {
-    if (this.#rounds !== null) {
-      // A service with a sink need not be hit by scenarios for requests that it sent only at its start.
-      const isDescribed = this.#config.isService && (this.#config.options.expect ?? []).length > 0;
-      return this.#rounds
-        .missed()
-        .flatMap(({ name, isIncidental }) => (isIncidental && isDescribed ? [] : name));
-    }
-    const missed = [...this.names];
-    for (const { name } of this.results.filter(({ metTraffic }) => metTraffic)) {
-      for (const part of this.#config.scenarios.has(name) ? [name] : name.split("+"))
-        missed.splice(missed.indexOf(part), 1);
-    }
-    return missed;
+  #numbered(steps: readonly PlanStep[]): { id: string; step: PlanStep }[] {
+    return steps.map((step) => ({ id: String(this.#begunCount++), step }));
+  }
+
+  #begin(steps: readonly { id: string; step: PlanStep }[], onArmed: () => void): Promise<void> {
+    this.recordPlan();
+    this.#playing.push(...steps);
+    return this.#player.play(
+      steps.map(({ step }) => step),
+      onArmed,
+    );
   }
 
   /** Begins the next burst. Returns null if there is none for now. */
@@ -232,10 +253,9 @@ export class FaultPhase {
     const burst = this.#isOverdue()
       ? []
       : (this.#rounds?.next({ isHurried, maxPatienceMs, outageMs: options.outageMs }) ??
-        this.#nextBurst() ??
-        []);
+        this.#numbered(this.#nextBurst() ?? []));
     if (burst.length === 0) return null;
-    const playing = this.#player.play(burst, ignore);
+    const playing = this.#begin(burst, ignore);
     playing.catch(ignore);
     return playing;
   }
@@ -315,13 +335,29 @@ export class FaultPhase {
   #onResult(result: ScenarioResult): void {
     this.#current = this.#current.slice(1);
     this.#rounds?.onResult(result);
+    const keptCount = this.#playing.findIndex(
+      ({ step }) => "scenario" in step || step.keep !== true,
+    );
+    const ended = this.#playing.splice(0, keptCount + 1);
     // A step that was cancelled while it waited says nothing about the application's requests.
     if (this.#player.isStopped && !result.metTraffic && result.steps.length === 0) return;
     // A scenario that has run out of time may go on logging.
     const copy = { ...result, steps: [...result.steps] };
     this.results.push(copy);
+    if (result.isSkipped === true) for (const { step } of ended) this.#withNothingToTest.add(step);
+    this.#dependencies.timeline.append({
+      kind: "step-end",
+      name: result.name,
+      steps: ended.map(({ id, step }) => ({ id, name: stepNameOf(step) })),
+      outcome: outcomeOf(result),
+    });
     this.#dependencies.onResult(copy);
   }
+}
+
+function outcomeOf({ metTraffic, isSkipped }: ScenarioResult): StepOutcome {
+  if (isSkipped === true) return "nothing-to-test";
+  return metTraffic ? "hit" : "missed";
 }
 
 /** Lets a first scenario without a time limit of its own wait for the application to start. */

@@ -43,6 +43,8 @@ describe("the options of run()", () => {
     [{ scenarios: ["missing.mjs"] }, "Cannot load scenarios from missing.mjs"],
     [{ scenarios: { mine: { ...mine, play: 1 } } }, "mine.play: must be a function"],
     [{ scenarios: { "lost-ack": mine } }, '"lost-ack" is already in use'],
+    [{ skip: ["lost-akc"] }, 'Unknown scenario "lost-akc" in --skip'],
+    [{ skip: ["lost-ack"], faults: ["lost-ack"] }, "--skip leaves out lost-ack, but --faults"],
     [{ scenarios: { all: mine } }, '"all" is already in use'],
   ])("reject %j", ([options, message]) => {
     expect(() => configOf({ command, ...options })).toThrow(message);

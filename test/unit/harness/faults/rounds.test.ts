@@ -20,7 +20,7 @@ function setUp(faults: string, seed = 1) {
   const finishRound = (metTraffic = true): string[] => {
     const played: string[] = [];
     for (let steps; (steps = rounds.next(OPTIONS)).length > 0;) {
-      for (const { scenario, topic = "" } of steps) {
+      for (const { scenario, topic = "" } of steps.map(({ step }) => step)) {
         played.push(`${scenario} ${topic}`.trim());
         rounds.onResult({ name: scenario, metTraffic, steps: [] });
       }
@@ -38,7 +38,7 @@ describe("a round", () => {
     expect(finishRound()).toEqual(["leader-crash", "rebalance-storm"]);
     state.send("OffsetCommit", { group: "billing" });
     expect(finishRound()).toEqual(["coordinator-failover"]);
-    expect(rounds.missed()).toEqual([]);
+    expect(rounds.planned(false)).toHaveLength(3);
   });
 
   test("aims at a careless writer too, although a careful one writes first and more", () => {
@@ -55,7 +55,7 @@ describe("a round", () => {
     [{ isUncleanElectionEnabled: true }, ["unclean-election rare"]],
     [{ isUncleanElectionEnabled: true, replicationFactor: 1 }, []],
   ] as const)("for a written topic with %j adds %j", ([config, expected]) => {
-    const { state, rounds, finishRound } = setUp("default");
+    const { state, finishRound } = setUp("default");
     const safe = {
       replicationFactor: 3,
       minInsyncReplicas: 2,
@@ -66,13 +66,13 @@ describe("a round", () => {
     state.send("Produce", { topic: "rare" });
     finishRound();
     state.traffic.topicConfigs.set("busy", safe).set("rare", { ...safe, ...config });
-    expect([finishRound(), rounds.missed()]).toEqual([expected, []]);
+    expect(finishRound()).toEqual(expected);
   });
 
   test("begins without a gap up to the first long scenario for a short command", () => {
     const { state, rounds } = setUp("default");
     state.send("Produce");
-    const steps = rounds.next({ ...OPTIONS, isHurried: true });
+    const steps = rounds.next({ ...OPTIONS, isHurried: true }).map(({ step }) => step);
     expect(steps.map(({ scenario, pauseMs }) => [scenario, pauseMs !== undefined])).toEqual([
       ["lost-ack", false],
       ["retriable-errors", false],
@@ -84,18 +84,14 @@ describe("a round", () => {
   test("writes the length of an outage into its steps, for a replay", () => {
     const { state, rounds } = setUp("long-outage");
     state.send("Produce");
-    expect(rounds.next({ ...OPTIONS, outageMs: 700 })).toMatchObject([{ outageMs: 700 }]);
+    expect(rounds.next({ ...OPTIONS, outageMs: 700 })).toMatchObject([{ step: { outageMs: 700 } }]);
   });
 
-  test("does not wait again for requests that have ceased, and reports what it has missed", () => {
+  test("does not wait again for requests that have ceased, although it has planned for them", () => {
     const { state, rounds, finishRound } = setUp("lost-ack,zombie-leader,coordinator-failover");
     state.send("Produce");
     expect(finishRound(false)).toEqual(["lost-ack orders"]);
-    expect(rounds.missed().map(({ name }) => name)).toEqual([
-      "lost-ack",
-      "zombie-leader",
-      "coordinator-failover",
-    ]);
+    expect(rounds.planned(true).map(({ name }) => name)).toEqual(["lost-ack", "zombie-leader"]);
   });
 
   test("after the first has every scenario once, in an order that the seed determines", () => {

@@ -74,6 +74,12 @@ test("a scenario that has nothing to test is not reached, and prevents no pass",
   ]);
 });
 
+test("the option skip leaves a scenario out", async () => {
+  const { report } = await exploreModel({}, { skip: ["reassignment"] });
+  expect(report.verdict).toBe("passed");
+  expect(idsOf(report)).not.toContain("Scenario: reassignment");
+});
+
 describe("failures", () => {
   test("one does not hide another, and equal ones are reported once", async () => {
     const harm: Model["harm"] = (history) => {

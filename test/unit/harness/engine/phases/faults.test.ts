@@ -14,7 +14,12 @@ test.for(["kafka", "staging:9093"])(
     const config = configOf({ command: ["app"], target: name, service: true, faults: ["all"] });
     const target = new FakeTarget([]);
     target.available = TARGET_CAPABILITIES[config.target.kind];
-    const dependencies = { target, application: {}, state: { traffic: new Traffic() } };
+    const dependencies = {
+      target,
+      timeline: { append: () => undefined },
+      application: {},
+      state: { traffic: new Traffic() },
+    };
     const phase = new FaultPhase(dependencies as unknown as FaultPhaseDependencies, config);
     expect(phase.names).toContain("lost-ack");
     expect(phase.names).not.toContain("full-disk");

@@ -1,0 +1,79 @@
+// Rule `recorded-hit`: a fault has hit if the timeline shows that it met the application, and every planned one must hit.
+import type { RunEvent, StepOutcome } from "../timeline/run-events.ts";
+import type { EventReader } from "../timeline/writer.ts";
+import type { CodedDoubt } from "./doubt.ts";
+
+/** What a run has tested, as names of scenarios and kinds of fault. All four lists are empty for `--faults none`. */
+export interface FaultCoverage {
+  /** Those that have met the application. */
+  readonly hit: readonly string[];
+  /** Those that had to hit and have not. One may be in `hit` too, if it was planned for several writers. */
+  readonly missed: readonly string[];
+  /** The scenarios of a set, such as `default`, that had nothing to test in this application. */
+  readonly untested: readonly string[];
+  /** The scenarios that the option `skip` has left out. */
+  readonly skipped: readonly string[];
+}
+
+/** Decides whether the faults of a trial support a pass. */
+export class Coverage implements EventReader {
+  #named: readonly string[] = [];
+  #fromSets: readonly string[] = [];
+  #skipped: readonly string[] = [];
+  /** The names of the planned steps, by id. */
+  readonly #planned = new Map<string, string>();
+  /** The steps that have ended with each outcome: their names, by id. A later round plays an id again. */
+  readonly #ended: Record<StepOutcome, Map<string, string>> = {
+    hit: new Map(),
+    missed: new Map(),
+    "nothing-to-test": new Map(),
+  };
+
+  read(event: RunEvent): void {
+    if (event.kind === "faults-chosen") {
+      this.#named = event.named;
+      this.#fromSets = event.fromSets;
+      this.#skipped = event.skipped;
+    } else if (event.kind === "step-planned") {
+      this.#planned.set(event.id, event.name);
+    } else if (event.kind === "step-end") {
+      for (const { id, name } of event.steps) this.#ended[event.outcome].set(id, name);
+    }
+  }
+
+  hasHit(id: string): boolean {
+    return this.#ended.hit.has(id);
+  }
+
+  /** A planned step must hit unless it had nothing to test. A name that the user has given must hit in any case. */
+  get result(): FaultCoverage {
+    const hit = new Set(this.#ended.hit.values());
+    const missed = new Set([...this.#named.filter((name) => !hit.has(name)), ...this.#owed()]);
+    return {
+      hit: [...hit],
+      missed: [...missed],
+      untested: this.#fromSets.filter((name) => !hit.has(name) && !missed.has(name)),
+      skipped: this.#skipped,
+    };
+  }
+
+  /** Returns the reasons why the faults do not support a pass. */
+  doubts(): CodedDoubt[] {
+    const { hit, missed, untested } = this.result;
+    const idle = new Set(this.#ended["nothing-to-test"].values());
+    for (const name of this.#owed()) idle.delete(name);
+    const doubts = [
+      { code: "fault-missed", names: missed.filter((name) => !idle.has(name)) },
+      { code: "nothing-to-test", names: missed.filter((name) => idle.has(name)) },
+    ] as const;
+    if (missed.length > 0) return doubts.filter(({ names }) => names.length > 0);
+    return hit.length === 0 && untested.length > 0 ? [{ code: "no-fault-hit" }] : [];
+  }
+
+  /** Returns the names of the planned steps that have neither hit nor found nothing to test. */
+  #owed(): string[] {
+    return [...this.#planned].flatMap(([id, name]) =>
+      this.hasHit(id) || this.#ended["nothing-to-test"].has(id) ? [] : name,
+    );
+  }
+}

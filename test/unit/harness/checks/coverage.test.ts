@@ -1,0 +1,86 @@
+import { describe, expect, test } from "vitest";
+import { Coverage } from "../../../../src/harness/checks/coverage.ts";
+import type {
+  FaultsChosenEvent,
+  RunFact,
+  StepOutcome,
+} from "../../../../src/harness/timeline/run-events.ts";
+
+/** An id is the name of a step and, after a space, its aim. */
+const stepOf = (id: string) => ({ id, name: id.split(" ")[0]! });
+const planned = (id: string): RunFact => ({ kind: "step-planned", ...stepOf(id) });
+const ended = (id: string, outcome: StepOutcome): RunFact => ({
+  kind: "step-end",
+  name: stepOf(id).name,
+  steps: [stepOf(id)],
+  outcome,
+});
+const played = (id: string, outcome: StepOutcome) => [planned(id), ended(id, outcome)];
+
+function check(choice: Partial<FaultsChosenEvent>, ...facts: (RunFact | RunFact[])[]) {
+  const coverage = new Coverage();
+  const chosen = {
+    kind: "faults-chosen",
+    named: [],
+    fromSets: [],
+    skipped: [],
+    ...choice,
+  } as const;
+  for (const fact of [chosen, ...facts.flat()]) coverage.read({ ...fact, timeMs: 0 });
+  return { ...coverage.result, doubts: coverage.doubts() };
+}
+
+describe("recorded-hit", () => {
+  test("a run without faults has no doubt", () => {
+    expect(check({})).toEqual({ hit: [], missed: [], untested: [], skipped: [], doubts: [] });
+  });
+
+  test("a named scenario that had nothing to test is no hit", () => {
+    expect(
+      check({ named: ["below-min-isr"] }, played("below-min-isr", "nothing-to-test")),
+    ).toMatchObject({ hit: [], doubts: [{ code: "nothing-to-test", names: ["below-min-isr"] }] });
+  });
+
+  test("it is enough that a named scenario has something to test for one writer", () => {
+    const facts = [played("below-min-isr a", "nothing-to-test"), played("below-min-isr b", "hit")];
+    expect(check({ named: ["below-min-isr"] }, ...facts).doubts).toEqual([]);
+  });
+
+  test("a scenario of a set that had nothing to test is listed as untested, and is no doubt", () => {
+    const choice = { fromSets: ["lost-ack", "leader-move", "rebalance-storm"], skipped: ["x"] };
+    expect(
+      check(choice, played("lost-ack", "hit"), played("leader-move", "nothing-to-test")),
+    ).toEqual({
+      hit: ["lost-ack"],
+      missed: [],
+      untested: ["leader-move", "rebalance-storm"],
+      skipped: ["x"],
+      doubts: [],
+    });
+  });
+
+  test("a set of which nothing has hit cannot pass", () => {
+    expect(
+      check({ fromSets: ["leader-move"] }, played("leader-move", "nothing-to-test")).doubts,
+    ).toEqual([{ code: "no-fault-hit" }]);
+  });
+
+  test.for([
+    ["met no request", played("lost-ack b", "missed")],
+    ["never began", [planned("lost-ack b")]],
+  ] as const)("a planned step that %s is a doubt, however often another has hit", ([, facts]) => {
+    const hits = [...played("lost-ack a", "hit"), ended("lost-ack a", "hit")];
+    expect(check({ fromSets: ["lost-ack"] }, hits, [...facts]).doubts).toEqual([
+      { code: "fault-missed", names: ["lost-ack"] },
+    ]);
+  });
+
+  test("a named scenario must hit even if the application sends none of its requests", () => {
+    expect(check({ named: ["rebalance-storm"] }).missed).toEqual(["rebalance-storm"]);
+  });
+
+  test("a hit in a later round makes up for a miss", () => {
+    const facts = [...played("lost-ack", "missed"), ended("lost-ack", "hit")];
+    expect(check({ named: ["lost-ack"] }, facts).doubts).toEqual([]);
+  });
+});
