@@ -258,6 +258,19 @@ describe("no process or directory survives", () => {
     expect(processes()).toEqual([]);
   });
 
+  test("stop lets a slow shutdown finish while it makes progress", async () => {
+    const node = (await start({ nodes: 1 })).node(1);
+    // Each delay is shorter than the broker's limit for a stall, and both exceed the supervisor's 15 s.
+    await node.injectDiskFault({
+      fault: { kind: "delay", ms: 8_000 },
+      operation: "syncDir",
+      times: 2,
+    });
+    await node.stop();
+    expect(node.state).toBe("stopped");
+    expect(await node.logs()).toMatch(/Still shutting down.*Shutdown complete/s);
+  });
+
   test("close during a wait", async () => {
     const cluster = await start({ nodes: 1 });
     await cluster.kill();

@@ -36,7 +36,6 @@ const CALL_TIMEOUT_MS = 15_000;
 const BAD_CONFIGURATION = 78;
 
 const PROGRAM: BrokerProgram = {
-  // The broker's own limit is shorter.
   stopTimeoutMs: 15_000,
   parseLine: parseLogLine,
   exitReasonIn,
@@ -203,6 +202,12 @@ export class HoldfastNode extends ProcessNode<NodeProcess> {
   async skewClock(ms: number): Promise<void> {
     this.#clockSkewMs = ms;
     await this.call("skewClock", { ms });
+  }
+
+  /** The broker ends a shutdown that makes no progress, as long as its event loop runs. */
+  protected override async watchesOwnShutdown(): Promise<boolean> {
+    if (this.process === null) return false;
+    return (await within(CALL_TIMEOUT_MS, this.process.call("ping", null))) !== undefined;
   }
 
   protected override onExit(): void {

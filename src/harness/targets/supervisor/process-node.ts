@@ -53,7 +53,7 @@ export interface BrokerProcess {
 
 /** How to read the output and the exit status of a broker program. */
 export interface BrokerProgram {
-  /** How long a clean shutdown may take before the process is killed. */
+  /** How long a clean shutdown may take before the process is killed, unless it `watchesOwnShutdown`. */
   readonly stopTimeoutMs: number;
   parseLine(line: string): Omit<NodeLogEntry, "node">;
   exitReasonIn(output: string): string;
@@ -216,8 +216,10 @@ export abstract class ProcessNode<
   async stop(): Promise<void> {
     if (this.process === null) return;
     this.listeners.onEnding(this);
-    const code = await within(this.#program.stopTimeoutMs, this.process.stop());
-    if (code === undefined) await this.kill();
+    const { process } = this;
+    while ((await within(this.#program.stopTimeoutMs, process.stop())) === undefined) {
+      if (!(await this.watchesOwnShutdown()) && this.process === process) await this.kill();
+    }
   }
 
   pause(): void {
@@ -253,6 +255,11 @@ export abstract class ProcessNode<
       this.onExit();
     });
     this.listeners.onChange(this);
+  }
+
+  /** Whether the process will exit by itself if its shutdown stalls, so that a slow one may take any time. */
+  protected watchesOwnShutdown(): Promise<boolean> {
+    return Promise.resolve(false);
   }
 
   protected onExit(): void {
