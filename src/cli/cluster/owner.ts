@@ -1,5 +1,5 @@
 import { ClusterError } from "../../client/errors.ts";
-import type { NodeLogEntry } from "../../harness/control/api/messages.ts";
+import type { NodeLogEntry } from "../../harness/control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../harness/control/api/types.ts";
 import { Supervisor } from "../../harness/control/client/supervisor.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
@@ -36,7 +36,7 @@ export class ClusterOwner {
   /** Starts the cluster, and leaves it running after this process has exited. */
   async runDetached(spec: ClusterSpec): Promise<void> {
     await this.#start(spec);
-    await this.#supervisor.detach();
+    await this.#supervisor.request("detach");
     this.#printStarted(`Stop the cluster with "${holdfastCommand()} cluster down".`);
   }
 

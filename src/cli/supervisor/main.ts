@@ -1,22 +1,25 @@
 // The entry point of the supervisor process (dist/bin/supervisor.js). It runs one cluster for the
 // process that forked it, its owner, and exits when the cluster has closed.
+import { createBirpc } from "birpc";
 import type { BrokerAddress } from "../../harness/timeline/job.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
 import type {
-  OwnerMessage,
-  SupervisorMessage,
-  TargetCall,
-} from "../../harness/control/api/messages.ts";
+  Arguments,
+  RemoteObject,
+  SupervisorCalls,
+  SupervisorEvents,
+} from "../../harness/control/api/ipc.ts";
 import { invoke, type OperationName, parseInput } from "../../harness/control/api/operations.ts";
 import { parseSpec } from "../../harness/control/api/schemas.ts";
 import { ClusterLifecycle } from "../../harness/targets/supervisor/lifecycle.ts";
 import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
-import type { Target, TargetSession } from "../../harness/faults/target.ts";
 
 let lifecycle: ClusterLifecycle | null = null;
 let supervisor: Supervisor | null = null;
-const sessions = new Map<number, TargetSession>();
+/** The target and its open sessions, by the ids under which the owner knows them. */
+const objects = new Map<number, object>();
+let objectCount = 0;
 let isDetached = false;
 let isExiting = false;
 /** Resolves when all messages so far have been written to the channel. */
@@ -28,53 +31,59 @@ for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) process.on(signal, () => v
 process.on("disconnect", () => {
   if (!isDetached) void exit();
 });
-// The owner is our own client. The values that come from its user are validated below.
-process.on("message", (message) => void respond(message as OwnerMessage));
+
+/** The owner is our own client, so only the values that come from its user are validated. */
+const calls: SupervisorCalls = {
+  async start(spec, { wantsLogs }) {
+    lifecycle = new ClusterLifecycle({
+      loadServer: async () => (await import("../../console/server/server.ts")).startClusterServer,
+      onInfo: (info) => void owner.onInfo.asEvent(info),
+      onProgress: (sentence) => void owner.onProgress.asEvent(sentence),
+      onLog: wantsLogs ? (entry) => void owner.onLog.asEvent(entry) : null,
+      // Let the caller of `close` receive its response first.
+      onClosed: () => setImmediate(() => void exit()),
+    });
+    supervisor = await lifecycle.start(parseSpec(spec));
+  },
+  detach() {
+    isDetached = true;
+    return Promise.resolve();
+  },
+  callOperation: (name, input) => call(started(), name, input),
+  target: () => Promise.resolve(expose(started().target)),
+  openSession: async (options) => expose(await started().target.open(options)),
+  async callMethod(id, name, ...args) {
+    const object = objects.get(id);
+    if (object === undefined) {
+      throw new ClusterError(
+        "INVALID_STATE",
+        "The scenario has ended. Await each of its steps before play() returns.",
+      );
+    }
+    if (name === "close") objects.delete(id);
+    // The owner names one of the methods that `expose` has listed.
+    const method = Reflect.get(object, name) as (...args: unknown[]) => Promise<unknown>;
+    return await method.apply(object, args);
+  },
+  auditAndSave: (options, ...rest) => started().audit(parseInput("audit", options), ...rest),
+  brokers: () => Promise.resolve(brokersOf(started())),
+  startOffsets: async (options) => (await started().external?.startOffsets(options)) ?? [],
+};
+
+const owner = createBirpc<SupervisorEvents, SupervisorCalls>(calls, {
+  post: send,
+  on: (listener) => void process.on("message", listener),
+  resolver: (_name, called) => async (args: Arguments) => {
+    try {
+      return await called(...Array.from(args));
+    } catch (error) {
+      // oxlint-disable-next-line typescript/only-throw-error -- JSON would drop the message of an Error.
+      throw errorBodyOf(error);
+    }
+  },
+});
 // The owner may have exited while this module was loading.
 if (!process.connected) process.exit(0);
-
-async function respond(message: OwnerMessage): Promise<void> {
-  const { id } = message;
-  try {
-    send({ kind: "result", id, output: await handle(message) });
-  } catch (error) {
-    send({ kind: "error", id, error: errorBodyOf(error) });
-    if (message.kind === "start") await exit();
-  }
-}
-
-async function handle(message: OwnerMessage): Promise<unknown> {
-  switch (message.kind) {
-    case "start":
-      lifecycle = new ClusterLifecycle({
-        loadServer: async () => (await import("../../console/server/server.ts")).startClusterServer,
-        onInfo: (info) => send({ kind: "info", info }),
-        onProgress: (sentence) => send({ kind: "progress", sentence }),
-        onLog: message.wantsLogs ? (entry) => send({ kind: "log", entry }) : null,
-        // Let the caller of `close` receive its response first.
-        onClosed: () => setImmediate(() => void exit()),
-      });
-      supervisor = await lifecycle.start(parseSpec(message.spec));
-      return {};
-    case "detach":
-      isDetached = true;
-      return {};
-    case "call":
-      return call(started(), message.name, message.input);
-    case "audit-and-save":
-      return started().audit(
-        parseInput("audit", message.options),
-        message.evidence,
-        message.observations,
-      );
-    case "brokers":
-      return brokersOf(started());
-    case "start-offsets":
-      return (await started().external?.startOffsets(message)) ?? [];
-    case "target":
-      return callTarget(started().target, message.call, message.id);
-  }
-}
 
 function brokersOf({ nodes, external }: Supervisor): BrokerAddress[] {
   return nodes.flatMap(({ id, isBroker, endpoint, address }) =>
@@ -87,23 +96,14 @@ function started(): Supervisor {
   throw new ClusterError("INVALID_STATE", "The cluster is starting");
 }
 
-/** Only the owner can open a session. A client of the control API might exit, and leave requests held for good. */
-async function callTarget(target: Target, request: TargetCall, id: number): Promise<unknown> {
-  if (request.method === "open") {
-    sessions.set(id, await target.open(request.options));
-    return id;
-  }
-  if (request.method === "expireClients") return target.expireClients(request.expiry);
-  if (request.method !== "session") return target[request.method]();
-  const session = sessions.get(request.sessionId);
-  if (session === undefined) {
-    throw new ClusterError(
-      "INVALID_STATE",
-      "The scenario has ended. Await each of its steps before play() returns.",
-    );
-  }
-  if (request.name === "close") sessions.delete(request.sessionId);
-  return Reflect.apply(session[request.name], session, request.args);
+/** Lets the owner call the methods of an object and of its class. */
+function expose(object: object): RemoteObject {
+  const id = ++objectCount;
+  objects.set(id, object);
+  const methods = [object, Reflect.getPrototypeOf(object)]
+    .flatMap((each) => Object.getOwnPropertyNames(each))
+    .filter((name) => !(name in Object.prototype));
+  return { id, methods };
 }
 
 /** Calls an operation. Only the owner may name a program to run, so the schemas do not know that option. */
@@ -116,7 +116,7 @@ function call(operations: Supervisor, name: OperationName, input: unknown): Prom
   throw new ClusterError("INVALID_ARGUMENT", `${name}: program: expected a path`);
 }
 
-function send(message: SupervisorMessage): void {
+function send(message: unknown): void {
   // A send fails only if the owner has gone, which the "disconnect" event reports.
   if (process.connected) lastSend = new Promise((resolve) => process.send?.(message, resolve));
 }

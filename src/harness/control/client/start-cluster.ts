@@ -2,7 +2,7 @@ import type { BrokerAddress } from "../../timeline/job.ts";
 import { whyPlatformIsUnsupported } from "../../../base/platform.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { Target } from "../../faults/target.ts";
-import type { NodeLogEntry } from "../api/messages.ts";
+import type { NodeLogEntry, SupervisorCalls } from "../api/ipc.ts";
 import type { ClusterSpec } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import { Cluster } from "./cluster.ts";
@@ -53,14 +53,12 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
  * A cluster with what only the process that has started it can do.
  * @internal
  */
-export interface OwnedCluster {
+export interface OwnedCluster extends Pick<SupervisorCalls, "auditAndSave" | "startOffsets"> {
   readonly cluster: Cluster;
   /** The cluster as a target for scenarios that run in this process. */
   readonly target: Target;
   /** The addresses at which applications reach the brokers, through any proxy, with the supervisor's credentials. */
   readonly brokers: readonly BrokerAddress[];
-  readonly auditAndSave: Supervisor["auditAndSave"];
-  readonly startOffsets: Supervisor["startOffsets"];
 }
 
 /**
@@ -93,10 +91,10 @@ export async function startTarget(options: ClusterOptions): Promise<OwnedCluster
     await supervisor.start({ ...spec, control: { ...spec.control, token } });
     return {
       cluster: await Cluster.open(supervisor),
-      target: supervisor.target,
-      brokers: await supervisor.brokers(),
-      auditAndSave: (...parameters) => supervisor.auditAndSave(...parameters),
-      startOffsets: (parameters) => supervisor.startOffsets(parameters),
+      target: await supervisor.target(),
+      brokers: await supervisor.request("brokers"),
+      auditAndSave: (...args) => supervisor.request("auditAndSave", ...args),
+      startOffsets: (...args) => supervisor.request("startOffsets", ...args),
     };
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.

@@ -1,6 +1,6 @@
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { NodeLogEntry } from "../../control/api/messages.ts";
+import type { NodeLogEntry } from "../../control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, ControlOptions } from "../../control/api/types.ts";
 import { checkControlOptions } from "../../control/server/access.ts";
 import type { HttpServer } from "../../control/server/http.ts";

@@ -2,7 +2,7 @@ import { appendFileSync, existsSync } from "node:fs";
 import { open } from "node:fs/promises";
 import type { Logger } from "../../../base/logger.ts";
 import { messageOf } from "../../../client/errors.ts";
-import type { NodeLogEntry } from "../../control/api/messages.ts";
+import type { NodeLogEntry } from "../../control/api/ipc.ts";
 
 /** Max bytes that `read` returns. */
 const MAX_READ_BYTES = 16 * 1024 * 1024;

@@ -10,7 +10,7 @@ import type {
   NodeView,
   ReplicaView,
 } from "../../../server/process/parent.ts";
-import type { NodeLogEntry } from "../../control/api/messages.ts";
+import type { NodeLogEntry } from "../../control/api/ipc.ts";
 import type { ClusterSpec, Config, NodeInfo, NodeState } from "../../control/api/types.ts";
 import type { ClusterLayout, NodeLayout } from "./layout.ts";
 import { NodeLog } from "./node-log.ts";
