@@ -44,8 +44,8 @@ export default defineConfig({
       ? {}
       : { reporters: ["default", "json"], outputFile: { json: report } }),
     projects: [
-      // The trials are a program, but their option parsing and results file have unit tests.
-      project("unit", { include: ["test/unit/**/*.test.ts", "test/e2e/trials/*.test.ts"] }),
+      // The trials and the lab on real processes are programs, but their parts have unit tests.
+      project("unit", { include: ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"] }),
       project("golden"),
       project("model", { exclude: ["test/model/disk-faults/**"] }),
       project("model/disk-faults", { globalSetup: [BUILD] }),

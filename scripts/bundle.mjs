@@ -27,7 +27,6 @@ const PROGRAMS = {
   holdfast: "src/cli/main.ts",
   simulator: "src/cli/sim/main.ts",
   "lab-worker": "src/cli/lab/worker.ts",
-  "lab-writer": "src/cli/lab/writer.ts",
 };
 
 const catalog = await evaluatedModule("src/harness/control/api/catalog.ts");

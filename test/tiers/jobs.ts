@@ -17,7 +17,7 @@ const PITFALLS = "test/e2e/package/pitfalls.test.ts";
 /** The simulator's workloads, except `load`, of which one seed needs over a minute of CPU. */
 const QUICK_WORKLOADS = ["audit", "data", "groups", "node", "quorum", "transactions"];
 
-/** The faults that `lab --real` can inject. */
+/** The faults of the durability matrix that run on real processes. */
 const REAL_FAULTS = [
   "leader-crash",
   "crash-all",
@@ -128,10 +128,12 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   ...plantedBugs("groups", { seedCount: 100, jobCount: 1 }),
   ...plantedBugs("quorum", { seedCount: 50, jobCount: 1 }),
   ...plantedBugs("transactions", { seedCount: 100, jobCount: 3 }),
-  job("lab", lab("durable", "--seeds 20"), lab("kafka", "--seeds 20")),
+  job("lab", lab("durable"), lab("kafka")),
   ...REAL_FAULTS.map((fault) => ({
     name: `lab-real-${fault}`,
-    lanes: ["durable", "kafka"].map((profile) => [lab(profile, `--real --cell ${fault}`)]),
+    lanes: ["durable", "kafka"].map((profile) => [
+      program(profile, `${TSX} test/e2e/lab/main.ts --profile ${profile} --cell ${fault}`),
+    ]),
   })),
 
   job("pitfalls", INSTALL_KAFKA, pitfalls(3)),
@@ -273,9 +275,9 @@ function plantedBugs(
   }));
 }
 
-function lab(profile: string, options: string): Check {
+function lab(profile: string): Check {
   const page = `--html "$RESULTS/${profile}.html"`;
-  return program(profile, `bin/holdfast lab --profile ${profile} ${options} ${page}`);
+  return program(profile, `bin/holdfast lab --profile ${profile} --seeds 20 ${page}`);
 }
 
 function compat(name: string, files: readonly string[], env = ""): Job {

@@ -22,7 +22,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/server/api": ". < handlers",
   "src/server/group": "shard < assignors, classic < consumer < .",
   "src/intercept": ". < faults < ledger < supervised",
-  "src/lab": "matrix < page, real",
+  "src/lab": "matrix < page",
   "src/sim": "checker, runtime < clients < cluster < workloads",
   "src/sim/workloads": "data, matrix, node, quorum < groups, transactions < audit",
   "src/console": "api < server, web",

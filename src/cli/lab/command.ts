@@ -16,7 +16,6 @@ export function labCommand(packageUrl: URL): Command {
       (name, names: readonly string[] | undefined) => [...(names ?? []), name],
     )
     .addOption(profileOption())
-    .option("--real", "Use real broker processes and kafkajs instead of the simulator")
     .option(
       "--seeds <range>",
       "Run seeds 1 to N, or FROM-TO (default: a few, and more until a possible loss occurs)",
@@ -33,7 +32,7 @@ export function labCommand(packageUrl: URL): Command {
     )
     .option(
       "--jobs <count>",
-      "Number of clusters at a time (default: number of CPUs, or 1 with --real)",
+      "Number of clusters at a time (default: number of CPUs)",
       parsePositive,
     )
     .option("--json", "Print the report as JSON")

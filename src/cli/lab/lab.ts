@@ -3,14 +3,12 @@ import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { SystemClock } from "../../base/clock.ts";
-import { Limiter } from "../../base/limiter.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { countText } from "../../lab/matrix/cell-text.ts";
 import { faultText, topicOf } from "../../lab/matrix/cells.ts";
-import { type Cell, CELLS, faultOf, type GroupTask, selectCells } from "../../lab/matrix/grid.ts";
+import { type Cell, faultOf, type GroupTask, selectCells } from "../../lab/matrix/grid.ts";
 import type { GroupRun, LabReport } from "../../lab/matrix/results.ts";
 import { type LabPlan, runCells } from "../../lab/matrix/run-cells.ts";
-import { experimentOf, REAL_CELLS } from "../../lab/real/plan.ts";
 import { createDirectories } from "../../harness/report/files.ts";
 import { renderLabPage } from "../../lab/page/page.ts";
 import type { Profile } from "../../server/config/profiles.ts";
@@ -23,7 +21,6 @@ import { cellsText, overviewText, summaryText } from "./text.ts";
 export interface LabOptions {
   readonly cell?: readonly string[];
   readonly profile: Profile;
-  readonly real?: boolean;
   readonly seeds?: readonly number[];
   readonly replay?: number;
   readonly html?: string;
@@ -31,11 +28,7 @@ export interface LabOptions {
   readonly json?: boolean;
 }
 
-/** Runs groups of cells, in the simulator or on real processes. */
-interface Runner {
-  run(task: GroupTask): Promise<GroupRun>;
-  close(): void;
-}
+type Simulators = WorkerPool<GroupTask, GroupRun>;
 
 const DEFAULT_PAGE = "holdfast-lab.html";
 /** With at least this many seeds, a possible loss that no run shows fails the command. */
@@ -47,11 +40,13 @@ export async function runLab(options: LabOptions, packageUrl: URL): Promise<void
   const page = options.html ?? (options.replay === undefined ? DEFAULT_PAGE : null);
   // Find out now, not after minutes of work, whether the page can be written.
   if (page !== null) await writePage(page, "", "a");
-  const runner =
-    plan.mode === "real"
-      ? await realRunner(plan, packageUrl, options.jobs ?? 1)
-      : simulatedRunner(packageUrl, options.jobs ?? availableParallelism());
-  const report = await runPlan(plan, runner, options).finally(() => runner.close());
+  const simulators: Simulators = new WorkerPool(options.jobs ?? availableParallelism(), {
+    script: fileURLToPath(new URL("dist/bin/lab-worker.js", packageUrl)),
+    args: [],
+    // The simulator allocates fast, and most of its errors are expected error responses.
+    execArgv: ["--max-semi-space-size=64", "--stack-trace-limit=0"],
+  });
+  const report = await runPlan(plan, simulators, options).finally(() => simulators.close());
   if (page !== null) await writePage(page, renderLabPage(report), "w");
   const text = sections(
     options.cell === undefined ? overviewText(report) : cellsText(report.cells),
@@ -61,27 +56,29 @@ export async function runLab(options: LabOptions, packageUrl: URL): Promise<void
   process.exitCode = exitCodeOf(report, plan);
 }
 
-function planOf({ cell = [], profile, real, seeds, replay }: LabOptions): LabPlan {
-  const mode = real === true ? "real" : "simulated";
+function planOf({ cell = [], profile, seeds, replay }: LabOptions): LabPlan {
   try {
-    const cells = selectCells(cell, mode === "real" ? REAL_CELLS : CELLS);
-    return { mode, profile, cells, seeds: replay === undefined ? (seeds ?? null) : [replay] };
+    const cells = selectCells(cell);
+    return { profile, cells, seeds: replay === undefined ? (seeds ?? null) : [replay] };
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    const hint = mode === "real" ? "With --real, only part of the matrix can run. " : "";
-    throw new ClusterError("INVALID_ARGUMENT", hint + error.message, { cause: error });
+    throw new ClusterError("INVALID_ARGUMENT", error.message, { cause: error });
   }
 }
 
-async function runPlan(plan: LabPlan, runner: Runner, options: LabOptions): Promise<LabReport> {
-  const { profile, mode } = plan;
+async function runPlan(
+  plan: LabPlan,
+  simulators: Simulators,
+  options: LabOptions,
+): Promise<LabReport> {
+  const { profile } = plan;
   const clock = new SystemClock();
   const startMs = clock.nowMs();
   const progress = { started: 0, done: 0 };
   const running = runCells(plan, async (group, seed) => {
     progress.started += 1;
     const task = { group, seed, profile };
-    const { cells, events } = await runner.run(task);
+    const { cells, events } = await simulators.run(task);
     progress.done += 1;
     if (options.replay !== undefined)
       (options.json === true ? printDiagnostic : print)(eventsText(task, events, plan.cells));
@@ -90,25 +87,7 @@ async function runPlan(plan: LabPlan, runner: Runner, options: LabOptions): Prom
   const activity = (): string => `${progress.done} of ${countText(progress.started, "run")} done`;
   const cells = await withProgress(activity, running);
   const ok = cells.every(({ result }) => result !== "violation");
-  return { ok, profile, mode, seconds: Math.round(clock.nowMs() - startMs) / 1000, cells };
-}
-
-function simulatedRunner(packageUrl: URL, jobCount: number): Runner {
-  return new WorkerPool<GroupTask, GroupRun>(jobCount, {
-    script: fileURLToPath(new URL("dist/bin/lab-worker.js", packageUrl)),
-    args: [],
-    // The simulator allocates fast, and most of its errors are expected error responses.
-    execArgv: ["--max-semi-space-size=64", "--stack-trace-limit=0"],
-  });
-}
-
-async function realRunner({ cells }: LabPlan, packageUrl: URL, jobCount: number): Promise<Runner> {
-  const { runOnProcesses } = await import("./real.ts");
-  const limiter = new Limiter(jobCount);
-  return {
-    run: (task) => limiter.run(() => runOnProcesses(experimentOf(task, cells), packageUrl)),
-    close: () => undefined,
-  };
+  return { ok, profile, seconds: Math.round(clock.nowMs() - startMs) / 1000, cells };
 }
 
 /** Formats a run's event log, without the events of the rows that are not selected. */

@@ -1,6 +1,6 @@
 /**
  * The rows (configurations) and faults of the durability matrix; see docs/broker/durability.md. This
- * is plain data that does not depend on the simulator, so `holdfast lab --real` uses it too.
+ * is plain data that does not depend on the simulator, so the tests on real processes use it too.
  */
 
 export type Acks = 0 | 1 | "all";

@@ -78,7 +78,6 @@ export interface LabReport {
   /** False if any cell has a violation. */
   readonly ok: boolean;
   readonly profile: Profile;
-  readonly mode: "simulated" | "real";
   readonly seconds: number;
   readonly cells: readonly CellReport[];
 }

@@ -13,7 +13,7 @@ import { allowedAnomalies } from "./transactions.ts";
 const MAX_ATTEMPTS = 4;
 
 /** The cells and seeds of a lab run. */
-export interface LabPlan extends Pick<LabReport, "profile" | "mode"> {
+export interface LabPlan extends Pick<LabReport, "profile"> {
   readonly cells: readonly Cell[];
   /** The seeds of every cell. Null: one for each variant, and more until a possible loss has occurred. */
   readonly seeds: readonly number[] | null;
@@ -73,13 +73,12 @@ function cellsThatMayLose(group: CellGroup, seed: number, profile: Profile): rea
     .map(({ cell }) => cell);
 }
 
-function reportOf(cell: Cell, runs: readonly CellRun[], { profile, mode }: LabPlan): CellReport {
+function reportOf(cell: Cell, runs: readonly CellRun[], { profile }: LabPlan): CellReport {
   const violating = runs.find(({ violations }) => violations.length > 0);
   const losing = runs.find(hasLoss);
   const isMissed = losing === undefined && runs.some(({ allowed }) => allowed.length > 0);
   const { seed } = must(violating ?? losing ?? runs[0], "every cell must have run");
   const options = [
-    ...(mode === "real" ? ["--real"] : []),
     ...(profile === "durable" ? [] : [`--profile ${profile}`]),
     `--cell ${cellName(cell)} --replay ${seed}`,
   ];

@@ -54,12 +54,11 @@ export function renderLabPage(report: LabReport): string {
   return renderPage({ title: "Holdfast durability lab", body, styles: STYLES });
 }
 
-function verdictOf({ ok, profile, mode, seconds, cells }: LabReport): Markup {
+function verdictOf({ ok, profile, seconds, cells }: LabReport): Markup {
   const count = (tone: Tone): number => cells.filter((cell) => toneOf(cell) === tone).length;
   const headline = ok
     ? "No configuration lost more than expected"
     : `${countOf(count("failed"), "cell")} broke a guarantee`;
-  const where = mode === "real" ? "on real processes with kafkajs" : "in the simulator";
   const totals = {
     "Must keep all, and did": count("passed"),
     "May lose, and did": count("warning"),
@@ -69,7 +68,7 @@ function verdictOf({ ok, profile, mode, seconds, cells }: LabReport): Markup {
   return markup`<header class="verdict ${ok ? "passed" : "failed"}">
 <span class="badge">${ok ? "Passed" : "Failed"}</span> Holdfast durability lab
 <h1>${headline}</h1>
-<p>${countOf(cells.length, "cell")} ran ${where}, with the <code>${profile}</code> profile, in ${formatSeconds(seconds * 1000)}.</p>
+<p>${countOf(cells.length, "cell")} ran in the simulator, with the <code>${profile}</code> profile, in ${formatSeconds(seconds * 1000)}.</p>
 </header>
 <dl class="totals">${Object.entries(totals).map(([name, value]) => markup`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;
 }

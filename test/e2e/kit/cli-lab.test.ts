@@ -32,7 +32,6 @@ test("holdfast lab writes its page, and the command on it replays the same run",
 
 test.each([
   ["--cell flood", 'Unknown configuration or fault "flood"'],
-  ["--real --cell full-disk", "With --real, only part of the matrix can run"],
   ["--seeds 0-3", "Expected a count, or a range"],
   ["--html package.json/lab.html", "Cannot write the page"],
 ])("holdfast lab rejects %s", async (options, message) => {

@@ -4,7 +4,7 @@ import { relative } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { createVitest } from "vitest/node";
 import { WORKLOADS } from "../../../src/cli/sim/workloads.ts";
-import { REAL_CELLS } from "../../../src/lab/real/plan.ts";
+import { REAL_CELLS } from "../../e2e/lab/plan.ts";
 import { partOf } from "../../support/parts.ts";
 import { type Job, testFilesIn, TOOLCHAINS, toolchainsOf } from "../../tiers/checks.ts";
 import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "../../tiers/jobs.ts";
@@ -92,8 +92,10 @@ describe("the nightly tier", () => {
     expect(names.filter((name) => !setOf(/planted\.ts (\S+)/g).has(name))).toEqual([]);
   });
 
-  test("runs every fault of lab --real", () => {
-    expect(setOf(/--real --cell (\S+)/g)).toEqual(new Set(REAL_CELLS.map(({ kind }) => kind)));
+  test("runs every fault of the lab on real processes", () => {
+    expect(setOf(/lab\/main\.ts .*--cell (\S+)/g)).toEqual(
+      new Set(REAL_CELLS.map(({ kind }) => kind)),
+    );
   });
 
   test("runs every part of a program that it splits", () => {

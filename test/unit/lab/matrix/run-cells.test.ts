@@ -11,7 +11,7 @@ const HISTORY = { faultMs: 1000, faultEndMs: 3000, leaders: [{ ms: 0, leader: 1,
 
 /** Runs one cell with a runner that returns the given changes for each seed. */
 async function run(name: string, changes: Record<number, Partial<CellRun>>, seeds?: number[]) {
-  const plan = { profile: "kafka", mode: "simulated", cells: selectCells([name]) } as const;
+  const plan = { profile: "kafka", cells: selectCells([name]) } as const;
   const [report] = await runCells({ ...plan, seeds: seeds ?? null }, ({ kind, rows }, seed) =>
     Promise.resolve(
       rows.map((row) => ({
@@ -52,7 +52,6 @@ test("replays a violation rather than an earlier loss, and shows it on the page 
   const page = renderLabPage({
     ok: false,
     profile: "kafka",
-    mode: "simulated",
     seconds: 1,
     cells: [cell],
   });

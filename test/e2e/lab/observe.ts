@@ -1,16 +1,16 @@
 // Compares what the writer saw in a run on real processes with the run's evidence and with the matrix.
-import type { AuditSource, FinalLog } from "../../harness/timeline/source.ts";
-import { batchBody, iterateBatchRecords } from "../../protocol/records/record.ts";
-import { FIRST_TO_RETURN, REPLICAS, type StartIsr } from "../matrix/cells.ts";
-import { type AckedRecord, successorOf } from "../matrix/check-run.ts";
-import type { CellTopic } from "../matrix/grid.ts";
+import type { AuditSource, FinalLog } from "../../../src/harness/timeline/source.ts";
+import { batchBody, iterateBatchRecords } from "../../../src/protocol/records/record.ts";
+import { FIRST_TO_RETURN, REPLICAS, type StartIsr } from "../../../src/lab/matrix/cells.ts";
+import { type AckedRecord, successorOf } from "../../../src/lab/matrix/check-run.ts";
+import type { CellTopic } from "../../../src/lab/matrix/grid.ts";
 import {
   type CellRun,
   checkedRun,
   failedRun,
   type GroupRun,
   type RunHistory,
-} from "../matrix/results.ts";
+} from "../../../src/lab/matrix/results.ts";
 import {
   type Experiment,
   FLUSH_INTERVAL_MS,

@@ -1,16 +1,16 @@
-// The application of `holdfast lab --real` (dist/bin/lab-writer.js). It creates its topics, and writes to
-// each with kafkajs until it is stopped. Its file of acknowledgements is what the lab holds the cluster to.
+// The application of an experiment. It creates its topics, and writes to each with kafkajs until it is
+// stopped. Its file of acknowledgements is what the lab holds the cluster to.
 import { appendFileSync, openSync } from "node:fs";
 import kafkajs from "kafkajs";
-import { assert, must } from "../../base/assert.ts";
-import { delay, SystemClock } from "../../base/clock.ts";
-import { ignore } from "../../base/ignore.ts";
-import { Connection } from "../../client/connection.ts";
-import { REPLICAS, topicConfigOf } from "../../lab/matrix/cells.ts";
-import type { CellTopic } from "../../lab/matrix/grid.ts";
-import type { WriterAck } from "../../lab/real/observe.ts";
-import { FLUSH_INTERVAL_MS, NODE_OF } from "../../lab/real/plan.ts";
-import { APIS } from "../../protocol/apis.ts";
+import { assert, must } from "../../../src/base/assert.ts";
+import { delay, SystemClock } from "../../../src/base/clock.ts";
+import { ignore } from "../../../src/base/ignore.ts";
+import { Connection } from "../../../src/client/connection.ts";
+import { REPLICAS, topicConfigOf } from "../../../src/lab/matrix/cells.ts";
+import type { CellTopic } from "../../../src/lab/matrix/grid.ts";
+import type { WriterAck } from "./observe.ts";
+import { FLUSH_INTERVAL_MS, NODE_OF } from "./plan.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
 
 /** The program's only argument, as JSON. */
 export interface WriterJob {

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import type { LedgerFault, PartitionState } from "../../../../src/harness/timeline/source.ts";
-import type { Replica } from "../../../../src/lab/matrix/cells.ts";
-import { groupsOf, selectCells } from "../../../../src/lab/matrix/grid.ts";
-import { observe } from "../../../../src/lab/real/observe.ts";
-import { experimentOf } from "../../../../src/lab/real/plan.ts";
-import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
+import type { LedgerFault, PartitionState } from "../../../src/harness/timeline/source.ts";
+import type { Replica } from "../../../src/lab/matrix/cells.ts";
+import { groupsOf, selectCells } from "../../../src/lab/matrix/grid.ts";
+import { observe } from "./observe.ts";
+import { experimentOf } from "./plan.ts";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 
 const LOSSY = "acks=1,flush=never/leader-crash";
 

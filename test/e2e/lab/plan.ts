@@ -1,16 +1,21 @@
 // The cells of the durability matrix as plans for `holdfast run`.
-import { assert, must } from "../../base/assert.ts";
-import type { ClusterFault } from "../../harness/faults/faults.ts";
-import { type FaultStep, type Plan, PLAN_VERSION, type Until } from "../../harness/faults/plan.ts";
-import type { Profile } from "../../server/config/profiles.ts";
+import { assert, must } from "../../../src/base/assert.ts";
+import type { ClusterFault } from "../../../src/harness/faults/faults.ts";
+import {
+  type FaultStep,
+  type Plan,
+  PLAN_VERSION,
+  type Until,
+} from "../../../src/harness/faults/plan.ts";
+import type { Profile } from "../../../src/server/config/profiles.ts";
 import {
   type CellFault,
   type CellFaultKind,
   FIRST_TO_RETURN,
   type Replica,
   type StartIsr,
-} from "../matrix/cells.ts";
-import { expect } from "../matrix/expectation.ts";
+} from "../../../src/lab/matrix/cells.ts";
+import { expect } from "../../../src/lab/matrix/expectation.ts";
 import {
   type Cell,
   cellName,
@@ -19,7 +24,7 @@ import {
   faultOf,
   type GroupTask,
   topicsOf,
-} from "../matrix/grid.ts";
+} from "../../../src/lab/matrix/grid.ts";
 
 /** One run on real processes: a fault, and the topics that it hits. */
 export interface Experiment {

@@ -1,26 +1,26 @@
-// `holdfast lab --real`: each group of cells is one run, with writer.ts as the application.
+// Each group of cells is one run, with writer.ts as the application.
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { must } from "../../base/assert.ts";
-import { SystemClock } from "../../base/clock.ts";
-import { failedRun, type GroupRun } from "../../lab/matrix/results.ts";
-import { observe, type WriterAck } from "../../lab/real/observe.ts";
-import { clusterOf, type Experiment, planOf } from "../../lab/real/plan.ts";
-import type { Reporter } from "../../harness/report/reporter.ts";
-import { run } from "../../harness/engine/run.ts";
-import { openSavedEvidence } from "../../harness/engine/saved-run.ts";
+import { must } from "../../../src/base/assert.ts";
+import { SystemClock } from "../../../src/base/clock.ts";
+import { failedRun, type GroupRun } from "../../../src/lab/matrix/results.ts";
+import { observe, type WriterAck } from "./observe.ts";
+import { clusterOf, type Experiment, planOf } from "./plan.ts";
+import type { Reporter } from "../../../src/harness/report/reporter.ts";
+import { run } from "../../../src/harness/engine/run.ts";
+import { openSavedEvidence } from "../../../src/harness/engine/saved-run.ts";
 import type { WriterJob } from "./writer.ts";
 
 const clock = new SystemClock();
 
 /** Runs an experiment in a new cluster. A failure of the run itself counts against every cell in it. */
-export async function runOnProcesses(experiment: Experiment, packageUrl: URL): Promise<GroupRun> {
+export async function runOnProcesses(experiment: Experiment): Promise<GroupRun> {
   const { profile, seed, fault, topics } = experiment;
   const directory = await mkdtemp(join(tmpdir(), "holdfast-lab-"));
   const job: WriterJob = { topics, ackFile: join(directory, "acks.jsonl") };
-  const writer = fileURLToPath(new URL("dist/bin/lab-writer.js", packageUrl));
+  const writer = fileURLToPath(new URL("writer.ts", import.meta.url));
   const [stepEndsMs, output]: [number[], string[]] = [[], []];
   const reporter: Reporter = {
     onStepEnd: () => void stepEndsMs.push(clock.wallMs()),
@@ -28,7 +28,7 @@ export async function runOnProcesses(experiment: Experiment, packageUrl: URL): P
   };
   try {
     const report = await run({
-      command: [process.execPath, writer, JSON.stringify(job)],
+      command: [process.execPath, "--import", "tsx", writer, JSON.stringify(job)],
       plan: planOf(experiment),
       service: true,
       report: directory,
