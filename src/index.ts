@@ -27,24 +27,26 @@ export {
 } from "./harness/control/client/start-cluster.ts";
 export type { FaultCoverage } from "./harness/checks/coverage.ts";
 export type {
-  Advice,
   AuditOptions,
-  AuditReport,
   AuditTotals,
   Doubt,
   FaultEvent,
-  Finding,
   FindingKind,
   Guarantee,
   LastSeen,
   OffsetRange,
   PartitionChange,
-  Risk,
   Timeline,
-  Trace,
-  TraceStep,
   Verdict,
 } from "./harness/checks/types.ts";
+export type {
+  Advice,
+  AuditReport,
+  Finding,
+  Risk,
+  Trace,
+  TraceStep,
+} from "./harness/report/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type {
   DistinctFailure,

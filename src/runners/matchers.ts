@@ -1,4 +1,5 @@
-import type { AuditOptions, AuditReport } from "../harness/checks/types.ts";
+import type { AuditOptions } from "../harness/checks/types.ts";
+import type { AuditReport } from "../harness/report/types.ts";
 import { formatSummary } from "../harness/report/summary.ts";
 
 /** The matchers that `holdfast/matchers` adds to an assertion on a value of type `Received`. */

@@ -1,5 +1,6 @@
 // Hand-written audit reports, for the tests of the code that presents them.
-import type { AuditReport, FaultEvent, Finding } from "../../src/harness/checks/types.ts";
+import type { FaultEvent } from "../../src/harness/checks/types.ts";
+import type { AuditReport, Finding } from "../../src/harness/report/types.ts";
 import type { RunDetails } from "../../src/harness/report/reporter.ts";
 
 const START_MS = Date.UTC(2026, 0, 1);
@@ -35,8 +36,14 @@ export const LOST: Finding = {
   startMs: START_MS + 3_500,
   endMs: START_MS + 3_900,
   fault: KILL,
+  causeCode: "unreplicated-tail",
   cause: "With acks=1 the leader acknowledged records that no follower had.",
-  fix: { text: "Wait for the ISR.", configs: [{ scope: "producer", name: "acks", value: "all" }] },
+  fix: {
+    changes: ["acks-all"],
+    library: "java",
+    text: "Wait for the ISR.",
+    configs: [{ scope: "producer", name: "acks", value: "all" }],
+  },
   trace: {
     record: "the record at offset 300 of orders-0",
     steps: [
@@ -58,8 +65,11 @@ export const DUPLICATED: Finding = {
   startMs: START_MS + 9_800,
   endMs: START_MS + 9_800,
   fault: null,
+  causeCode: "retry-without-idempotence",
   cause: "The producer retried without idempotence.",
   fix: {
+    changes: ["idempotence"],
+    library: "java",
     text: "Set enable.idempotence=true.",
     configs: [{ scope: "producer", name: "enable.idempotence", value: "true" }],
   },

@@ -33,8 +33,8 @@ const LAYERS: Readonly<Record<string, string>> = {
     "timeline < wire, faults < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
   "src/harness/checks":
-    "types.ts, doubt.ts, deliveries.ts, traffic.ts < evidence < findings < trace < .",
-  "src/harness/report": ". < exploration",
+    "cause.ts, types.ts, doubt.ts, deliveries.ts, traffic.ts < evidence < findings < .",
+  "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < kafka, security < external < supervisor",
   "src/harness/application": "delivery < processes < compose",

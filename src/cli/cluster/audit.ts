@@ -1,11 +1,7 @@
 import { Command, Option } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type {
-  AuditOptions,
-  AuditReport,
-  FindingKind,
-  Guarantee,
-} from "../../harness/checks/types.ts";
+import type { AuditOptions, FindingKind, Guarantee } from "../../harness/checks/types.ts";
+import type { AuditReport } from "../../harness/report/types.ts";
 import { formatSummary } from "../../harness/report/summary.ts";
 import { failOnOption, guaranteeOption, hasColor } from "../common/audit.ts";
 import { VERDICT_EXIT_CODES } from "../common/exit-codes.ts";

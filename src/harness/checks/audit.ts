@@ -6,16 +6,15 @@ import { findCaveats, listBlindSpots } from "./findings/caveats.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Observations } from "../timeline/observations.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
-import { traceFindings } from "./trace/traces.ts";
 import { Evidence } from "./evidence/evidence.ts";
-import { Findings, type Incident } from "./findings/findings.ts";
+import { type CodedFinding, Findings, type Incident } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
 import { findRisks } from "./findings/risks.ts";
-import type { AuditOptions, AuditReport, Doubt, Finding, Timeline } from "./types.ts";
-import { Coverage } from "./coverage.ts";
+import type { AuditOptions, Doubt, Timeline, Verdict } from "./types.ts";
+import { Coverage, type FaultCoverage } from "./coverage.ts";
 import type { CodedDoubt } from "./doubt.ts";
 
 /** The options of an audit, and what a run has observed if there is one. */
@@ -39,7 +38,7 @@ export async function runChecks(
   source: AuditSource,
   { observations, ...options }: AuditRequest = {},
   { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
-): Promise<Omit<AuditReport, "doubts"> & { readonly doubts: readonly (Doubt | CodedDoubt)[] }> {
+) {
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
@@ -50,8 +49,7 @@ export async function runChecks(
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
   const { arrivals, runDoubts } = auditRun(evidence, observations, options, collected);
-  const traces = traceFindings(evidence, collected.settle(), arrivals, observations?.output ?? []);
-  const findings = collected.finish(traces, (incident) => isFailing(incident, options, arrivals));
+  const findings = collected.finish((incident) => isFailing(incident, options, arrivals));
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
   const { doubts: faultDoubts, ...covered } = auditFaults(source, observations, findings);
   const doubts = [
@@ -60,11 +58,13 @@ export async function runChecks(
     ...runDoubts,
   ];
   const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
-  const verdict = findings.some(({ severity }) => severity === "error") ? "failed" : withoutError;
+  const verdict: Verdict = findings.some(({ severity }) => severity === "error")
+    ? "failed"
+    : withoutError;
   return {
     verdict,
     ok: verdict === "passed",
-    scope: arrivals === null ? "brokers" : "end-to-end",
+    scope: arrivals === null ? ("brokers" as const) : ("end-to-end" as const),
     doubts,
     ...covered,
     findings,
@@ -89,6 +89,8 @@ export async function runChecks(
       }),
     },
     timeline: timelineOf(evidence),
+    evidence,
+    arrivals,
   };
 }
 
@@ -96,8 +98,8 @@ export async function runChecks(
 function auditFaults(
   source: AuditSource,
   observations: Observations | undefined,
-  findings: readonly Finding[],
-): Pick<AuditReport, "coverage"> & { readonly doubts: readonly CodedDoubt[] } {
+  findings: readonly CodedFinding[],
+): { readonly coverage?: FaultCoverage; readonly doubts: readonly CodedDoubt[] } {
   if (observations === undefined) return { doubts: [] };
   const coverage = new Coverage();
   for (const event of source.runEvents()) coverage.read(event);

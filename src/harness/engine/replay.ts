@@ -1,5 +1,6 @@
 // Moves a saved run to another target, and compares the result with the saved one.
-import { type AuditReport, type Doubt, FINDING_KINDS } from "../checks/types.ts";
+import { type Doubt, FINDING_KINDS } from "../checks/types.ts";
+import type { AuditReport } from "../report/types.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { ClusterSpec, Config } from "../control/api/types.ts";
 import type { Reproduction } from "../report/reporter.ts";

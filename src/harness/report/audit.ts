@@ -1,7 +1,10 @@
 import { type AuditLimits, type AuditRequest, runChecks } from "../checks/audit.ts";
-import type { AuditReport } from "../checks/types.ts";
+import type { AuditReport } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeDoubt } from "./doubts.ts";
+import { describeFinding } from "./findings.ts";
+import { describeRisk } from "./risks.ts";
+import { traceFindings } from "./trace/traces.ts";
 
 /** Runs the checks on a timeline, and puts their results into words. It blocks the event loop while it reads. */
 export async function auditCluster(
@@ -9,7 +12,13 @@ export async function auditCluster(
   request: AuditRequest = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
-  const results = await runChecks(source, request, limits);
-  const doubts = results.doubts.map((doubt) => ("code" in doubt ? describeDoubt(doubt) : doubt));
-  return { ...results, doubts };
+  const { evidence, arrivals, ...results } = await runChecks(source, request, limits);
+  const output = request.observations?.output ?? [];
+  const traced = traceFindings(evidence, results.findings, arrivals, output);
+  return {
+    ...results,
+    doubts: results.doubts.map((doubt) => ("code" in doubt ? describeDoubt(doubt) : doubt)),
+    findings: traced.map(({ finding, trace }) => describeFinding(finding, trace)),
+    risks: results.risks.map(describeRisk),
+  };
 }

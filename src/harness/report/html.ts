@@ -1,14 +1,8 @@
 import { groupBy } from "../../base/group-by.ts";
-import type {
-  Advice,
-  AuditReport,
-  Doubt,
-  Finding,
-  Risk,
-  Timeline,
-  Trace,
-} from "../checks/types.ts";
+import type { Doubt, Timeline } from "../checks/types.ts";
+import type { Advice, AuditReport, Finding, Risk, Trace } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
+import { keyOfFix } from "./advice.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { RunDetails } from "./reporter.ts";
@@ -68,12 +62,12 @@ function renderVerdict(
       markup` of <code>${run.command.join(" ")}</code>${run.seed !== null && `, seed ${run.seed}`}`,
     markup`, ${describeTarget(report)}`,
   ];
-  const fixes = [...groupBy(groups, ({ fix }) => formatAdvice(fix))].map(([advice, sameFix]) => {
+  const fixes = [...groupBy(groups, ({ fix }) => keyOfFix(fix)).values()].map((sameFix) => {
     const links = [...groupBy(sameFix, ({ kind }) => kind).values()].map(
       ([group], index) =>
         markup`${index > 0 && ", "}<a href="#finding-${groups.indexOf(group) + 1}">${group.kind}</a>`,
     );
-    return markup`Fix for ${links}: ${prose(advice)}`;
+    return markup`Fix for ${links}: ${prose(formatAdvice(sameFix[0].fix))}`;
   });
   const doubts = report.doubts.map(renderDoubt);
   return markup`<header class="verdict ${verdict}">

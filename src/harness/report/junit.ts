@@ -1,4 +1,5 @@
-import { type AuditReport, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
+import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
+import type { AuditReport } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";

@@ -1,4 +1,4 @@
-import type { AuditReport } from "../checks/types.ts";
+import type { AuditReport } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
 import { CONFIRMATION_LABEL } from "./target.ts";

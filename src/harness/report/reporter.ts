@@ -1,5 +1,6 @@
 // The report of a run, and the interface through which a run tells its progress.
-import type { AuditReport, FindingKind } from "../checks/types.ts";
+import type { FindingKind } from "../checks/types.ts";
+import type { AuditReport } from "./types.ts";
 import type { ScenarioResult } from "../faults/types.ts";
 
 /** The result of {@link run}, and the content of report.json. A run with a failure is at best `inconclusive`. */

@@ -1,4 +1,5 @@
-import type { AuditReport, Doubt, Finding, Risk, Trace } from "../checks/types.ts";
+import type { Doubt } from "../checks/types.ts";
+import type { AuditReport, Finding, Risk, Trace } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { describeTarget, unsupportedHeadingOf } from "./target.ts";

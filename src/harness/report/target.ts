@@ -1,5 +1,5 @@
 // Sentences about the target of a run or of an exploration, which all formats share.
-import type { AuditReport } from "../checks/types.ts";
+import type { AuditReport } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Reproduction } from "./reporter.ts";
 

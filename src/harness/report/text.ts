@@ -1,17 +1,16 @@
-// Text that the summary, the HTML report and the JUnit file share.
-import type {
-  Advice,
-  FaultEvent,
-  Finding,
-  OffsetRange,
-  Timeline,
-  TraceStep,
-} from "../checks/types.ts";
+// The pieces of text that all sentences and formats share.
+import type { FaultEvent, OffsetRange, Timeline } from "../checks/types.ts";
+import type { Advice, Finding, TraceStep } from "./types.ts";
 
 /** The part of a report from which its times are counted. */
 export interface TimeOrigin {
   readonly timeline: Pick<Timeline, "startMs">;
 }
+
+/** A table with the words for each code of a union. */
+export type WordsByCode<Union extends { readonly code: string }, Words> = {
+  readonly [Code in Union["code"]]: (item: Union & { readonly code: Code }) => Words;
+};
 
 const MAX_LISTED_ITEMS = 5;
 
@@ -83,4 +82,38 @@ export function formatAdvice({ text, configs }: Advice): string {
 /** Quotes a word for a POSIX shell, if necessary. */
 export function shellQuoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+/** Looks up the words for an item's code. */
+export function wordsOf<Union extends { readonly code: string }, Words>(
+  table: WordsByCode<Union, Words>,
+  item: Union,
+): Words {
+  const code: Union["code"] = item.code;
+  return table[code](item);
+}
+
+/** Returns "1 record" or "1,200 records", with an optional adjective. */
+export function records(count: number, adjective = ""): string {
+  const noun = count === 1 ? "record" : "records";
+  return [count.toLocaleString("en-US"), adjective, noun].filter((word) => word !== "").join(" ");
+}
+
+/** Returns the singular or the plural form, whichever agrees with `count`. */
+export function agree(count: number, singular: string, plural: string): string {
+  return count === 1 ? singular : plural;
+}
+
+/** Returns "a", "a and b" or "a, b and c". */
+export function list(items: readonly (string | number)[]): string {
+  return items.length < 2 ? items.join("") : `${items.slice(0, -1).join(", ")} and ${items.at(-1)}`;
+}
+
+/** Quotes a name that a client chose, such as a group id, and escapes its control characters. */
+export function quote(name: string): string {
+  return JSON.stringify(name);
+}
+
+export function acksConfig(acks: number): string {
+  return `acks=${acks === -1 ? "all" : acks}`;
 }

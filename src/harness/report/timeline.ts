@@ -1,5 +1,6 @@
 import { groupBy } from "../../base/group-by.ts";
-import type { FaultEvent, Finding, PartitionChange, Timeline } from "../checks/types.ts";
+import type { FaultEvent, PartitionChange, Timeline } from "../checks/types.ts";
+import type { Finding } from "./types.ts";
 import { renderChart } from "./chart.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { countOf, formatOffsets, formatSeconds, partitionName } from "./text.ts";

@@ -1,5 +1,8 @@
 import { groupBy } from "../../base/group-by.ts";
-import { type AuditReport, type Finding, FINDING_TITLES, type Verdict } from "../checks/types.ts";
+import type { Verdict } from "../checks/types.ts";
+import type { AuditReport, Finding } from "./types.ts";
+import { keyOfFix } from "./advice.ts";
+import { FINDING_WORDS } from "./findings.ts";
 import type { RunDetails, RunReport } from "./reporter.ts";
 import { describeReproduction, passLimitsOf } from "./target.ts";
 import { countOf } from "./text.ts";
@@ -57,7 +60,10 @@ export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion 
 
 /** Groups the findings, and keeps their order. */
 export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
-  const groups = groupBy(findings, ({ kind, severity, fix }) => `${kind} ${severity} ${fix.text}`);
+  const groups = groupBy(
+    findings,
+    ({ kind, severity, fix }) => `${kind} ${severity} ${keyOfFix(fix)}`,
+  );
   return Array.from(groups.values(), (group) => {
     const [{ kind, severity, fix }] = group;
     return { kind, severity, fix, title: titlesOf(group), findings: group };
@@ -70,7 +76,7 @@ export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
  */
 export function titlesOf(findings: readonly Finding[]): string {
   const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
-    const { noun, fate } = FINDING_TITLES[kind];
+    const { noun, fate } = FINDING_WORDS[kind];
     const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
     const rest = totalOf(group) - counted;
     if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;

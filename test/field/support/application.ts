@@ -1,5 +1,5 @@
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
-import type { Advice } from "../../../src/harness/checks/types.ts";
+import type { Advice } from "../../../src/harness/report/types.ts";
 
 /** A config that a report advises. */
 export type AdvisedConfig = Advice["configs"][number];

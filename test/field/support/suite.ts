@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { basename, extname, join, resolve } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import type { AuditReport } from "../../../src/harness/checks/types.ts";
+import type { AuditReport } from "../../../src/harness/report/types.ts";
 import { startCluster } from "../../../src/index.ts";
 import { CliProcess } from "../../support/cli.ts";
 import { START_TIMEOUT_MS } from "../../support/clusters.ts";

@@ -1,20 +1,6 @@
 import type { ApiVersionsEvent } from "../../timeline/events.ts";
+import type { Library } from "../cause.ts";
 import { getOrCreate } from "./collections.ts";
-
-/** A client library, or a framework with config names of its own. `librdkafka` includes its wrappers. */
-export type Library =
-  | "java"
-  | "streams"
-  | "connect"
-  | "librdkafka"
-  | "kafkajs"
-  | "platformatic"
-  | "sarama"
-  | "kafka-go"
-  | "franz-go"
-  | "kafka-python"
-  | "aiokafka"
-  | "unknown";
 
 type Patterns = readonly (readonly [RegExp, Library])[];
 

@@ -1,17 +1,11 @@
 import type { Evidence } from "../evidence/evidence.ts";
-import {
-  describeFailure,
-  faultBehindFailure,
-  isRetriable,
-  wasNeverStored,
-} from "./failure-cause.ts";
+import { faultBehindFailure, isRetriable, wasNeverStored } from "./failure-cause.ts";
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
-import { advise } from "./advice.ts";
-import type { Change } from "./advice-table.ts";
+import { clientFix } from "./fix.ts";
+import type { ClientChange, Cause } from "../cause.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
-import { agree, records } from "./text.ts";
 
 /** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */
 const DELIVERY_TIMEOUT_MS = 120_000;
@@ -35,8 +29,6 @@ export function findAbandoned(
       clientId: last.clientId,
       group: null,
       ...assess(evidence, last, sends, maxAttempts),
-      describe: (count, partition) =>
-        `${records(count)} for ${partition} failed and ${agree(count, "was", "were")} never sent again.`,
     });
     tally.addMissing(null, key, last.arrivalMs);
   }
@@ -123,15 +115,14 @@ function assess(
 }
 
 function explainFirstBatch(evidence: Evidence, last: Send): Explanation {
-  const broker = evidence.cluster.isSampled
-    ? "The broker (KAFKA-15591)"
-    : "Like Kafka (KAFKA-15591), the kafka profile";
   return {
     fault: faultBehindFailure(evidence, last),
-    cause:
-      `The idempotent producer's first request for the partition ${describeFailure(last)}. ` +
-      `${broker} then accepted the next batch without it, and librdkafka reports both as delivered.`,
-    fix: advise(evidence, last.clientId, ["one-in-flight"]),
+    cause: {
+      code: "first-batch-overtaken",
+      error: last.error,
+      isSampled: evidence.cluster.isSampled,
+    },
+    fix: clientFix(evidence, last.clientId, ["one-in-flight"]),
   };
 }
 
@@ -142,30 +133,22 @@ function explain(
   maxAttempts: number,
 ): Explanation {
   const fault = faultBehindFailure(evidence, last);
-  const because = (cause: string, ...changes: Change[]): Explanation => ({
+  const { error } = last;
+  const because = (cause: Cause, ...changes: ClientChange[]): Explanation => ({
     fault,
-    cause: `${cause} The application went on with later records.`,
-    fix: advise(evidence, last.clientId, [...changes, "check-results"]),
+    cause,
+    fix: clientFix(evidence, last.clientId, [...changes, "check-results"]),
   });
-  const failure = describeFailure(last);
-  if (!isRetriable(last)) return because(`The request ${failure}, which producers do not retry.`);
+  if (!isRetriable(last)) return because({ code: "not-retriable", error });
   const exit = evidence.cluster.applicationFault(last.arrivalMs, last.resultMs + MAX_BACKOFF_MS);
-  if (exit !== null) {
-    const cause = `The request ${failure}, and the application was interrupted before it had retried it.`;
-    return { ...because(cause, "flush-on-exit"), fault: exit };
-  }
+  if (exit !== null)
+    return {
+      ...because({ code: "interrupted-before-retry", error }, "flush-on-exit"),
+      fault: exit,
+    };
   if (last.resultMs - (sends[0] ?? last).arrivalMs >= DELIVERY_TIMEOUT_MS)
-    return because(`The producer retried for minutes, and its last attempt ${failure}.`);
-  if (sends.length < maxAttempts || sends.length > MAX_LIMITED_ATTEMPTS) {
-    return because(
-      `The last attempt ${failure}. The producer does retry, so a deadline probably ended its attempts.`,
-      "delivery-timeout",
-    );
-  }
-  return because(
-    sends.length > 1
-      ? `The producer ran out of retries or of time: its last attempt ${failure}.`
-      : `The request ${failure}, and the producer did not retry it.`,
-    "retries",
-  );
+    return because({ code: "retried-for-minutes", error });
+  if (sends.length < maxAttempts || sends.length > MAX_LIMITED_ATTEMPTS)
+    return because({ code: "deadline-passed", error }, "delivery-timeout");
+  return because({ code: sends.length > 1 ? "out-of-retries" : "not-retried", error }, "retries");
 }

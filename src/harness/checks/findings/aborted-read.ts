@@ -1,12 +1,7 @@
 import type { Evidence } from "../evidence/evidence.ts";
-import { advise } from "./advice.ts";
+import { clientFix } from "./fix.ts";
 import type { Findings } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import { records } from "./text.ts";
-
-const CAUSE =
-  "The consumer fetches with the isolation level read_uncommitted. It receives the records of a " +
-  "transaction whether or not the transaction commits.";
 
 /** Finds the records of aborted transactions that were delivered to a read_uncommitted consumer. */
 export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Findings): void {
@@ -20,11 +15,9 @@ export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Fi
       group: null,
       explanation: {
         fault: null,
-        cause: CAUSE,
-        fix: advise(evidence, clientId, ["read-committed"]),
+        cause: { code: "read-uncommitted" },
+        fix: clientFix(evidence, clientId, ["read-committed"]),
       },
-      describe: (count, partition) =>
-        `A consumer received ${records(count, "aborted")} from ${partition}.`,
     });
     tally.addStored(aborted.offsets.ranges(), aborted.startMs, aborted.endMs);
   }

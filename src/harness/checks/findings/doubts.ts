@@ -1,5 +1,6 @@
 import type { Observations } from "../../timeline/observations.ts";
-import type { AuditOptions, Doubt, Finding, FindingKind } from "../types.ts";
+import type { AuditOptions, Doubt, FindingKind } from "../types.ts";
+import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtForeignInput } from "./other-clients.ts";
@@ -9,7 +10,7 @@ import type { CodedDoubt } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly CodedFinding[];
   readonly topicsWithEqualPayloads: ReadonlySet<string>;
   /** The number of records whose last write failed, and that their producer may still retry. */
   readonly unresolvedCount: number;
@@ -108,7 +109,7 @@ function doubtArrivals(
   ];
 }
 
-function doubtAbandoned(findings: readonly Finding[]): Doubt[] {
+function doubtAbandoned(findings: readonly CodedFinding[]): Doubt[] {
   const count = findings
     .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
     .reduce((sum, finding) => sum + finding.count, 0);

@@ -1,11 +1,10 @@
 import type { Evidence } from "../evidence/evidence.ts";
-import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import { faultBehindFailure } from "./failure-cause.ts";
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { Send } from "../evidence/sends.ts";
-import { advise } from "./advice.ts";
-import { agree, changeCode, records } from "./text.ts";
+import { clientFix, generalFix } from "./fix.ts";
 
 /** Finds the records that a retry or the application stored again. It reports every copy but the first. */
 export function findDuplicated(
@@ -20,18 +19,16 @@ export function findDuplicated(
     if (original === undefined || duplicates.length >= history.attempts.length) continue;
     const reason = resent.get(history);
     for (const { log, offset, send } of duplicates) {
+      const isRetry = reason === undefined && exitBetween(evidence, original.send, send) === null;
       const tally = findings.tally({
         kind: "duplicated",
         severity: "warning",
         log,
         clientId: send.clientId,
         group: null,
-        explanation:
-          reason === undefined
-            ? explain(evidence, original.send, send)
-            : explainResent(evidence, original.send, send, reason),
-        describe: (count, partition) =>
-          `${records(count)} in ${partition} ${agree(count, "is a duplicate", "are duplicates")} that ${reason === undefined ? "a retry stored" : "the application sent again"}.`,
+        explanation: isRetry
+          ? explainRetry(evidence, original.send, send)
+          : explainResent(evidence, original.send, send, reason ?? "replay"),
       });
       tally.addStored([{ first: offset, last: offset }], send.arrivalMs);
     }
@@ -49,42 +46,51 @@ function committedCopiesOf(history: RecordHistory) {
   return isOnePartition ? copies : copies.sort((a, b) => a.send.arrivalMs - b.send.arrivalMs);
 }
 
-function explain(evidence: Evidence, original: Send, retry: Send): Explanation {
+/**
+ * Returns the fault that ended the process behind one send before another came. A producer's retries end with its
+ * process, so the second send is new work, even if the first one got no response.
+ */
+function exitBetween({ cluster }: Evidence, original: Send, copy: Send): Explanation["fault"] {
+  const isSameProducer =
+    original.connectionId === copy.connectionId ||
+    (original.producerId >= 0 &&
+      original.producerId === copy.producerId &&
+      original.transactionalId === null);
+  if (isSameProducer) return null;
+  return (
+    cluster.faults.find(
+      ({ kind, startMs, endMs }) =>
+        (kind === "application-crash" || kind === "application-restart") &&
+        startMs <= copy.arrivalMs &&
+        original.arrivalMs <= (endMs ?? startMs),
+    ) ?? null
+  );
+}
+
+function faultBehindRetry(evidence: Evidence, original: Send, retry: Send): Explanation["fault"] {
   const failure = evidence.producers.lastFailureBefore(retry.clientId, retry.arrivalMs);
   const isOtherFailure =
     original.outcome === "acknowledged" && (failure?.resultMs ?? 0) > original.arrivalMs - 1000;
-  const fault =
+  return (
     (isOtherFailure ? evidence.cluster.requestFault(failure?.faultId ?? null) : undefined) ??
-    faultBehindFailure(evidence, original);
-  const stored = `The broker stored these records, but ${describeDoubt(original)}, so the producer sent them again.`;
+    faultBehindFailure(evidence, original)
+  );
+}
+
+function explainRetry(evidence: Evidence, original: Send, retry: Send): Explanation {
+  const fault = faultBehindRetry(evidence, original, retry);
+  const partial = original.hasRequestFailed ? "other-partition-failed" : "success";
+  const after = original.outcome === "acknowledged" ? partial : { error: original.error };
   if (retry.producerId < 0) {
-    return {
-      fault,
-      cause: `${stored} Without idempotence, the broker cannot recognize a retry.`,
-      fix: advise(evidence, retry.clientId, ["idempotence"]),
-    };
+    const fix = clientFix(evidence, retry.clientId, ["idempotence"]);
+    return { fault, cause: { code: "retry-without-idempotence", after }, fix };
   }
-  if (retry.partition !== original.partition) {
-    return {
-      fault,
-      cause: `${stored} The retry went to another partition, and idempotence works only within one.`,
-      fix: changeCode("Give each record a key or an explicit partition."),
-    };
+  if (retry.partition !== original.partition && retry.producerId === original.producerId) {
+    const fix = generalFix("fixed-partition");
+    return { fault, cause: { code: "retry-to-other-partition", after }, fix };
   }
-  return {
-    fault,
-    cause:
-      `${stored} The retry had another producer id or sequence number, so idempotence did not ` +
-      "apply. This happens when the application, and not the client library, sends a record again, " +
-      "and when the library starts a new sequence with several requests in flight. The requests do not show which.",
-    fix: advise(
-      evidence,
-      retry.clientId,
-      ["one-in-flight"],
-      [],
-      "Leave retries to the client library.",
-    ),
-  };
+  const fix = clientFix(evidence, retry.clientId, ["one-in-flight"], "library-retries");
+  return { fault, cause: { code: "retry-with-new-sequence", after }, fix };
 }
 
 function explainResent(
@@ -93,37 +99,16 @@ function explainResent(
   copy: Send,
   reason: "replay" | "unexplained",
 ): Explanation {
-  if (reason === "unexplained") {
-    return {
-      fault: null,
-      cause:
-        "The application sent these records twice, although the topic's other records are unique. The cause is not known.",
-      fix: changeCode(
-        "Check whether the application sends a record again after a timeout. If the records are equal on purpose, give each a unique id.",
-      ),
-    };
-  }
+  if (reason === "unexplained")
+    return { fault: null, cause: { code: "resent-unexplained" }, fix: generalFix("check-resends") };
   const [fromMs, toMs] = [original.arrivalMs, copy.arrivalMs];
-  const fault = evidence.cluster.applicationFault(fromMs, toMs);
-  if (!evidence.consumers.hasRedelivery(fromMs, toMs, copy.topic)) {
-    return {
-      fault,
-      cause:
-        "The application was interrupted after it had sent these records, and then sent them again.",
-      fix: changeCode("Give each record a unique id by which consumers can skip duplicates."),
-    };
-  }
+  const fault =
+    exitBetween(evidence, original, copy) ?? evidence.cluster.applicationFault(fromMs, toMs);
+  if (!evidence.consumers.hasRedelivery(fromMs, toMs, copy.topic))
+    return { fault, cause: { code: "resent-after-interruption" }, fix: generalFix("unique-ids") };
   return {
     fault: fault ?? evidence.cluster.lastFault(["rebalance", "expire-member"], fromMs, toMs),
-    cause:
-      "The application's group received input again that it had not committed, and the application wrote the output again.",
-    fix: advise(evidence, copy.clientId, ["transactions"]),
+    cause: { code: "resent-after-redelivery" },
+    fix: clientFix(evidence, copy.clientId, ["transactions"]),
   };
-}
-
-/** Says why the producer did not know that a send had succeeded. */
-function describeDoubt(send: Send): string {
-  if (send.outcome !== "acknowledged") return `the request ${describeFailure(send)}`;
-  if (send.hasRequestFailed) return "another partition of the same request failed";
-  return "the response came too late or another request of the same call failed";
 }

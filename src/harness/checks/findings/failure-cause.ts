@@ -31,11 +31,6 @@ export function isRetriable({ error }: Send): boolean {
   return error === null || ERRORS[error][1];
 }
 
-/** Completes the sentence "The request …" for a send that failed. */
-export function describeFailure({ error }: Send): string {
-  return error === null ? "got no response" : `failed with ${error}`;
-}
-
 /** The errors with which a broker rejects a batch before it appends it. */
 const REJECTIONS: ReadonlySet<Send["error"]> = new Set([
   "NOT_ENOUGH_REPLICAS",

@@ -4,21 +4,52 @@ import { getOrCreate } from "../evidence/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { countOffsets, OffsetSet } from "../evidence/offset-set.ts";
 import { toFaultEvent } from "../evidence/timeline.ts";
+import type { Cause, Fix } from "../cause.ts";
 import {
-  type Advice,
-  type Finding,
+  type FaultEvent,
+  type LastSeen,
   FINDING_KINDS,
   type FindingKind,
   type OffsetRange,
-  type Trace,
-  type TraceStep,
 } from "../types.ts";
+
+/** Records of one partition and one client that met the same fate for the same reason. */
+export interface CodedFinding {
+  readonly kind: FindingKind;
+  readonly severity: "error" | "warning";
+  /** Null, like `partition`, for a stall and for records that were in no partition or went to another kind of sink. */
+  readonly topic: string | null;
+  readonly partition: number | null;
+  /** The number of records. It can be 0 only for `stalled`. */
+  readonly count: number;
+  /** Their offsets, in ascending order. Empty for records that never had one. */
+  readonly offsets: readonly OffsetRange[];
+  /** The producer or consumer, or null if it is not certain. */
+  readonly clientId: string | null;
+  /** The consumer group, if the finding is about one. */
+  readonly group: string | null;
+  /** The keys of the first few records, as UTF-8 text. A client chose them: escape them for display. */
+  readonly sampleKeys: readonly string[];
+  /** When the first and the last record were sent, fetched or committed, in ms since the epoch. */
+  readonly startMs: number;
+  readonly endMs: number;
+  /** The injected fault that caused it, or null if none did. */
+  readonly fault: FaultEvent | null;
+  readonly cause: Cause;
+  readonly fix: Fix;
+  /** The first few accepted ids, for a finding that was made end to end. */
+  readonly sampleIds?: readonly string[] | undefined;
+  /** For `missing`, the furthest point that the records reached. */
+  readonly lastSeen?: LastSeen | undefined;
+  /** For `missing`, the kind of another finding that counts these records too, such as `lost`. */
+  readonly sameRecordsAs?: FindingKind | undefined;
+}
 
 /** Why something happened to a record, and what prevents it. */
 export interface Explanation {
   readonly fault: LedgerFault | null;
-  readonly cause: string;
-  readonly fix: Advice;
+  readonly cause: Cause;
+  readonly fix: Fix;
 }
 
 /** A record that a leader had, and that the final log lacks. */
@@ -35,10 +66,10 @@ export interface Loss {
 }
 
 /** Something that happened to records. Incidents that differ only in their records form one finding. */
-export interface Incident extends Pick<Finding, "lastSeen" | "sameRecordsAs"> {
+export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs"> {
   readonly kind: FindingKind;
   /** The severity unless an option makes it an error. */
-  readonly severity: Finding["severity"];
+  readonly severity: CodedFinding["severity"];
   /** Whether it follows from a run's observations, and not from the ledger alone. */
   readonly isEndToEnd?: boolean;
   /** The sink that it is about, if it is about one. */
@@ -47,8 +78,15 @@ export interface Incident extends Pick<Finding, "lastSeen" | "sameRecordsAs"> {
   readonly clientId: string | null;
   readonly group: string | null;
   readonly explanation: Explanation;
-  /** Returns the finding's message, given its number of records and a name such as "orders-0". */
-  readonly describe: (count: number, partition: string) => string;
+  /** For `missing`, the sinks in which the records are owed. */
+  readonly owedTo?: readonly string[];
+  /** For `lost`, the producer's `acks`. */
+  readonly acks?: number;
+}
+
+/** A finding, and the records from which it was made. A report traces one of them. */
+export interface TalliedFinding extends CodedFinding {
+  readonly tally: Tally;
 }
 
 const SAMPLE_KEYS = 5;
@@ -58,12 +96,10 @@ export class Tally {
   readonly incident: Incident;
   readonly sampleKeyCount: number;
   offsets = new OffsetSet();
-  /** The offsets that an end-to-end finding has taken over. `Findings.settle` removes them. */
+  /** The offsets that an end-to-end finding has taken over. `Findings.finish` removes them. */
   readonly replaced = new OffsetSet();
   /** The first accepted ids. */
   readonly ids: string[] = [];
-  /** Steps for its trace that the ledger does not have. */
-  readonly steps: TraceStep[] = [];
   /** The first keys of records that the final log does not have. */
   readonly missingKeys: { readonly offset: number | null; readonly key: string }[] = [];
   /** Whether the final log has the records, so that their keys can be read from it. */
@@ -134,7 +170,7 @@ export class Findings {
       group,
       fault?.kind,
       fault?.startMs,
-      cause,
+      JSON.stringify(cause),
       isEndToEnd,
       sink,
       lastSeen,
@@ -174,8 +210,8 @@ export class Findings {
     }
   }
 
-  /** Removes the replaced records, and returns the tallies that become findings. Call it after the last check. */
-  settle(): Tally[] {
+  /** Removes the replaced records, and returns the tallies that become findings. */
+  #settle(): Tally[] {
     const tallies = [...this.#tallies.values()].flatMap((byKey) => [...byKey.values()]);
     for (const tally of tallies.filter(({ replaced }) => replaced.size() > 0)) {
       const kept = tally.offsets.ranges().flatMap((range) => tally.replaced.missingFrom(range));
@@ -186,16 +222,14 @@ export class Findings {
     return tallies.filter(({ count, incident }) => count > 0 || incident.kind === "stalled");
   }
 
-  /** Returns a finding for each traced tally: errors first, then by kind, then oldest first. */
-  finish(traces: ReadonlyMap<Tally, Trace>, isFailing: (incident: Incident) => boolean): Finding[] {
-    const byLog = groupBy([...traces], ([tally]) => tally.incident.log);
-    const findings = [...byLog].flatMap(([log, traced]) => {
-      const wanted = traced.flatMap(([tally]) => (tally.isStored ? sampleOffsets(tally) : []));
+  /** Returns the findings: errors first, then by kind, then oldest first. Call it after the last check. */
+  finish(isFailing: (incident: Incident) => boolean): TalliedFinding[] {
+    const byLog = groupBy(this.#settle(), ({ incident }) => incident.log);
+    const findings = [...byLog].flatMap(([log, tallies]) => {
+      const wanted = tallies.flatMap((tally) => (tally.isStored ? sampleOffsets(tally) : []));
       const keys =
         log === null || wanted.length === 0 ? new Map<number, null>() : log.readKeys(wanted);
-      return traced.map(([tally, trace]) =>
-        toFinding(tally, keys, trace, isFailing(tally.incident)),
-      );
+      return tallies.map((tally) => toFinding(tally, keys, isFailing(tally.incident)));
     });
     return findings.sort(
       (a, b) =>
@@ -210,10 +244,9 @@ export class Findings {
 function toFinding(
   tally: Tally,
   storedKeys: ReadonlyMap<number, string | null>,
-  trace: Trace,
   isFailing: boolean,
-): Finding {
-  const { kind, severity, log, clientId, group, explanation, describe } = tally.incident;
+): TalliedFinding {
+  const { kind, severity, log, clientId, group, explanation } = tally.incident;
   const { lastSeen, sameRecordsAs } = tally.incident;
   const keys = tally.isStored
     ? sampleOffsets(tally).flatMap((offset) => storedKeys.get(offset) ?? [])
@@ -221,12 +254,6 @@ function toFinding(
   return {
     kind,
     severity: isFailing ? "error" : severity,
-    message: describe(
-      tally.count,
-      log === null
-        ? "a partition whose log the audit does not have"
-        : `${log.topic}-${log.partition}`,
-    ),
     topic: log?.topic ?? null,
     partition: log?.partition ?? null,
     count: tally.count,
@@ -239,7 +266,7 @@ function toFinding(
     fault: explanation.fault === null ? null : toFaultEvent(explanation.fault),
     cause: explanation.cause,
     fix: explanation.fix,
-    trace,
+    tally,
     ...(tally.ids.length > 0 && { sampleIds: tally.ids }),
     ...(lastSeen !== undefined && { lastSeen }),
     ...(sameRecordsAs !== undefined && { sameRecordsAs }),

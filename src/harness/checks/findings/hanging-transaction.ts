@@ -3,7 +3,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
-import { changeCode, FSYNC, quote, records } from "./text.ts";
+import { generalFix } from "./fix.ts";
 
 /** The default `transaction.max.timeout.ms`, for a producer whose InitProducerId is not in the ledger. */
 const MAX_TIMEOUT_MS = 900_000;
@@ -31,9 +31,6 @@ export function findHangingTransactions(
       clientId: send.clientId,
       group: null,
       explanation: explain(evidence, log, send, firstOffset, timeoutMs),
-      describe: (count, partition) =>
-        `A transaction with ${records(count)} is open beyond its timeout, and blocks read_committed ` +
-        `consumers of ${partition} at offset ${firstOffset}.`,
     });
     tally.addStored(log.openRecordsOf(producerId), send.arrivalMs);
   }
@@ -53,24 +50,19 @@ function explain(
   firstOffset: number,
   timeoutMs: number,
 ): Explanation {
-  const open = `The transaction of ${quote(send.transactionalId ?? "")} has a timeout of ${timeoutMs} ms, but the partition has no marker for it.`;
-  const abort = `Abort it with kafka-transactions.sh abort --topic ${log.topic} --partition ${log.partition} --start-offset ${firstOffset}.`;
-  const fault = cluster.lastFault(["power-off", "wipe-disk"], send.arrivalMs, Infinity);
-  if (fault === null) {
-    return {
-      fault: cluster.requestFault(send.faultId) ?? null,
-      cause: `${open} Its coordinator is unavailable, or a delayed batch arrived after the transaction had ended.`,
-      fix: changeCode(
-        `${abort} Keep transaction.partition.verification.enable=true on the brokers.`,
-      ),
-    };
-  }
+  const loss = cluster.lastFault(["power-off", "wipe-disk"], send.arrivalMs, Infinity);
   return {
-    fault,
-    cause: `${open} The partition lost the marker, or the coordinator lost the transaction, before it was fsynced.`,
-    fix: {
-      text: `${abort} To prevent it, set flush.messages=1 on the topic and on __transaction_state.`,
-      configs: [FSYNC],
+    fault: loss ?? cluster.requestFault(send.faultId) ?? null,
+    cause: {
+      code: "marker-missing",
+      transactionalId: send.transactionalId ?? "",
+      timeoutMs,
+      topic: log.topic,
+      partition: log.partition,
+      firstOffset,
+      wasDataLost: loss !== null,
     },
+    fix:
+      loss === null ? generalFix("verify-transactions") : generalFix("fsync", "fsync-transactions"),
   };
 }

@@ -8,8 +8,7 @@ import type { LogIndex } from "../evidence/log-index.ts";
 import { explainLoss } from "./loss-cause.ts";
 import { wasHeldByPause } from "../evidence/retries.ts";
 import type { Send } from "../evidence/sends.ts";
-import { advise } from "./advice.ts";
-import { agree, changeCode, FSYNC, records } from "./text.ts";
+import { clientFix, generalFix } from "./fix.ts";
 
 /** Finds the records that were acknowledged, or received under acks=0, and are not in the log. */
 export function findLost(evidence: Evidence, { histories }: SuspectPass, findings: Findings): void {
@@ -27,10 +26,7 @@ export function findLost(evidence: Evidence, { histories }: SuspectPass, finding
         group: null,
         explanation:
           offset === null ? explainDropped(evidence, send) : explain(evidence, log, send, offset),
-        describe: (count, partition) =>
-          send.acks === 0
-            ? `${records(count)} sent with acks=0 ${agree(count, "is", "are")} missing from ${partition}.`
-            : `${records(count, "acknowledged")} ${agree(count, "is", "are")} missing from ${partition}.`,
+        acks: send.acks,
       }),
     );
     tally.addMissing(offset, key, send.arrivalMs);
@@ -91,13 +87,8 @@ function explain(evidence: Evidence, log: LogIndex, send: Send, offset: number):
   ) {
     return {
       fault: evidence.cluster.lastFault(["power-off", "wipe-disk"], resultMs, Infinity),
-      cause:
-        "The coordinator acknowledged the commit of the transaction, but lost its decision before " +
-        "it was fsynced. The transaction was then aborted, so read_committed consumers skip its records.",
-      fix: {
-        text: "Set flush.messages=1 on __transaction_state and on the topic, or log.flush.interval.messages=1 on the brokers.",
-        configs: [FSYNC],
-      },
+      cause: { code: "commit-decision-lost" },
+      fix: generalFix("fsync", "fsync-transactions"),
     };
   }
   return explainLoss(evidence, { log, offset, nodeId, acks, timeMs: resultMs, clientId });
@@ -130,26 +121,19 @@ function explainReusedSequence({ cluster, producers }: Evidence, send: Send): Ex
     fault:
       cluster.requestFault(failure?.faultId ?? null) ??
       cluster.faultBehind(send.nodeId, send.arrivalMs),
-    cause:
-      "The idempotent producer gave these records the sequence numbers of an earlier batch, so the " +
-      "broker took them for a retry and acknowledged them without storing them. That is a defect " +
-      "of the client library, after a request that failed although its batch was stored.",
-    fix: changeCode(
-      "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
-        "After a send has failed, replace the producer with a new one. A later version of the library may fix it.",
-    ),
+    cause: { code: "reused-sequence" },
+    fix: generalFix("replace-producer"),
   };
 }
 
 function explainDropped(evidence: Evidence, send: Send): Explanation {
-  const fate = evidence.cluster.isSampled
-    ? `These records were sent to node ${send.nodeId}, and were either not stored or lost in a failover.`
-    : `Node ${send.nodeId} received these records but did not store them.`;
   return {
     fault: faultBehindFailure(evidence, send),
-    cause:
-      `${fate} With acks=0 there is no ` +
-      "response, so the producer could neither notice the failure nor retry.",
-    fix: advise(evidence, send.clientId, ["acks-all"]),
+    cause: {
+      code: "dropped-without-ack",
+      nodeId: send.nodeId,
+      isSampled: evidence.cluster.isSampled,
+    },
+    fix: clientFix(evidence, send.clientId, ["acks-all"]),
   };
 }

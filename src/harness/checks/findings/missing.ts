@@ -17,20 +17,9 @@ import {
 } from "./missing-cause.ts";
 import { faultNear, isInterruption } from "./nearby-fault.ts";
 import { tallyOfStall } from "./stalled.ts";
-import { agree, list, records } from "./text.ts";
 
 /** The number of arrived ids that are looked up to learn whether records contain their ids as text. */
 const PROBE_COUNT = 20;
-
-/** Completes "They were …", given a partition's name. */
-const WHEREABOUTS: Readonly<Record<LastSeen, (partition: string) => string>> = {
-  "never-sent": () => "not found in any request to a broker",
-  rejected: (partition) => `last seen in a failed request for ${partition}`,
-  acknowledged: (partition) => `last seen when the write to ${partition} was acknowledged`,
-  stored: (partition) => `stored in ${partition} and never fetched`,
-  fetched: (partition) => `fetched from ${partition} and not committed`,
-  committed: (partition) => `fetched from ${partition} and committed`,
-};
 
 /** The stage at which an id was last seen, in the terms of a finding. */
 interface Place extends Pick<Incident, "log" | "clientId" | "group"> {
@@ -111,8 +100,6 @@ class MissingRecords {
       clientId: null,
       group: null,
       explanation: explainLoss(this.#evidence, { log, offset, nodeId, acks, timeMs }),
-      describe: (count, partition) =>
-        `The cluster lost ${records(count, "acknowledged input")} of ${partition}. No change to the application prevents that.`,
     });
     tally.addId(this.#arrivals.delivery.ids[index], offset, send.arrivalMs);
     return true;
@@ -158,9 +145,7 @@ class MissingRecords {
       clientId,
       group,
       explanation: known?.incident.explanation ?? place.explain(),
-      describe: (count, partition) =>
-        `${records(count, "accepted")} never arrived in ${list(sinks.map(({ name }) => name))}. ` +
-        `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](partition)}.`,
+      owedTo: sinks.map(({ name }) => name),
     });
     tally.addId(ids[index], offset, timeMs);
     if (known?.incident.kind !== "abandoned" || failOn.includes("abandoned")) return;

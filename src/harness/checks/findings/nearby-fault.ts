@@ -6,6 +6,8 @@ import type { LedgerFault } from "../../timeline/source.ts";
 
 /** How long an application may hold a record in memory, or suffer from a fault that has ended. */
 const REACH_MS = 10_000;
+/** A fault on a single request has no duration. The fault that it prepares follows within this time. */
+const PREPARATION_MS = 1000;
 
 /** Whether a fault makes the application drop the work that it holds in memory. */
 export function isInterruption({ kind }: LedgerFault): boolean {
@@ -24,15 +26,30 @@ export function interruptionAfter({ cluster }: Evidence, timeMs: number): Ledger
   return cluster.faults.find((fault) => isSoon(fault) && isInterruption(fault)) ?? null;
 }
 
-/** Returns the fault that was in force at `timeMs`, or else the closest one within reach. */
-export function faultNear({ cluster }: Evidence, timeMs: number): LedgerFault | null {
+/** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */
+export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | null {
   let closest: LedgerFault | null = null;
   let minDistanceMs = REACH_MS;
-  for (const fault of cluster.faults) {
+  for (const fault of evidence.cluster.faults) {
     const distanceMs = Math.max(0, fault.startMs - timeMs, timeMs - (fault.endMs ?? Infinity));
     if (distanceMs > minDistanceMs) continue;
     closest = fault;
     minDistanceMs = distanceMs;
   }
-  return closest;
+  return mainFaultOf(evidence, closest);
+}
+
+/**
+ * Returns the fault that another one has prepared, or else that one. A scenario prepares a fault by another
+ * that lasts until it begins, as when it discards a write and then kills the application.
+ */
+export function mainFaultOf({ cluster }: Evidence, fault: LedgerFault | null): LedgerFault | null {
+  if (fault === null || fault.scenario === null) return fault;
+  const { scenario, startMs, endMs } = fault;
+  const isPrepared = (later: LedgerFault): boolean =>
+    later.scenario === scenario &&
+    later.kind !== fault.kind &&
+    startMs < later.startMs &&
+    later.startMs <= (endMs ?? Infinity) + PREPARATION_MS;
+  return cluster.faults.findLast(isPrepared) ?? fault;
 }

@@ -4,7 +4,6 @@ import type { Findings, Tally } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
 import { OffsetSet } from "../evidence/offset-set.ts";
-import { agree, records } from "./text.ts";
 import type { OffsetRange } from "../types.ts";
 
 /** Finds the records that a consumer received and the log no longer has. It runs after `findLost`. */
@@ -25,8 +24,6 @@ export function findReadThenLost(evidence: Evidence, log: LogIndex, findings: Fi
         clientId,
         group: null,
         explanation: explainLoss(evidence, { log, offset, nodeId, timeMs: endMs, acks: -1 }),
-        describe: (count, partition) =>
-          `${records(count)} that a consumer had received ${agree(count, "is", "are")} no longer in ${partition}.`,
       });
       tally.addRanges(ranges, startMs, endMs);
       // The ledger has no keys for a fetch, but it has them for the same records as they were sent.

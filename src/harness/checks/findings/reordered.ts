@@ -1,14 +1,14 @@
 import type { Doubt } from "../types.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import { faultBehindFailure } from "./failure-cause.ts";
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
-import { advise } from "./advice.ts";
-import { agree, list, records } from "./text.ts";
+import { clientFix } from "./fix.ts";
+import { list } from "./text.ts";
 
 /** The first position of a record in the partition to which it was first sent. */
 interface Landing {
@@ -59,9 +59,6 @@ export function findReordered(
       clientId: first.clientId,
       group: null,
       explanation: explain(evidence, first),
-      describe: (count, partition) =>
-        `${records(count)} in ${partition} ${agree(count, "is", "are")} stored behind records that ` +
-        "the same producer sent later.",
     });
     tally.addStored([{ first: offset, last: offset }], first.arrivalMs);
   }
@@ -149,19 +146,11 @@ function overtakes({ cluster }: Evidence, later: Landing, retried: Landing): boo
 }
 
 function explain(evidence: Evidence, first: Send): Explanation {
-  const fault = faultBehindFailure(evidence, first);
-  const overtaken = `The first request ${describeFailure(first)}, and a later batch was stored before the retry.`;
-  if (first.producerId >= 0) {
-    return {
-      fault,
-      cause: `${overtaken} The idempotent producer gave the retry a new sequence number, so the broker could not keep the order.`,
-      fix: advise(evidence, first.clientId, ["one-in-flight"]),
-    };
-  }
-  const canBeIdempotent = evidence.clients.libraryOf(first.clientId) !== "kafka-go";
+  const isIdempotent = first.producerId >= 0;
+  const canChange = !isIdempotent && evidence.clients.libraryOf(first.clientId) !== "kafka-go";
   return {
-    fault,
-    cause: `${overtaken} Without idempotence, the broker stores batches in the order in which they arrive.`,
-    fix: advise(evidence, first.clientId, [canBeIdempotent ? "idempotence" : "one-in-flight"]),
+    fault: faultBehindFailure(evidence, first),
+    cause: { code: "overtaken-retry", error: first.error, isIdempotent },
+    fix: clientFix(evidence, first.clientId, [canChange ? "idempotence" : "one-in-flight"]),
   };
 }

@@ -1,22 +1,9 @@
 import type { TopicDurability } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
-import { advise } from "./advice.ts";
-import type { Change } from "./advice-table.ts";
-import { getOrCreate } from "../evidence/collections.ts";
-import {
-  acksConfig,
-  agree,
-  changeCode,
-  FSYNC,
-  list,
-  MIN_ISR_2,
-  NO_UNCLEAN_ELECTION,
-  records,
-  setConfigs,
-  THREE_REPLICAS,
-} from "./text.ts";
-import type { Advice, Risk } from "../types.ts";
+import { clientFix, generalFix } from "./fix.ts";
+import type { Fix, Coded } from "../cause.ts";
+import { groupBy } from "../../../base/group-by.ts";
 
 /** A producer, and the configuration of its topic while it produced. */
 interface Usage extends ProducerActivity {
@@ -24,74 +11,47 @@ interface Usage extends ProducerActivity {
   readonly replicationFactor: number;
 }
 
-interface RiskRule {
-  readonly kind: Risk["kind"];
-  readonly applies: (usage: Usage) => boolean;
-  readonly describe: (usages: readonly Usage[]) => string;
-  /** A change to the producer, or advice for the topic. */
-  readonly fix: Change | Advice;
-}
+/** A configuration or behaviour that could lose or duplicate records. It never fails an audit. */
+export type CodedRisk = {
+  readonly topics: readonly string[];
+  readonly clientIds: readonly string[];
+  readonly fix: Fix;
+} & Coded<
+  Record<keyof typeof RULES, { acks: readonly number[] }> & { redelivery: { count: number } }
+>;
 
-const RULES: readonly RiskRule[] = [
-  {
-    kind: "acks-below-all",
-    applies: ({ acks }) => acks.has(0) || acks.has(1),
-    describe: (usages) => {
-      const levels = [0, 1].filter((level) => usages.some(({ acks }) => acks.has(level)));
-      return `With ${list(levels.map(acksConfig))}, a leader failure loses the records that the followers have not replicated yet.`;
-    },
-    fix: "acks-all",
-  },
-  {
-    kind: "no-idempotence",
-    applies: ({ lacksIdempotence }) => lacksIdempotence,
-    describe: () => "Without idempotence, a retry can store a record twice or out of order.",
-    fix: "idempotence",
-  },
-  {
-    kind: "single-replica",
-    applies: ({ replicationFactor }) => replicationFactor === 1,
-    describe: () =>
-      "With replication factor 1, the loss of one disk loses all records of a partition.",
-    fix: setConfigs([THREE_REPLICAS, MIN_ISR_2]),
-  },
-  {
-    kind: "min-isr-1",
-    applies: ({ replicationFactor, configs }) =>
-      replicationFactor > 1 && configs.some(({ minInsyncReplicas }) => minInsyncReplicas < 2),
-    describe: () =>
-      "With min.insync.replicas=1, a leader whose followers have fallen behind acknowledges records alone, even with acks=all.",
-    fix: setConfigs([MIN_ISR_2]),
-  },
-  {
-    kind: "no-fsync",
-    applies: ({ configs }) => configs.some(({ flushMessages }) => flushMessages !== 1),
-    describe: () =>
-      "Records are acknowledged before they are fsynced, so a power loss of all nodes loses the most recent ones. " +
-      "That is Kafka's default, and no change to the application prevents it.",
-    fix: setConfigs([FSYNC], "Or place the replicas where they cannot lose power together."),
-  },
-  {
-    kind: "unclean-election",
-    applies: ({ configs }) => configs.some((config) => config.isUncleanElectionEnabled),
-    describe: () =>
-      "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
-    fix: setConfigs([NO_UNCLEAN_ELECTION]),
-  },
-];
+/** For each risk of a producer, its fix if the producer has that risk. */
+const RULES = {
+  "acks-below-all": ({ acks, clientId }, evidence) =>
+    (acks.has(0) || acks.has(1)) && clientFix(evidence, clientId, ["acks-all"]),
+  "no-idempotence": ({ lacksIdempotence, clientId }, evidence) =>
+    lacksIdempotence && clientFix(evidence, clientId, ["idempotence"]),
+  "single-replica": ({ replicationFactor }) =>
+    replicationFactor === 1 && generalFix("three-replicas", "min-isr-2"),
+  "min-isr-1": ({ replicationFactor, configs }) =>
+    replicationFactor > 1 &&
+    configs.some(({ minInsyncReplicas }) => minInsyncReplicas < 2) &&
+    generalFix("min-isr-2"),
+  "no-fsync": ({ configs }) =>
+    configs.some(({ flushMessages }) => flushMessages !== 1) &&
+    generalFix("fsync", "separate-power"),
+  "unclean-election": ({ configs }) =>
+    configs.some((config) => config.isUncleanElectionEnabled) && generalFix("no-unclean-election"),
+} satisfies Record<string, (usage: Usage, evidence: Evidence) => Fix | false>;
 
 /** Returns what could lose or duplicate records, whether or not it did in this run. */
-export function findRisks(evidence: Evidence): Risk[] {
+export function findRisks(evidence: Evidence): CodedRisk[] {
   const usages = evidence.producers.all().flatMap((activity) => usageOf(evidence, activity));
-  const risks = RULES.flatMap(({ kind, applies, describe, fix }) => {
-    // Producers with different libraries need different advice.
-    const byAdvice = new Map<string, { advice: Advice; affected: Usage[] }>();
-    for (const usage of usages.filter(applies)) {
-      const advice = typeof fix === "string" ? advise(evidence, usage.clientId, [fix]) : fix;
-      getOrCreate(byAdvice, advice.text, () => ({ advice, affected: [] })).affected.push(usage);
-    }
-    return [...byAdvice.values()].map(({ advice, affected }) => {
-      return { kind, message: describe(affected), ...namesOf(affected), fix: advice };
+  // The keys of an object literal are the ones that its type lists.
+  const risks = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
+    const affected = usages.flatMap((usage) => {
+      const fix = RULES[code](usage, evidence);
+      return fix === false ? [] : { fix, ...usage };
+    });
+    // Producers with different libraries need different fixes.
+    return [...groupBy(affected, ({ fix }) => JSON.stringify(fix)).values()].map((group) => {
+      const acks = [0, 1].filter((level) => group.some((usage) => usage.acks.has(level)));
+      return { code, acks, fix: group[0].fix, ...namesOf(group) };
     });
   });
   return [...risks, ...findRedelivery(evidence)];
@@ -114,7 +74,7 @@ function usageOf({ source, cluster }: Evidence, activity: ProducerActivity): Usa
   return [{ configs, replicationFactor, ...activity }];
 }
 
-function findRedelivery({ logs, consumers }: Evidence): Risk[] {
+function findRedelivery({ logs, consumers }: Evidence): CodedRisk[] {
   const repeats = logs.all.flatMap((log) =>
     consumers
       .readersOf(log)
@@ -128,20 +88,13 @@ function findRedelivery({ logs, consumers }: Evidence): Risk[] {
   const count = repeats.reduce((sum, repeat) => sum + repeat.count, 0);
   if (count === 0) return [];
   return [
-    {
-      kind: "redelivery",
-      message: `${records(count)} ${agree(count, "was", "were")} delivered again to the same consumer, as is normal after a rebalance, restart or lost response.`,
-      ...namesOf(repeats),
-      fix: changeCode(
-        "Make sure that processing a record twice has the same effect as processing it once.",
-      ),
-    },
+    { code: "redelivery", count, fix: generalFix("idempotent-processing"), ...namesOf(repeats) },
   ];
 }
 
 function namesOf(
   items: readonly { readonly topic: string; readonly clientId: string }[],
-): Pick<Risk, "topics" | "clientIds"> {
+): Pick<CodedRisk, "topics" | "clientIds"> {
   return {
     topics: [...new Set(items.map(({ topic }) => topic))].sort(),
     clientIds: [...new Set(items.map(({ clientId }) => clientId))].sort(),

@@ -1,21 +1,9 @@
 import { FAULT_TIME_SLACK_MS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
-import { advise } from "./advice.ts";
+import { clientFix, generalFix } from "./fix.ts";
+import type { TopicChange } from "../cause.ts";
 import type { Explanation, Loss } from "./findings.ts";
-import {
-  changeCode,
-  type ConfigChange,
-  MIN_ISR_2,
-  NO_UNCLEAN_ELECTION,
-  THREE_REPLICAS,
-} from "./text.ts";
-
-const NOT_KNOWN =
-  "The cause is not known: the proxy only samples the leaders and the ISR, and cannot see an unclean election.";
-const READ_BROKER_LOGS = changeCode(
-  "Search the brokers' logs for the truncation of this partition, and for an unclean leader election.",
-);
 
 /**
  * Explains a loss behind a proxy. A sample shows that a state existed at some time before it. It does not show when
@@ -34,24 +22,21 @@ export function explainSampledLoss(evidence: Evidence, loss: Loss): Explanation 
   const fault = faultBehind(evidence, loss, successor?.timeMs);
   const configs = unsafeConfigs(evidence, loss);
   if (acks === -1) {
-    const remark =
-      "The topic's current configs allow such a loss, whether or not they caused this one.";
     const fix =
-      configs.length === 0 ? READ_BROKER_LOGS : advise(evidence, clientId, [], configs, remark);
-    return { fault, cause: NOT_KNOWN, fix };
+      configs.length === 0
+        ? generalFix("read-broker-logs")
+        : generalFix(...configs, "possibly-unrelated");
+    return { fault, cause: { code: "sampled-loss" }, fix };
   }
-  const promise =
-    acks === 0
-      ? "With acks=0 the producer counts a record as sent at once."
-      : `With acks=1 the leader does not wait for its followers. Node ${nodeId} acknowledged these records.`;
-  const rest =
-    successor === undefined
-      ? NOT_KNOWN
-      : `The leadership then moved, and node ${successor.leader} was seen as the leader. The final log does not have them.`;
   return {
     fault,
-    cause: `${promise} ${rest}`,
-    fix: advise(evidence, clientId, ["acks-all"], configs),
+    cause: {
+      code: "sampled-unreplicated-tail",
+      acks,
+      nodeId,
+      successor: successor?.leader ?? null,
+    },
+    fix: clientFix(evidence, clientId, ["acks-all"], ...configs),
   };
 }
 
@@ -72,11 +57,11 @@ function faultBehind(
 }
 
 /** Returns the changes to those configs that are known, and unsafe. */
-function unsafeConfigs({ cluster }: Evidence, { log, timeMs }: Loss): ConfigChange[] {
+function unsafeConfigs({ cluster }: Evidence, { log, timeMs }: Loss): TopicChange[] {
   const config = cluster.configAt(log.topicId, timeMs);
   return [
-    ...(cluster.stateAt(log, timeMs)?.replicas.length === 1 ? [THREE_REPLICAS] : []),
-    ...(config !== undefined && config.minInsyncReplicas < 2 ? [MIN_ISR_2] : []),
-    ...(config?.isUncleanElectionEnabled === true ? [NO_UNCLEAN_ELECTION] : []),
+    ...(cluster.stateAt(log, timeMs)?.replicas.length === 1 ? (["three-replicas"] as const) : []),
+    ...(config !== undefined && config.minInsyncReplicas < 2 ? (["min-isr-2"] as const) : []),
+    ...(config?.isUncleanElectionEnabled === true ? (["no-unclean-election"] as const) : []),
   ];
 }

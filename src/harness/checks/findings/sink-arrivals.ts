@@ -1,27 +1,21 @@
 import { FEED_CLIENT_ID, type SinkContents } from "../../timeline/observations.ts";
-import type { Advice } from "../types.ts";
 import { type Arrivals, compareOrder, type SinkArrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { RunEvidence } from "./check.ts";
-import { advise } from "./advice.ts";
-import { describeFailure, faultBehindFailure } from "./failure-cause.ts";
+import { clientFix, generalFix } from "./fix.ts";
+import type { Fix } from "../cause.ts";
+import { faultBehindFailure } from "./failure-cause.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import { faultNear, interruptionAfter } from "./nearby-fault.ts";
-import { agree, changeCode, records } from "./text.ts";
 
 // `duplicated` and `reordered` end to end. They replace the findings at the brokers about the same records,
 // and take over their causes.
 
-const DEDUPLICATE = changeCode(
-  "Make the write to the sink idempotent, for example with the id as a unique key. Between topics, write " +
-    "the output and commit the offsets in one transaction.",
-);
-const KEEP_ORDER = changeCode(
-  "Finish each record, including its retries, before you start the next one of its partition or source.",
-);
+const DEDUPLICATE = generalFix("idempotent-sink");
+const KEEP_ORDER = generalFix("keep-order");
 
 /** An id that is in a sink at a position where it should not be. */
 interface Arrival {
@@ -127,12 +121,6 @@ function report(
       clientId: (known ?? sender).clientId,
       group: null,
       explanation: known?.explanation ?? explain(evidence, arrival, acceptedMs),
-      describe: (count, partition) => {
-        const subject = `${records(count)} in ${log === undefined ? sink.name : partition}`;
-        return kind === "duplicated"
-          ? `${subject} ${agree(count, "repeats an id", "repeat ids")} that had already arrived.`
-          : `${subject} arrived behind records that were accepted later.`;
-      },
     });
     tally.addId(delivery.ids[index], offset, sender.arrivalMs);
   }
@@ -167,20 +155,20 @@ function explain(
   if (kind === "duplicated" && mayBeRedelivered(evidence, sink, journey)) {
     return {
       fault: interruptionAfter(evidence, timeMs) ?? faultNear(evidence, timeMs),
-      cause:
-        "The application processed these records again. After a restart, a rebalance or a failure, a " +
-        "consumer resumes at its last committed offset, and receives the records after it a second time.",
-      fix: adviseOnRedelivery(evidence, sink, sends.at(-1)),
+      cause: { code: "processed-again" },
+      fix: redeliveryFix(evidence, sink, sends.at(-1)),
     };
   }
   if (failed !== undefined) {
-    const effect = kind === "duplicated" ? "although they had been stored" : "after later ones";
-    const cause = `A request ${describeFailure(failed)}, and the application sent its records again ${effect}.`;
-    return { fault: faultBehindFailure(evidence, failed), cause, fix };
+    const code = kind === "duplicated" ? "repeated-after-failure" : "late-after-failure";
+    return {
+      fault: faultBehindFailure(evidence, failed),
+      cause: { code, error: failed.error },
+      fix,
+    };
   }
-  const guess = kind === "duplicated" ? "read its source again" : "process records concurrently";
-  const cause = `No request with these records failed, so the cause is not known. The application may ${guess}.`;
-  return { fault: faultBeforeLastSend(evidence, timeMs, sends), cause, fix };
+  const code = kind === "duplicated" ? "repeated-unexplained" : "late-unexplained";
+  return { fault: faultBeforeLastSend(evidence, timeMs, sends), cause: { code }, fix };
 }
 
 /** A fault that began after a record's last request has not moved or repeated it. */
@@ -194,9 +182,9 @@ function faultBeforeLastSend(
   return fault !== null && fault.startMs <= lastMs ? fault : null;
 }
 
-function adviseOnRedelivery(evidence: Evidence, sink: SinkContents, send?: Send): Advice {
+function redeliveryFix(evidence: Evidence, sink: SinkContents, send?: Send): Fix {
   if (sink.topic === null || send === undefined) return DEDUPLICATE;
-  return advise(evidence, send.clientId, ["transactions"]);
+  return clientFix(evidence, send.clientId, ["transactions"]);
 }
 
 /** Whether the id is in a partition from which some records were fetched more than once. */

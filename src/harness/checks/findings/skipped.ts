@@ -4,9 +4,8 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { GroupCommits } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
-import { advise, consumerOf } from "./advice.ts";
+import { clientFix, consumerOf, generalFix } from "./fix.ts";
 import { explainLoss } from "./loss-cause.ts";
-import { changeCode, quote, records } from "./text.ts";
 import type { OffsetRange } from "../types.ts";
 
 /** The faults after which a consumer looks up its position again. */
@@ -51,8 +50,6 @@ export function findSkipped(
         clientId,
         group,
         explanation: explain(evidence, progress, gap, commit),
-        describe: (count, partition) =>
-          `Group ${quote(group)} committed past ${records(count)} of ${partition} that it never fetched.`,
       });
       tally.addStored(skipped, commit.timeMs);
     }
@@ -97,35 +94,20 @@ function explain(
   if (replaced !== undefined) {
     const { nodeId, endMs } = replaced;
     const loss = explainLoss(evidence, { log, offset: gap.first, nodeId, timeMs: endMs, acks: -1 });
-    const cause =
-      "The group had read other records at these offsets. The log was then truncated and the " +
-      "offsets were used again, but the group kept its position.";
-    return { fault: loss.fault, cause, fix: loss.fix };
+    return { ...loss, cause: { code: "offsets-reused" } };
   }
   const lookupMs = readers
     .map(({ latestLookups }) => latestLookups.get(gap.last + 1))
     .find((timeMs) => timeMs !== undefined && timeMs <= commit.timeMs);
-  if (lookupMs === undefined) {
-    return {
-      fault: null,
-      cause:
-        "The consumer sought past these records, or committed an offset that it had not reached.",
-      fix: changeCode(
-        "Check the application's calls of seek and commit. Commit the offset of the last processed record plus one.",
-      ),
-    };
-  }
+  if (lookupMs === undefined)
+    return { fault: null, cause: { code: "sought-past" }, fix: generalFix("check-seeks") };
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
   const hasStartedEarlier = firstPositionOf(evidence, progress) <= gap.first;
-  const reason =
-    previous === undefined
-      ? "The group had no committed offset for the partition, so its offset reset policy started it at the end of the log."
-      : 'The consumer jumped to the end of the log. The offset reset policy "latest" does that when the committed offset is lost or out of range, and so does a seek to the end.';
   return {
     fault: hasStartedEarlier
       ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)
       : null,
-    cause: reason,
-    fix: advise(evidence, consumerOf(progress), ["earliest"]),
+    cause: { code: "reset-to-end", hadCommitted: previous !== undefined },
+    fix: clientFix(evidence, consumerOf(progress), ["earliest"]),
   };
 }

@@ -3,17 +3,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Findings, Tally } from "./findings.ts";
 import { faultNear } from "./nearby-fault.ts";
-import { changeCode, list, quote, records } from "./text.ts";
-
-const RECOVER = changeCode(
-  "Find what the process waits for after its last request, for example in a thread dump. After an error " +
-    "from which the client does not recover, replace the client or exit. If the process is only slow, raise --recovery-timeout.",
-);
-
-const FOLLOW_FAILOVER = changeCode(
-  "After a lost connection, refresh the metadata and look up the coordinator again, from any broker. If the client " +
-    "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",
-);
+import { generalFix } from "./fix.ts";
 
 /** Reports the stalls that the run has observed. With final arrivals, `findMissing` counts the pending ids. */
 export function findStalled(
@@ -26,22 +16,6 @@ export function findStalled(
     if (arrivals?.isFinal !== true || stall.downNode !== undefined)
       tally.count = Math.max(tally.count, stall.count);
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
-    tally.steps.push(
-      ...(stall.lastRequest === null
-        ? []
-        : [
-            {
-              kind: "attempt" as const,
-              timeMs: stall.lastRequest.timeMs,
-              text: describeLastRequest(stall),
-            },
-          ]),
-      {
-        kind: "stall",
-        timeMs: stall.lastProgressMs,
-        text: `Process ${quote(stall.process)} made progress for the last time.`,
-      },
-    );
   }
 }
 
@@ -60,20 +34,11 @@ export function tallyOfStall(
       each.downNode === downNode,
   );
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
-  const seconds = Math.round(
-    (Math.max(...stalls.map(({ endMs }) => endMs)) - lastProgressMs) / 1000,
-  );
-  const names = list(stalls.map((each) => quote(each.process)));
   const clientIds = new Set(stalls.map(({ lastRequest }) => lastRequest?.clientId ?? null));
   const fault =
     faultNear(evidence, lastProgressMs) ??
     evidence.cluster.faults.findLast(({ startMs }) => startMs <= lastProgressMs) ??
     null;
-  const where = topic === null ? "" : ` for ${topic}`;
-  const cluster =
-    downNode === undefined
-      ? "the cluster healthy in the end"
-      : `node ${downNode} down, although other nodes had taken over from it`;
   return findings.tally({
     kind: "stalled",
     severity: "error",
@@ -83,19 +48,8 @@ export function tallyOfStall(
     group,
     explanation: {
       fault,
-      cause: `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
-      fix: downNode === undefined ? RECOVER : FOLLOW_FAILOVER,
+      cause: { code: "stall", stalls },
+      fix: generalFix(downNode === undefined ? "find-wait" : "follow-failover"),
     },
-    describe: (count) =>
-      `${stalls.length === 1 ? "Process" : "Processes"} ${names} made no progress for ${seconds} s, with ` +
-      `${count === 0 ? "work" : records(count)} pending${where} and ${cluster}.`,
   });
-}
-
-function describeLastRequest({ process, lastRequest }: Stall): string {
-  if (lastRequest === null) return `Process ${quote(process)} sent no request.`;
-  const { api, errors } = lastRequest;
-  const failure =
-    errors === null || errors.length === 0 ? "" : `, which failed with ${list(errors)}`;
-  return `The last request of process ${quote(process)} was ${api}${failure}.`;
 }

@@ -1,20 +1,27 @@
 import * as z from "zod";
+import { FINDING_KINDS, LAST_SEEN, VERDICTS } from "../../checks/types.ts";
 import {
+  type Advice,
   type AuditReport,
-  FINDING_KINDS,
-  LAST_SEEN,
+  type Finding,
   TRACE_STEP_KINDS,
-  VERDICTS,
-} from "../../checks/types.ts";
+} from "../../report/types.ts";
 import { faultKind } from "../../faults/fault-schemas.ts";
 
-// The runtime form of the audit's report (src/harness/checks/types.ts), for the OpenAPI document.
+// The runtime form of the audit's report (src/harness/report/types.ts), for the OpenAPI document.
 
 const texts = z.array(z.string());
 const nodeIds = z.array(z.int());
 const timeMs = z.number().describe("Milliseconds since the epoch");
 
+/** A code from a set that may grow, so that the document does not list its members. */
+function code<Code extends string>(): z.ZodType<Code> {
+  return z.string() as z.ZodType as z.ZodType<Code>;
+}
+
 const advice = z.object({
+  changes: z.array(code<Advice["changes"][number]>()),
+  library: code<NonNullable<Advice["library"]>>().nullable(),
   text: z.string(),
   configs: z.array(
     z.object({
@@ -48,6 +55,7 @@ const finding = z.object({
   startMs: timeMs,
   endMs: timeMs,
   fault: fault.nullable(),
+  causeCode: code<Finding["causeCode"]>(),
   cause: z.string(),
   fix: advice,
   trace: z.object({

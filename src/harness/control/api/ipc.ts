@@ -1,7 +1,8 @@
 // What a supervisor and its owner, the process that started it, call on each other (decision 0036).
 import type { BrokerAddress, StartOffset } from "../../timeline/job.ts";
 import type { Observations } from "../../timeline/observations.ts";
-import type { AuditOptions, AuditReport, EvidenceDestination } from "../../checks/types.ts";
+import type { AuditOptions, EvidenceDestination } from "../../checks/types.ts";
+import type { AuditReport } from "../../report/types.ts";
 import type { SessionOptions } from "../../faults/target.ts";
 import type { OperationName } from "./operations.ts";
 import type { ClusterInfo, ClusterSpec } from "./types.ts";

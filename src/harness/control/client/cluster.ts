@@ -1,4 +1,5 @@
-import type { AuditOptions, AuditReport } from "../../checks/types.ts";
+import type { AuditOptions } from "../../checks/types.ts";
+import type { AuditReport } from "../../report/types.ts";
 import { type ScenarioName, isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";

@@ -1,4 +1,4 @@
-import type { Finding } from "../../checks/types.ts";
+import type { Finding } from "../../report/types.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";
 import type { RunReport } from "../../report/reporter.ts";

@@ -1,5 +1,6 @@
 // Decides from the report of a run whether each of its points was survived.
-import type { Doubt, Finding } from "../../checks/types.ts";
+import type { Doubt } from "../../checks/types.ts";
+import type { Finding } from "../../report/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { Situation } from "../../faults/types.ts";
@@ -188,7 +189,9 @@ export function signatureOf(
   { traits }: Pick<Point, "traits">,
 ): string {
   if (findings.some(({ kind }) => kind === "stalled")) return `stalled ${traits?.api ?? ""}`;
-  const parts = findings.map(({ kind, lastSeen, fix }) => `${kind} ${lastSeen ?? ""} ${fix.text}`);
+  const parts = findings.map(
+    ({ kind, lastSeen, fix }) => `${kind} ${lastSeen ?? ""} ${fix.changes.join(" ")}`,
+  );
   return [...new Set(parts)].sort().join("\n");
 }
 

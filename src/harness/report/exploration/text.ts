@@ -1,8 +1,9 @@
 // Text that the summary, the HTML report and the JUnit file of an exploration share.
-import type { Advice } from "../../checks/types.ts";
+import { keyOfFix } from "../advice.ts";
+import type { Advice } from "../types.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { passLimitsOf } from "../target.ts";
-import { countOf, formatAdvice, formatCount, type TimeOrigin } from "../text.ts";
+import { countOf, formatCount, type TimeOrigin } from "../text.ts";
 import { WIDENING } from "../verdict.ts";
 import {
   type DistinctFailure,
@@ -96,7 +97,7 @@ export function describeShrinking({ plan, isShrunk, replays }: DistinctFailure):
 
 /** The advice of a failure's findings, without repetitions. */
 export function fixesOf({ findings }: DistinctFailure): Advice[] {
-  return Array.from(groupBy(findings, ({ fix }) => formatAdvice(fix)).values(), ([{ fix }]) => fix);
+  return Array.from(groupBy(findings, ({ fix }) => keyOfFix(fix)).values(), ([{ fix }]) => fix);
 }
 
 /** A failure has no timeline, so its times count from the first event that it shows. */

@@ -1,5 +1,6 @@
 // The result of an exploration, and the interface through which it tells its progress.
-import type { AuditReport, Doubt, Finding, Verdict } from "../../checks/types.ts";
+import type { Doubt, Verdict } from "../../checks/types.ts";
+import type { AuditReport, Finding } from "../types.ts";
 import type { Plan, PlanStep } from "../../faults/plan.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { Reporter } from "../reporter.ts";

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { ignore } from "../../../base/ignore.ts";
-import type { AuditReport } from "../../checks/types.ts";
+import type { AuditReport } from "../../report/types.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { AuditJob } from "../../timeline/job.ts";
 

@@ -1,4 +1,5 @@
-import { type Finding, FINDING_KINDS, type FindingKind } from "../../../harness/checks/types.ts";
+import { FINDING_KINDS, type FindingKind } from "../../../harness/checks/types.ts";
+import type { Finding } from "../../../harness/report/types.ts";
 import type { CheckResult } from "../../runtime/check-result.ts";
 import { type Expectation, recordName } from "./expectations.ts";
 import { PAYMENTS } from "./plan.ts";

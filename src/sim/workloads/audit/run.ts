@@ -1,4 +1,4 @@
-import type { AuditReport } from "../../../harness/checks/types.ts";
+import type { AuditReport } from "../../../harness/report/types.ts";
 import { auditCluster } from "../../../harness/report/audit.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import { partitionsOf } from "../../clients/cluster-client.ts";

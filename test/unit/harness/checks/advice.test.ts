@@ -1,12 +1,10 @@
 import { describe, expect, test } from "vitest";
-import type { Advice } from "../../../../src/harness/checks/types.ts";
-import {
-  type Change,
-  CHANGES,
-  recipeOf,
-} from "../../../../src/harness/checks/findings/advice-table.ts";
+import type { Advice } from "../../../../src/harness/report/types.ts";
+import type { ClientChange } from "../../../../src/harness/checks/cause.ts";
+import { describeFix } from "../../../../src/harness/report/advice.ts";
+import { CLIENT_CHANGES, recipeOf } from "../../../../src/harness/report/advice-table.ts";
 import { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
-import { adviseCommits } from "../../../../src/harness/checks/findings/advice.ts";
+import { commitFix } from "../../../../src/harness/checks/findings/fix.ts";
 import { Script } from "./support/script.ts";
 
 const REJECTED = { result: "NOT_ENOUGH_REPLICAS" } as const;
@@ -96,7 +94,7 @@ describe("the client library", () => {
     "unknown",
   ] as const;
   test.each(LIBRARIES)("%s has every change, and is told about no other library", (library) => {
-    for (const change of Object.keys(CHANGES) as Change[]) {
+    for (const change of Object.keys(CLIENT_CHANGES) as ClientChange[]) {
       const { configs = {}, text = "" } = recipeOf(change, library);
       const words = [...Object.entries(configs).flat(), text].join(" ");
       expect(words.trim()).not.toBe("");
@@ -171,7 +169,7 @@ describe("what the requests show", () => {
     }
     const evidence = new Evidence(script.source());
     const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
-    expect(configsOf(adviseCommits(evidence, progress!))).toEqual(configs);
+    expect(configsOf(describeFix(commitFix(evidence, progress!)))).toEqual(configs);
   });
 });
 

@@ -6,7 +6,7 @@ import {
   type SinkContents,
   type Stall,
 } from "../../../../src/harness/timeline/observations.ts";
-import type { AuditReport } from "../../../../src/harness/checks/types.ts";
+import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
 import { Script } from "./support/script.ts";
 

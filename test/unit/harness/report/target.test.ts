@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { AuditReport } from "../../../../src/harness/checks/types.ts";
+import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { renderExplorationHtml } from "../../../../src/harness/report/exploration/html.ts";
 import { renderExplorationJunit } from "../../../../src/harness/report/exploration/junit.ts";
 import { formatExploration } from "../../../../src/harness/report/exploration/summary.ts";

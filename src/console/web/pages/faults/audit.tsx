@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import type { AuditReport, Finding } from "../../../../harness/checks/types.ts";
+import type { AuditReport, Finding } from "../../../../harness/report/types.ts";
 import {
   formatAdvice,
   formatList,

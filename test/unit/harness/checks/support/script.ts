@@ -1,7 +1,7 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
 import type { AuditRequest } from "../../../../../src/harness/checks/audit.ts";
 import { auditCluster } from "../../../../../src/harness/report/audit.ts";
-import type { AuditReport } from "../../../../../src/harness/checks/types.ts";
+import type { AuditReport } from "../../../../../src/harness/report/types.ts";
 import { hideForeignRecords } from "../../../../../src/harness/checks/evidence/foreign-records.ts";
 import type {
   EventOrigin,

@@ -1,5 +1,5 @@
 // A model of a pipeline and of its runs, on a scripted clock. It lets the search be tested without a cluster.
-import type { Finding } from "../../../../../src/harness/checks/types.ts";
+import type { Finding } from "../../../../../src/harness/report/types.ts";
 import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
 import type { Reporter, RunReport } from "../../../../../src/harness/report/reporter.ts";
 import { targetOf } from "../../../../../src/harness/engine/config.ts";

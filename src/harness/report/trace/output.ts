@@ -1,8 +1,8 @@
 import type { OutputLine } from "../../timeline/observations.ts";
 import type { TraceStep } from "../types.ts";
-import { getOrCreate } from "../evidence/collections.ts";
-import type { IdMatcher } from "../evidence/id-matcher.ts";
-import { readSends } from "../evidence/sends.ts";
+import { getOrCreate } from "../../checks/evidence/collections.ts";
+import type { IdMatcher } from "../../checks/evidence/id-matcher.ts";
+import { readSends } from "../../checks/evidence/sends.ts";
 import type { AuditSource } from "../../timeline/source.ts";
 
 const MAX_LINES_WITH_ID = 3;

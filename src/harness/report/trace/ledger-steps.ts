@@ -1,12 +1,12 @@
 import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
 import type { TraceStep } from "../types.ts";
-import { acksConfig, quote } from "../findings/text.ts";
-import { getOrCreate } from "../evidence/collections.ts";
-import type { Evidence } from "../evidence/evidence.ts";
-import type { Copy } from "../evidence/histories.ts";
-import type { IdentifiedAttempt, Journey } from "../evidence/journeys.ts";
-import type { LogIndex } from "../evidence/log-index.ts";
-import type { Send } from "../evidence/sends.ts";
+import { acksConfig, quote } from "../text.ts";
+import { getOrCreate } from "../../checks/evidence/collections.ts";
+import type { Evidence } from "../../checks/evidence/evidence.ts";
+import type { Copy } from "../../checks/evidence/histories.ts";
+import type { IdentifiedAttempt, Journey } from "../../checks/evidence/journeys.ts";
+import type { LogIndex } from "../../checks/evidence/log-index.ts";
+import type { Send } from "../../checks/evidence/sends.ts";
 import type {
   EndTransactionEvent,
   FetchEvent,

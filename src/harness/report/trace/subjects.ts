@@ -1,19 +1,20 @@
-import type { Tally } from "../findings/findings.ts";
-import { getOrCreate } from "../evidence/collections.ts";
-import type { Evidence } from "../evidence/evidence.ts";
-import type { Arrivals } from "../evidence/arrivals.ts";
-import type { IdentifiedBatch } from "../evidence/identity.ts";
+import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
+import { getOrCreate } from "../../checks/evidence/collections.ts";
+import type { Evidence } from "../../checks/evidence/evidence.ts";
+import type { Arrivals } from "../../checks/evidence/arrivals.ts";
+import type { IdentifiedBatch } from "../../checks/evidence/identity.ts";
 import {
   emptyJourney,
   fillJourneys,
   type IdentifiedAttempt,
   type Journey,
-} from "../evidence/journeys.ts";
-import type { LogIndex } from "../evidence/log-index.ts";
-import { readSends, type Send } from "../evidence/sends.ts";
+} from "../../checks/evidence/journeys.ts";
+import type { LogIndex } from "../../checks/evidence/log-index.ts";
+import { readSends, type Send } from "../../checks/evidence/sends.ts";
 
 /** The record whose trace stands for a finding. */
 export interface Subject {
+  readonly finding: TalliedFinding;
   readonly tally: Tally;
   /** The finding's first offset, if it has one. */
   readonly offset: number | undefined;
@@ -28,13 +29,14 @@ export interface Subject {
 /** Chooses a record of each finding, and follows it through the ledger in at most two passes. */
 export function findSubjects(
   evidence: Evidence,
-  tallies: readonly Tally[],
+  findings: readonly TalliedFinding[],
   arrivals: Arrivals | null,
 ): Subject[] {
-  const subjects = tallies.map((tally): Subject => ({
-    tally,
-    offset: tally.offsets.ranges()[0]?.first,
-    id: tally.ids[0],
+  const subjects = findings.map((finding): Subject => ({
+    finding,
+    tally: finding.tally,
+    offset: finding.offsets[0]?.first,
+    id: finding.sampleIds?.[0],
     key: null,
     attempt: undefined,
     journey: emptyJourney(),

@@ -1,10 +1,11 @@
 import type { Delivery, OutputLine } from "../../timeline/observations.ts";
 import type { Trace, TraceStep } from "../types.ts";
-import type { Tally } from "../findings/findings.ts";
-import { list, quote } from "../findings/text.ts";
-import type { Evidence } from "../evidence/evidence.ts";
-import type { Arrivals } from "../evidence/arrivals.ts";
-import type { LogIndex } from "../evidence/log-index.ts";
+import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
+import { describeLastRequest } from "../causes.ts";
+import { list, quote } from "../text.ts";
+import type { Evidence } from "../../checks/evidence/evidence.ts";
+import type { Arrivals } from "../../checks/evidence/arrivals.ts";
+import type { LogIndex } from "../../checks/evidence/log-index.ts";
 import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
 import { OutputSelector, stepsOfLines } from "./output.ts";
 import { findSubjects, type Subject } from "./subjects.ts";
@@ -26,13 +27,13 @@ const SLOT_REMARKS = {
 /** Returns the trace of one record of each finding. */
 export function traceFindings(
   evidence: Evidence,
-  tallies: readonly Tally[],
+  findings: readonly TalliedFinding[],
   arrivals: Arrivals | null,
   outputLines: readonly OutputLine[],
-): Map<Tally, Trace> {
-  if (tallies.length === 0) return new Map();
+): { finding: TalliedFinding; trace: Trace }[] {
+  if (findings.length === 0) return [];
   const delivery = arrivals?.delivery ?? null;
-  const subjects = findSubjects(evidence, tallies, arrivals);
+  const subjects = findSubjects(evidence, findings, arrivals);
   const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
   const output = new OutputSelector(outputLines, arrivals?.matcher ?? null);
   const drafts = subjects.map((subject) => {
@@ -40,7 +41,7 @@ export function traceFindings(
     const own = [
       ...acceptanceOf(delivery, index),
       ...(ledgerSteps.get(subject.journey) ?? []),
-      ...subject.tally.steps,
+      ...stallSteps(subject.tally),
     ].sort(byTime);
     const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
     const steps = [
@@ -55,16 +56,28 @@ export function traceFindings(
     new Set(drafts.flatMap(({ lines }) => lines)),
     new Set(subjects.map(({ id }) => id)),
   );
-  return new Map(
-    drafts.map(({ subject, steps, lines, outcome }) => [
-      subject.tally,
-      {
-        record: labelOf(subject),
-        steps: [...steps, ...lines.flatMap((line) => outputSteps.get(line) ?? [])].sort(byTime),
-        outcome,
-      },
-    ]),
-  );
+  return drafts.map(({ subject, steps, lines, outcome }) => ({
+    finding: subject.finding,
+    trace: {
+      record: labelOf(subject),
+      steps: [...steps, ...lines.flatMap((line) => outputSteps.get(line) ?? [])].sort(byTime),
+      outcome,
+    },
+  }));
+}
+
+function stallSteps({ incident }: Tally): TraceStep[] {
+  const { cause } = incident.explanation;
+  return (cause.code === "stall" ? cause.stalls : []).flatMap((stall): TraceStep[] => {
+    const { process, lastRequest, lastProgressMs } = stall;
+    const text = `Process ${quote(process)} made progress for the last time.`;
+    const progress = { kind: "stall", timeMs: lastProgressMs, text } as const;
+    if (lastRequest === null) return [progress];
+    return [
+      { kind: "attempt", timeMs: lastRequest.timeMs, text: describeLastRequest(stall) },
+      progress,
+    ];
+  });
 }
 
 function byTime(a: TraceStep, b: TraceStep): number {

@@ -1,4 +1,4 @@
-import type { Library } from "../evidence/clients.ts";
+import type { Library, ClientChange, GeneralChange } from "../checks/cause.ts";
 
 // How each client library spells each change. A name appears here only if that library's source has it.
 // docs/reference/clients.md shows which faults these settings have survived.
@@ -11,9 +11,9 @@ export interface Recipe {
   readonly text?: string;
 }
 
-/** A change to a producer or consumer. `unknown` has Kafka's names, and serves each library that is not listed. */
+/** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. */
 interface Row extends Partial<Record<Library, Recipe>> {
-  readonly scope: "producer" | "consumer";
+  readonly scope: "producer" | "consumer" | "topic";
   readonly unknown: Recipe;
 }
 
@@ -74,7 +74,7 @@ const COMMIT_AFTER_PROCESSING = {
 } satisfies Row;
 
 /** The changes that the audit can advise for a client. */
-export const CHANGES = {
+export const CLIENT_CHANGES = {
   "acks-all": {
     ...java("producer", { acks: "all" }),
     librdkafka: set("acks", "all"),
@@ -223,12 +223,83 @@ export const CHANGES = {
       `${COMMIT_LATER} In FastStream, ack_policy=AckPolicy.NACK_ON_ERROR does both.`,
     ),
   } satisfies ConfigRow,
-} satisfies Record<string, Row>;
+} satisfies Record<ClientChange, Row>;
 
-export type Change = keyof typeof CHANGES;
+/** The changes that are the same with every library: the configs of a topic, or sentences. */
+const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | string>> = {
+  "three-replicas": { "replication.factor": "3" },
+  "min-isr-2": { "min.insync.replicas": "2" },
+  fsync: { "flush.messages": "1" },
+  "no-unclean-election": { "unclean.leader.election.enable": "false" },
+  "fsync-transactions":
+    "Set it on __transaction_state too, or set log.flush.interval.messages=1 on the brokers.",
+  "separate-power": "Or place the replicas where they cannot lose power together.",
+  "accept-downtime": "The partition then stays offline until a replica with all records returns.",
+  "possibly-unrelated":
+    "The topic's current configs allow such a loss, whether or not they caused this one.",
+  "wait-for-replica":
+    "Wait for an in-sync replica to return instead of forcing an unclean election.",
+  "one-disk-at-a-time": "Replace one disk at a time, and wait until its node is back in the ISR.",
+  "report-bug":
+    "Check whether the test corrupted or removed the data of several replicas. If it did not, " +
+    "this is a bug in Holdfast: please report it with this report attached.",
+  "read-broker-logs":
+    "Search the brokers' logs for the truncation of this partition, and for an unclean leader election.",
+  "read-trace":
+    "Follow the trace in the application's output. If the application drops these records on purpose, " +
+    "supply input that it keeps (--value), or name the place where they go (--expect).",
+  "replace-producer":
+    "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
+    "After a send has failed, replace the producer with a new one. A later version of the library may fix it.",
+  "wait-for-ack":
+    "Accept an input, or commit its offset, only after the broker has acknowledged its record. Check the " +
+    "result of every send, and retry a failed one or report it to the caller.",
+  "keep-until-ack":
+    "To survive a crash too, accept an input only after the broker has acknowledged its record, or keep it on disk until then.",
+  "wait-for-transaction":
+    "Accept an input only after its transaction has committed. After an abort, send the records again, " +
+    "or seek the consumer back to its committed offsets.",
+  "no-commit-past-failure": "Do not commit past a record whose result is not in the sink.",
+  "check-assignment":
+    "Check that a consumer is assigned this partition after every rebalance, and that it starts at the committed offset, or else at the earliest.",
+  "check-seeks":
+    "Check the application's calls of seek and commit. Commit the offset of the last processed record plus one.",
+  "fixed-partition": "Give each record a key or an explicit partition.",
+  "library-retries": "Leave retries to the client library.",
+  "check-resends":
+    "Check whether the application sends a record again after a timeout. If the records are equal on purpose, give each a unique id.",
+  "unique-ids": "Give each record a unique id by which consumers can skip duplicates.",
+  "idempotent-sink":
+    "Make the write to the sink idempotent, for example with the id as a unique key. Between topics, write " +
+    "the output and commit the offsets in one transaction.",
+  "idempotent-processing":
+    "Make sure that processing a record twice has the same effect as processing it once.",
+  "keep-order":
+    "Finish each record, including its retries, before you start the next one of its partition or source.",
+  "find-wait":
+    "Find what the process waits for after its last request, for example in a thread dump. After an error " +
+    "from which the client does not recover, replace the client or exit. If the process is only slow, raise --recovery-timeout.",
+  "follow-failover":
+    "After a lost connection, refresh the metadata and look up the coordinator again, from any broker. If the client " +
+    "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",
+  "verify-transactions": "Keep transaction.partition.verification.enable=true on the brokers.",
+};
 
-/** Returns how a library makes a change, and whether that is a change to the producer or the consumer. */
-export function recipeOf(change: Change, library: Library): Recipe & Pick<Row, "scope"> {
-  const row: Row = CHANGES[change];
+/** Returns how a library makes a change, and where its configs belong. */
+export function recipeOf(
+  change: ClientChange | GeneralChange,
+  library: Library,
+): Recipe & Pick<Row, "scope"> {
+  if (isGeneral(change)) {
+    const words = GENERAL_CHANGES[change];
+    return typeof words === "string"
+      ? { scope: "topic", text: words }
+      : { scope: "topic", configs: words };
+  }
+  const row: Row = CLIENT_CHANGES[change];
   return { scope: row.scope, ...(row[library] ?? row.unknown) };
+}
+
+function isGeneral(change: ClientChange | GeneralChange): change is GeneralChange {
+  return change in GENERAL_CHANGES;
 }

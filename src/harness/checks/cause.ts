@@ -1,0 +1,173 @@
+import type { Stall } from "../timeline/observations.ts";
+import type { TopicDurability } from "../timeline/source.ts";
+
+/** The error of a request that failed, or null if it got no response. */
+interface Failure {
+  readonly error: string | null;
+}
+
+/** Why a producer did not know that a send had succeeded: its request failed, a part of it did, or neither. */
+interface Retry {
+  readonly after: Failure | "other-partition-failed" | "success";
+}
+
+/** A topic's policy for fsync. */
+export type FlushPolicy = Pick<TopicDurability, "flushMessages" | "flushMs">;
+
+/** How the cluster destroyed a record. */
+export type LossCause = { readonly acks: number } & Coded<{
+  "deposed-leader": { nodeId: number; successor: number; isKafkaProfile: boolean };
+  "unclean-election": { successor: number | null; isEnabled: boolean };
+  "all-disks-lost": { nodeIds: readonly number[] };
+  "all-replicas-lost-power": { nodeIds: readonly number[]; flush: FlushPolicy };
+  /** `flush` is null if the replica lost its disk, and not its power. */
+  "lone-replica-failed": { nodeId: number; isOnlyReplica: boolean; flush: FlushPolicy | null };
+  "unreplicated-tail": { nodeId: number; successor: number | null };
+  "leader-lost-power": { flush: FlushPolicy; isKafkaProfile: boolean };
+  "only-copy-failed": { nodeId: number };
+}>;
+
+/**
+ * Why a finding happened. report/causes.ts has the words for each code. Records with equal causes share a finding, so
+ * the data must not be more specific than those words.
+ */
+export type Cause =
+  | LossCause
+  | Coded<{
+      // lost, read-then-lost
+      "unexplained-loss": object;
+      "sampled-loss": object;
+      "sampled-unreplicated-tail": { acks: number; nodeId: number; successor: number | null };
+      "commit-decision-lost": object;
+      "reused-sequence": object;
+      "dropped-without-ack": { nodeId: number; isSampled: boolean };
+      // missing
+      "ids-not-visible": object;
+      "unsent-without-fault": object;
+      "unsent-at-exit": object;
+      "unsent-at-interruption": object;
+      "unsent-during-fault": object;
+      "rejected-after-acceptance": Failure;
+      "log-not-found": object;
+      "transaction-not-repeated": object;
+      "started-at-end": object;
+      "never-fetched": { isCommitted: boolean };
+      "fetched-without-result": object;
+      "committed-before-interruption": object;
+      "committed-without-result": object;
+      // stalled
+      stall: { stalls: readonly Stall[] };
+      // skipped
+      "offsets-reused": object;
+      "sought-past": object;
+      "reset-to-end": { hadCommitted: boolean };
+      // abandoned
+      "first-batch-overtaken": Failure & { isSampled: boolean };
+      "not-retriable": Failure;
+      "interrupted-before-retry": Failure;
+      "retried-for-minutes": Failure;
+      "deadline-passed": Failure;
+      "out-of-retries": Failure;
+      "not-retried": Failure;
+      // duplicated
+      "retry-without-idempotence": Retry;
+      "retry-to-other-partition": Retry;
+      "retry-with-new-sequence": Retry;
+      "resent-unexplained": object;
+      "resent-after-interruption": object;
+      "resent-after-redelivery": object;
+      "processed-again": object;
+      "repeated-after-failure": Failure;
+      "repeated-unexplained": object;
+      // reordered
+      "overtaken-retry": Failure & { isIdempotent: boolean };
+      "late-after-failure": Failure;
+      "late-unexplained": object;
+      // aborted-read
+      "read-uncommitted": object;
+      // hanging-transaction
+      "marker-missing": {
+        transactionalId: string;
+        timeoutMs: number;
+        topic: string;
+        partition: number;
+        firstOffset: number;
+        wasDataLost: boolean;
+      };
+    }>;
+
+/** A change to a producer or a consumer, which each client library spells in its own way. */
+export type ClientChange =
+  | "acks-all"
+  | "idempotence"
+  | "retries"
+  | "delivery-timeout"
+  | "one-in-flight"
+  | "check-results"
+  | "flush-on-exit"
+  | "transactions"
+  | "earliest"
+  | "read-committed"
+  | "commit-after-processing"
+  | "no-auto-commit";
+
+/** A change to a topic's configs. */
+export type TopicChange = "three-replicas" | "min-isr-2" | "fsync" | "no-unclean-election";
+
+/** A change that is the same with every library: to the application's logic, to a topic, or to the operation of a cluster. */
+export type GeneralChange =
+  | TopicChange
+  | "fsync-transactions"
+  | "separate-power"
+  | "accept-downtime"
+  | "possibly-unrelated"
+  | "wait-for-replica"
+  | "one-disk-at-a-time"
+  | "report-bug"
+  | "read-broker-logs"
+  | "read-trace"
+  | "replace-producer"
+  | "wait-for-ack"
+  | "keep-until-ack"
+  | "wait-for-transaction"
+  | "no-commit-past-failure"
+  | "check-assignment"
+  | "check-seeks"
+  | "fixed-partition"
+  | "library-retries"
+  | "check-resends"
+  | "unique-ids"
+  | "idempotent-sink"
+  | "idempotent-processing"
+  | "keep-order"
+  | "find-wait"
+  | "follow-failover"
+  | "verify-transactions";
+
+/** The changes that prevent a finding. report/advice-table.ts has the words for each. */
+export interface Fix {
+  /** Empty if none is known. */
+  readonly changes: readonly (ClientChange | GeneralChange)[];
+  /** The library of the client that must change, or null if no change depends on one. */
+  readonly library: Library | null;
+}
+
+/** A client library, or a framework with config names of its own. `librdkafka` includes its wrappers. */
+export type Library =
+  | "java"
+  | "streams"
+  | "connect"
+  | "librdkafka"
+  | "kafkajs"
+  | "platformatic"
+  | "sarama"
+  | "kafka-go"
+  | "franz-go"
+  | "kafka-python"
+  | "aiokafka"
+  | "unknown";
+
+/** Turns a table of codes and their data into a union. */
+export type Coded<Table> = {
+  [Code in keyof Table]: { readonly code: Code } & Readonly<Table[Code]>;
+}[keyof Table];

@@ -1,0 +1,112 @@
+import type { ClientChange, Fix, GeneralChange, Library } from "../cause.ts";
+import { getOrCreate } from "../evidence/collections.ts";
+import type { GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+
+/** No common auto-commit interval is shorter: sarama's default is one second. */
+const MIN_AUTO_COMMIT_MS = 900;
+/** The share of a timer's intervals that are nearly equal. Rebalances, restarts and failovers disturb the others. */
+const STEADY = { minShare: 0.25, maxRatio: 1.05 };
+/** The libraries whose auto-commit can commit a record that the application is still working on. */
+const EAGER_COMMITTERS: ReadonlySet<Library> = new Set([
+  "unknown",
+  "java",
+  "librdkafka",
+  "franz-go",
+  "kafka-python",
+  "aiokafka",
+] as const);
+
+/** Returns a fix that is the same for every client. */
+export function generalFix(...changes: GeneralChange[]): Fix {
+  return { changes, library: null };
+}
+
+/** Returns a fix for one client. It leaves out each change that the client's requests show to be made already. */
+export function clientFix(
+  evidence: Evidence,
+  clientId: string | null,
+  changes: readonly ClientChange[],
+  ...general: GeneralChange[]
+): Fix {
+  const library = libraryOf(evidence, clientId);
+  const needsAcks = changes.includes("idempotence") && library !== "kafka-go";
+  const open = [...new Set<ClientChange>(needsAcks ? [...changes, "acks-all"] : changes)].filter(
+    (change) => !isMade(evidence, clientId, change),
+  );
+  return { changes: [...open, ...general], library: open.length > 0 ? library : null };
+}
+
+/** Returns the fix for a group that has committed records before it had processed them. */
+export function commitFix(
+  evidence: Evidence,
+  progress: GroupProgress,
+  ...general: GeneralChange[]
+): Fix {
+  const clientId = consumerOf(progress);
+  const isEager = EAGER_COMMITTERS.has(libraryOf(evidence, clientId)) && commitsOnTimer(progress);
+  const change = isEager ? "no-auto-commit" : "commit-after-processing";
+  return clientFix(evidence, clientId, [change], ...general);
+}
+
+/** The results of `groupFix`, which is called for each missing record. */
+const groupFixes = new WeakMap<LogIndex, Map<string | null, Fix>>();
+
+/** Like `commitFix`, for a group that is known by its name. */
+export function groupFix(evidence: Evidence, log: LogIndex, group: string | null): Fix {
+  const byGroup = groupFixes.get(log) ?? new Map<string | null, Fix>();
+  groupFixes.set(log, byGroup);
+  return getOrCreate(byGroup, group, () => {
+    const all = evidence.consumers.progressOn(log, evidence.transactions);
+    const progress = all.find((each) => each.group === group);
+    return progress === undefined
+      ? clientFix(evidence, null, ["commit-after-processing"], "no-commit-past-failure")
+      : commitFix(evidence, progress, "no-commit-past-failure");
+  });
+}
+
+function libraryOf({ clients }: Evidence, clientId: string | null): Library {
+  return clientId === null ? "unknown" : clients.libraryOf(clientId);
+}
+
+/** Returns the client id of one of the application's producers, or null if they have different libraries. */
+export function typicalProducer({ producers, clients }: Evidence): string | null {
+  const clientIds = producers.all().map(({ clientId }) => clientId);
+  const libraries = new Set(clientIds.map((clientId) => clients.libraryOf(clientId)));
+  return libraries.size === 1 ? (clientIds[0] ?? null) : null;
+}
+
+/** Returns the client id of one of a group's consumers. The Java client gives each its own. */
+export function consumerOf({ clientId, readers }: GroupProgress): string | null {
+  return clientId ?? readers[0]?.clientId ?? null;
+}
+
+/** Whether every request of a client shows that it has a change. */
+function isMade({ producers }: Evidence, clientId: string | null, change: ClientChange): boolean {
+  const activities = producers.ofClient(clientId);
+  if (activities.length === 0) return false;
+  if (change === "acks-all") return activities.every(({ acks }) => !acks.has(0) && !acks.has(1));
+  if (change === "transactions") return activities.every((each) => each.isTransactional);
+  if (change !== "idempotence") return false;
+  return activities.every(({ acks, lacksIdempotence }) => !lacksIdempotence && !acks.has(0));
+}
+
+/** Whether a group commits as auto-commit does: outside transactions, at a steady interval, many records at once. */
+function commitsOnTimer({ commits }: GroupProgress): boolean {
+  if (commits.some(({ transaction }) => transaction !== null)) return false;
+  const steps = commits.flatMap(({ timeMs, offset }, index) => {
+    const previous = commits[index - 1];
+    if (previous === undefined) return [];
+    return { intervalMs: timeMs - previous.repeatedMs, count: offset - previous.offset };
+  });
+  const intervalsMs = steps
+    .filter(({ intervalMs, count }) => count > 1 && intervalMs >= MIN_AUTO_COMMIT_MS)
+    .map(({ intervalMs }) => intervalMs)
+    .sort((a, b) => a - b);
+  const needed = Math.max(2, Math.ceil(steps.length * STEADY.minShare));
+  return intervalsMs.some(
+    (shortestMs, index) =>
+      (intervalsMs[index + needed - 1] ?? Infinity) <= shortestMs * STEADY.maxRatio,
+  );
+}

@@ -1,0 +1,44 @@
+import type { Library, Fix } from "../checks/cause.ts";
+import { recipeOf } from "./advice-table.ts";
+import { list } from "./text.ts";
+import type { Advice } from "./types.ts";
+
+/** The location from which a framework takes the configs for the clients that it creates. */
+const CONFIG_PLACES: Partial<Record<Library, string>> = {
+  streams: "in the Streams config",
+  connect: "in the connector's config",
+};
+
+const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
+const UNKNOWN_CAUSE = "The cause is not known: the requests show no config that prevents this.";
+
+/** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." */
+export function describeFix(fix: Fix): Advice {
+  const library = fix.library ?? "unknown";
+  const recipes = fix.changes.map((change) => recipeOf(change, library));
+  const configs = recipes.flatMap(({ scope, configs: values = {} }) =>
+    Object.entries(values).map(([name, value]) => ({ scope, name, value })),
+  );
+  const sentences = [
+    describeConfigs(configs, CONFIG_PLACES[library]),
+    library === "unknown" && configs.some(({ scope }) => scope !== "topic") ? UNKNOWN_LIBRARY : "",
+    ...recipes.map(({ text = "" }) => text),
+  ];
+  const text = sentences.filter((sentence) => sentence !== "").join(" ");
+  return { ...fix, text: text || UNKNOWN_CAUSE, configs };
+}
+
+/** Returns a text that is equal for equal fixes, whatever their words are. */
+export function keyOfFix({ changes, library }: Fix): string {
+  return [...changes, library].join(" ");
+}
+
+/** `clientPlace` replaces "on the producer" and "on the consumer". */
+function describeConfigs(configs: Advice["configs"], clientPlace: string | undefined): string {
+  const parts = [...new Set(configs.map(({ scope }) => scope))].map((scope) => {
+    const changes = configs.filter((config) => config.scope === scope);
+    const place = (scope === "topic" ? undefined : clientPlace) ?? `on the ${scope}`;
+    return `${list(changes.map(({ name, value }) => `${name}=${value}`))} ${place}`;
+  });
+  return parts.length === 0 ? "" : `Set ${parts.join(", and ")}.`;
+}

@@ -1,0 +1,214 @@
+import type { Cause, FlushPolicy } from "../checks/cause.ts";
+import type { Stall } from "../timeline/observations.ts";
+import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
+
+const NOT_SAMPLED =
+  "The cause is not known: the proxy only samples the leaders and the ISR, and cannot see an unclean election.";
+const WENT_ON = "The application went on with later records.";
+
+/** The words for each cause. A code without them does not compile. */
+const WORDS: WordsByCode<Cause, string> = {
+  "deposed-leader": ({ nodeId, successor, acks, isKafkaProfile }) =>
+    `Node ${nodeId} had been replaced as the leader by node ${successor}, but did not know it yet. ` +
+    `With ${acksConfig(acks)} it kept accepting records on its own, and truncated them when it rejoined as a follower. ` +
+    (isKafkaProfile
+      ? "A Kafka leader that is cut off from the controller goes on like this until it reconnects."
+      : "Holdfast's leader lease limits this period; Kafka has no such limit."),
+  "unclean-election": ({ successor, isEnabled }) =>
+    "No in-sync replica was available, and " +
+    (isEnabled
+      ? `unclean.leader.election.enable=true allowed the out-of-sync node ${successor} to become the leader. `
+      : `an unclean election made the out-of-sync node ${successor} become the leader. `) +
+    "It did not have these records, and the other replicas truncated their logs to match it.",
+  "all-disks-lost": ({ nodeIds }) =>
+    `All in-sync replicas (nodes ${list(nodeIds)}) lost their data before another replica had copied it.`,
+  "all-replicas-lost-power": ({ nodeIds, flush }) =>
+    `All in-sync replicas (nodes ${list(nodeIds)}) lost power before any of them had fsynced these records. ${describeFlush(flush)}`,
+  "lone-replica-failed": ({ nodeId, acks, isOnlyReplica, flush }) =>
+    (isOnlyReplica
+      ? `Node ${nodeId} is the partition's only replica. `
+      : `Node ${nodeId} was the only in-sync replica, and ${acks === -1 ? "min.insync.replicas=1" : acksConfig(acks)} let it accept records alone. `) +
+    (flush === null
+      ? "It then lost its disk."
+      : `It lost power before it had fsynced them. ${describeFlush(flush)}`),
+  "unreplicated-tail": ({ nodeId, acks, successor }) =>
+    (acks === 0
+      ? `With acks=0 the producer counts a record as sent at once. Node ${nodeId} received these records`
+      : `With acks=1 the leader does not wait for its followers. Node ${nodeId} acknowledged these records`) +
+    `, but node ${successor} became the leader before it had replicated them.`,
+  "leader-lost-power": ({ flush, acks, isKafkaProfile }) =>
+    `A replica lost power before it had fsynced these records, and then became the leader without them. ${describeFlush(flush)}` +
+    (isKafkaProfile && acks === -1
+      ? " Like Kafka, the kafka profile does not compare the replicas' logs before an election."
+      : ""),
+  "only-copy-failed": ({ nodeId }) =>
+    `Node ${nodeId} had the only copy of these records, and failed before they were safe on its disk.`,
+  "unexplained-loss": () =>
+    "The audit found no combination of a fault and a config that explains this loss.",
+  "sampled-loss": () => NOT_SAMPLED,
+  "sampled-unreplicated-tail": ({ acks, nodeId, successor }) =>
+    (acks === 0
+      ? "With acks=0 the producer counts a record as sent at once. "
+      : `With acks=1 the leader does not wait for its followers. Node ${nodeId} acknowledged these records. `) +
+    (successor === null
+      ? NOT_SAMPLED
+      : `The leadership then moved, and node ${successor} was seen as the leader. The final log does not have them.`),
+  "commit-decision-lost": () =>
+    "The coordinator acknowledged the commit of the transaction, but lost its decision before " +
+    "it was fsynced. The transaction was then aborted, so read_committed consumers skip its records.",
+  "reused-sequence": () =>
+    "The idempotent producer gave these records the sequence numbers of an earlier batch, so the " +
+    "broker took them for a retry and acknowledged them without storing them. That is a defect " +
+    "of the client library, after a request that failed although its batch was stored.",
+  "dropped-without-ack": ({ nodeId, isSampled }) =>
+    (isSampled
+      ? `These records were sent to node ${nodeId}, and were either not stored or lost in a failover. `
+      : `Node ${nodeId} received these records but did not store them. `) +
+    "With acks=0 there is no response, so the producer could neither notice the failure nor retry.",
+
+  "ids-not-visible": () =>
+    "The cause is not known: the ledger is incomplete, or the records do not contain the ids as text.",
+  "unsent-without-fault": () =>
+    "The application accepted these records and never sent them. No fault was near, so the cause is not known.",
+  "unsent-at-exit": () =>
+    "These were the last records that the application accepted, and it exited without sending them.",
+  "unsent-at-interruption": () =>
+    "The application accepted these records, and was interrupted before it had sent them.",
+  "unsent-during-fault": () =>
+    "The application accepted these records around the time of the fault, and no broker received them. " +
+    "The application or its client discarded them, for example after a failed connection, a timeout or a full queue.",
+  "rejected-after-acceptance": (cause) =>
+    `The last request with these records ${failed(cause)}. The application had accepted them, and did not send them again.`,
+  "log-not-found": () =>
+    "The broker acknowledged these records, but the audit found no log with them. The cause is not known.",
+  "transaction-not-repeated": () =>
+    "These records were written in a transaction that did not commit, and the application did not write them again.",
+  "started-at-end": () =>
+    "No consumer fetched these records. A consumer without a committed offset started behind them, at the end of the log.",
+  "never-fetched": ({ isCommitted }) =>
+    isCommitted
+      ? "The group committed past these records without fetching them."
+      : "No consumer fetched these records, and no group has committed past them.",
+  "fetched-without-result": () =>
+    "A consumer fetched these records, but no result reached a broker or a sink, and no group has committed past them. The cause is not known.",
+  "committed-before-interruption": () =>
+    "The group committed past these records before their results were in a sink, and the application was then interrupted. The group resumed after them.",
+  "committed-without-result": () =>
+    "The group committed past these records, but no result reached a broker or a sink. The application " +
+    "dropped them, for example after an error. The brokers cannot see why.",
+
+  stall: ({ stalls }) =>
+    `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
+
+  "offsets-reused": () =>
+    "The group had read other records at these offsets. The log was then truncated and the " +
+    "offsets were used again, but the group kept its position.",
+  "sought-past": () =>
+    "The consumer sought past these records, or committed an offset that it had not reached.",
+  "reset-to-end": ({ hadCommitted }) =>
+    hadCommitted
+      ? 'The consumer jumped to the end of the log. The offset reset policy "latest" does that when the committed offset is lost or out of range, and so does a seek to the end.'
+      : "The group had no committed offset for the partition, so its offset reset policy started it at the end of the log.",
+
+  "first-batch-overtaken": (cause) =>
+    `The idempotent producer's first request for the partition ${failed(cause)}. ` +
+    `${cause.isSampled ? "The broker (KAFKA-15591)" : "Like Kafka (KAFKA-15591), the kafka profile"} ` +
+    "then accepted the next batch without it, and librdkafka reports both as delivered.",
+  "not-retriable": (cause) =>
+    `The request ${failed(cause)}, which producers do not retry. ${WENT_ON}`,
+  "interrupted-before-retry": (cause) =>
+    `The request ${failed(cause)}, and the application was interrupted before it had retried it. ${WENT_ON}`,
+  "retried-for-minutes": (cause) =>
+    `The producer retried for minutes, and its last attempt ${failed(cause)}. ${WENT_ON}`,
+  "deadline-passed": (cause) =>
+    `The last attempt ${failed(cause)}. The producer does retry, so a deadline probably ended its attempts. ${WENT_ON}`,
+  "out-of-retries": (cause) =>
+    `The producer ran out of retries or of time: its last attempt ${failed(cause)}. ${WENT_ON}`,
+  "not-retried": (cause) =>
+    `The request ${failed(cause)}, and the producer did not retry it. ${WENT_ON}`,
+
+  "retry-without-idempotence": (cause) =>
+    `${describeRetry(cause)} Without idempotence, the broker cannot recognize a retry.`,
+  "retry-to-other-partition": (cause) =>
+    `${describeRetry(cause)} The retry went to another partition, and idempotence works only within one.`,
+  "retry-with-new-sequence": (cause) =>
+    `${describeRetry(cause)} The retry had another producer id or sequence number, so idempotence did not ` +
+    "apply. This happens when the application, and not the client library, sends a record again, " +
+    "and when the library starts a new sequence with several requests in flight. The requests do not show which.",
+  "resent-unexplained": () =>
+    "The application sent these records twice, although the topic's other records are unique. The cause is not known.",
+  "resent-after-interruption": () =>
+    "The application was interrupted after it had sent these records, and then sent them again.",
+  "resent-after-redelivery": () =>
+    "The application's group received input again that it had not committed, and the application wrote the output again.",
+  "processed-again": () =>
+    "The application processed these records again. After a restart, a rebalance or a failure, a " +
+    "consumer resumes at its last committed offset, and receives the records after it a second time.",
+  "repeated-after-failure": (cause) =>
+    `A request ${failed(cause)}, and the application sent its records again although they had been stored.`,
+  "repeated-unexplained": () =>
+    "No request with these records failed, so the cause is not known. The application may read its source again.",
+
+  "overtaken-retry": (cause) =>
+    `The first request ${failed(cause)}, and a later batch was stored before the retry. ` +
+    (cause.isIdempotent
+      ? "The idempotent producer gave the retry a new sequence number, so the broker could not keep the order."
+      : "Without idempotence, the broker stores batches in the order in which they arrive."),
+  "late-after-failure": (cause) =>
+    `A request ${failed(cause)}, and the application sent its records again after later ones.`,
+  "late-unexplained": () =>
+    "No request with these records failed, so the cause is not known. The application may process records concurrently.",
+
+  "read-uncommitted": () =>
+    "The consumer fetches with the isolation level read_uncommitted. It receives the records of a " +
+    "transaction whether or not the transaction commits.",
+
+  "marker-missing": ({ transactionalId, timeoutMs, topic, partition, firstOffset, wasDataLost }) =>
+    `The transaction of ${quote(transactionalId)} has a timeout of ${timeoutMs} ms, but the partition has no marker for it. ` +
+    (wasDataLost
+      ? "The partition lost the marker, or the coordinator lost the transaction, before it was fsynced. "
+      : "Its coordinator is unavailable, or a delayed batch arrived after the transaction had ended. ") +
+    `Abort it with kafka-transactions.sh abort --topic ${topic} --partition ${partition} --start-offset ${firstOffset}.`,
+};
+
+/** Says why a finding happened, in terms of the configuration. */
+export function describeCause(cause: Cause): string {
+  const text = wordsOf(WORDS, cause);
+  return "acks" in cause && cause.acks === -1
+    ? `${text} This loss is the cluster's: no change to the application prevents it.`
+    : text;
+}
+
+export function describeLastRequest({ process, lastRequest }: Stall): string {
+  if (lastRequest === null) return `Process ${quote(process)} sent no request.`;
+  const { api, errors } = lastRequest;
+  const failure =
+    errors === null || errors.length === 0 ? "" : `, which failed with ${list(errors)}`;
+  return `The last request of process ${quote(process)} was ${api}${failure}.`;
+}
+
+/** Completes the sentence "The request …". */
+function failed({ error }: { readonly error: string | null }): string {
+  return error === null ? "got no response" : `failed with ${error}`;
+}
+
+function describeRetry({ after }: Extract<Cause, { after: unknown }>): string {
+  const reason =
+    typeof after === "object"
+      ? `the request ${failed(after)}`
+      : {
+          "other-partition-failed": "another partition of the same request failed",
+          success: "the response came too late or another request of the same call failed",
+        }[after];
+  return `The broker stored these records, but ${reason}, so the producer sent them again.`;
+}
+
+function describeFlush({ flushMessages, flushMs }: FlushPolicy): string {
+  if (flushMs !== null) {
+    return `With flush.ms=${flushMs}, a record can be only in the page cache for ${flushMs} ms after its acknowledgement.`;
+  }
+  if (flushMessages !== null) {
+    return `With flush.messages=${flushMessages}, up to ${flushMessages - 1} acknowledged records are only in the page cache.`;
+  }
+  return "Without flush.messages, which is Kafka's default, an acknowledged record is only in the page cache.";
+}

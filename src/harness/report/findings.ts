@@ -1,0 +1,129 @@
+import type { TalliedFinding } from "../checks/findings/findings.ts";
+import type { FindingKind, LastSeen } from "../checks/types.ts";
+import { describeFix } from "./advice.ts";
+import { describeCause } from "./causes.ts";
+import { agree, list, partitionName, quote, records } from "./text.ts";
+import type { Finding, Trace } from "./types.ts";
+
+interface KindWords {
+  /** The words of a title, as in "12 acknowledged records lost": what it counts, and what happened to those. */
+  readonly noun: string;
+  readonly fate: string;
+  /** Says what happened. `place` is the finding's partition, such as "orders-0", or else its sink. */
+  readonly message: (facts: Facts, place: string) => string;
+}
+
+type Facts = TalliedFinding["tally"]["incident"] & { readonly count: number };
+
+/** Completes "They were …", given a partition's name. */
+const WHEREABOUTS: Readonly<Record<LastSeen, (partition: string) => string>> = {
+  "never-sent": () => "not found in any request to a broker",
+  rejected: (partition) => `last seen in a failed request for ${partition}`,
+  acknowledged: (partition) => `last seen when the write to ${partition} was acknowledged`,
+  stored: (partition) => `stored in ${partition} and never fetched`,
+  fetched: (partition) => `fetched from ${partition} and not committed`,
+  committed: (partition) => `fetched from ${partition} and committed`,
+};
+
+/** The words for each kind of finding. A kind without them does not compile. */
+export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
+  missing: {
+    noun: "accepted record",
+    fate: "missing",
+    message: ({ count, owedTo = [], lastSeen = "never-sent" }, place) =>
+      `${records(count, "accepted")} never arrived in ${list(owedTo)}. ` +
+      `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.`,
+  },
+  stalled: { noun: "record", fate: "pending in a stalled application", message: describeStall },
+  lost: {
+    noun: "acknowledged record",
+    fate: "lost",
+    message({ count, isEndToEnd, acks }, place) {
+      if (isEndToEnd === true)
+        return `The cluster lost ${records(count, "acknowledged input")} of ${place}. No change to the application prevents that.`;
+      const subject =
+        acks === 0 ? `${records(count)} sent with acks=0` : records(count, "acknowledged");
+      return `${subject} ${agree(count, "is", "are")} missing from ${place}.`;
+    },
+  },
+  "read-then-lost": {
+    noun: "record",
+    fate: "lost after delivery to a consumer",
+    message: ({ count }, place) =>
+      `${records(count)} that a consumer had received ${agree(count, "is", "are")} no longer in ${place}.`,
+  },
+  skipped: {
+    noun: "record",
+    fate: "skipped by a consumer group",
+    message: ({ count, group }, place) =>
+      `Group ${quote(group ?? "")} committed past ${records(count)} of ${place} that it never fetched.`,
+  },
+  abandoned: {
+    noun: "record",
+    fate: "abandoned by a producer",
+    message: ({ count }, place) =>
+      `${records(count)} for ${place} failed and ${agree(count, "was", "were")} never sent again.`,
+  },
+  duplicated: {
+    noun: "record",
+    fate: "duplicated",
+    message({ count, isEndToEnd, explanation }, place) {
+      if (isEndToEnd === true)
+        return `${records(count)} in ${place} ${agree(count, "repeats an id", "repeat ids")} that had already arrived.`;
+      const origin = "after" in explanation.cause ? "a retry stored" : "the application sent again";
+      return `${records(count)} in ${place} ${agree(count, "is a duplicate", "are duplicates")} that ${origin}.`;
+    },
+  },
+  reordered: {
+    noun: "record",
+    fate: "stored out of order",
+    message: ({ count, isEndToEnd }, place) =>
+      isEndToEnd === true
+        ? `${records(count)} in ${place} arrived behind records that were accepted later.`
+        : `${records(count)} in ${place} ${agree(count, "is", "are")} stored behind records that the same producer sent later.`,
+  },
+  "aborted-read": {
+    noun: "aborted record",
+    fate: "delivered to a consumer",
+    message: ({ count }, place) =>
+      `A consumer received ${records(count, "aborted")} from ${place}.`,
+  },
+  "hanging-transaction": {
+    noun: "record",
+    fate: "in a hanging transaction",
+    message: ({ count, explanation: { cause } }, place) =>
+      `A transaction with ${records(count)} is open beyond its timeout, and blocks read_committed ` +
+      `consumers of ${place}${"firstOffset" in cause ? ` at offset ${cause.firstOffset}` : ""}.`,
+  },
+};
+
+/** Puts a finding into words. */
+export function describeFinding({ tally, ...finding }: TalliedFinding, trace: Trace): Finding {
+  const { incident, count } = tally;
+  const place =
+    partitionName(finding) || (incident.sink ?? "a partition whose log the audit does not have");
+  return {
+    ...finding,
+    message: FINDING_WORDS[finding.kind].message({ ...incident, count }, place),
+    causeCode: finding.cause.code,
+    cause: describeCause(finding.cause),
+    fix: describeFix(finding.fix),
+    trace,
+  };
+}
+
+function describeStall({ count, explanation: { cause } }: Facts): string {
+  const stalls = cause.code === "stall" ? cause.stalls : [];
+  const { topic = null, downNode } = stalls[0] ?? {};
+  const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
+  const durationMs = Math.max(...stalls.map(({ endMs }) => endMs)) - lastProgressMs;
+  const names = list(stalls.map((each) => quote(each.process)));
+  const cluster =
+    downNode === undefined
+      ? "the cluster healthy in the end"
+      : `node ${downNode} down, although other nodes had taken over from it`;
+  return (
+    `${agree(stalls.length, "Process", "Processes")} ${names} made no progress for ${Math.round(durationMs / 1000)} s, with ` +
+    `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.`
+  );
+}

@@ -1,0 +1,109 @@
+import type { Cause, Fix } from "../checks/cause.ts";
+import type { AuditTotals, Doubt, Timeline, Verdict } from "../checks/types.ts";
+import type { CodedFinding } from "../checks/findings/findings.ts";
+import type { FaultCoverage } from "../checks/coverage.ts";
+import type { TargetInfo } from "../faults/target.ts";
+
+// The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it. Its codes
+// are stable. Its sentences are for people, and may change.
+
+/** The verdict on an application, from what the brokers saw and what their logs hold in the end. */
+export interface AuditReport {
+  /** `failed` if a finding is an error, or else `inconclusive` if there is a doubt. */
+  readonly verdict: Verdict;
+  /** Whether the verdict is `passed`. */
+  readonly ok: boolean;
+  /** `end-to-end` if accepted ids were compared with a sink. `brokers` covers only what reached a broker. */
+  readonly scope: "end-to-end" | "brokers";
+  /** The reasons why the audit cannot pass even without an error, such as an unreadable ledger. */
+  readonly doubts: readonly Doubt[];
+  /** The faults that have hit, and those that have not. Only the audit of a run has it. */
+  readonly coverage?: FaultCoverage | undefined;
+  /** Errors first. */
+  readonly findings: readonly Finding[];
+  readonly risks: readonly Risk[];
+  /** Reasons to trust the verdict less, such as that no fault met any traffic. */
+  readonly caveats: readonly string[];
+  /** The problems that this audit cannot detect, as sentences. */
+  readonly blindSpots: readonly string[];
+  /** The brokers on which the application ran. */
+  readonly target: TargetInfo;
+  /** The broker profile of the cluster. It has a meaning only if the target is Holdfast. */
+  readonly profile: "durable" | "kafka";
+  readonly totals: AuditTotals;
+  readonly timeline: Timeline;
+}
+
+/** Records of one partition and one client that met the same fate for the same reason. */
+export interface Finding extends Omit<CodedFinding, "cause"> {
+  /** One sentence that says what happened. */
+  readonly message: string;
+  /** The code of `cause`, such as `unreplicated-tail`. */
+  readonly causeCode: Cause["code"];
+  /** Why the fault had this effect, in terms of the configuration. */
+  readonly cause: string;
+  readonly fix: Advice;
+  /** The history of one of the records. */
+  readonly trace: Trace;
+}
+
+/** The history of one record. Its length is bounded, and it has no record values. */
+export interface Trace {
+  /** Names the record, such as "id 4711" or "the record at offset 7 of orders-0". */
+  readonly record: string;
+  /** Oldest first. */
+  readonly steps: readonly TraceStep[];
+  /** The final state of the record, as sentences. */
+  readonly outcome: string;
+}
+
+/** An event in a trace. */
+export interface TraceStep {
+  readonly kind: (typeof TRACE_STEP_KINDS)[number];
+  /** In ms since the epoch. */
+  readonly timeMs: number;
+  /** A sentence, or for `output` a line that the application has written. Escape it for display. */
+  readonly text: string;
+}
+export const TRACE_STEP_KINDS = [
+  "accepted",
+  "attempt",
+  "response",
+  "fault",
+  "election",
+  "fetch",
+  "commit",
+  "stall",
+  "output",
+] as const;
+
+/** A change that prevents a finding or removes a risk. */
+export interface Advice extends Fix {
+  /** The change as an imperative sentence. */
+  readonly text: string;
+  /**
+   * The configs to set, by their names in the client's library, or by Kafka's if that is not known. Empty if
+   * only the application's code can change.
+   */
+  readonly configs: readonly {
+    readonly scope: "producer" | "consumer" | "topic";
+    readonly name: string;
+    readonly value: string;
+  }[];
+}
+
+/** A configuration or behaviour that could lose or duplicate records. It never fails an audit. */
+export interface Risk {
+  readonly kind:
+    | "acks-below-all"
+    | "no-idempotence"
+    | "single-replica"
+    | "min-isr-1"
+    | "no-fsync"
+    | "unclean-election"
+    | "redelivery";
+  readonly message: string;
+  readonly topics: readonly string[];
+  readonly clientIds: readonly string[];
+  readonly fix: Advice;
+}
