@@ -63,7 +63,7 @@ export type {
   RunPhase,
   RunProgress,
 } from "./harness/report/reporter.ts";
-export type { ProcessOptions } from "./harness/engine/options.ts";
+export type { ApplicationOptions, ProcessOptions } from "./harness/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./harness/faults/disk-faults.ts";
 export type { ScenarioName } from "./harness/faults/scenarios/table.ts";

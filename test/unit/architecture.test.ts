@@ -51,11 +51,6 @@ const KNOWN_UPWARD_IMPORTS = [
   "timeline/saved.ts imports checks/types.ts",
   "timeline/source.ts imports faults/faults.ts",
   "timeline/source.ts imports faults/target.ts",
-  // options
-  "application/compose/stack.ts imports engine/config.ts",
-  "application/compose/stack.ts imports engine/options.ts",
-  "application/processes/application.ts imports engine/options.ts",
-  "application/processes/spec.ts imports engine/options.ts",
   // delivery
   "application/delivery/spec.ts imports engine/options.ts",
   "application/delivery/tracker.ts imports engine/options.ts",

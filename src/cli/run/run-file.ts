@@ -6,6 +6,7 @@ import { FINDING_KINDS, GUARANTEES } from "../../harness/checks/types.ts";
 import { input, oneOf } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
+import { SHELL } from "../../harness/application/processes/process-tree.ts";
 import { clusterSpec } from "../../harness/control/api/schemas.ts";
 import { SASL_MECHANISMS } from "../../harness/control/api/security-names.ts";
 import { collectTopic } from "../common/arguments.ts";
@@ -33,7 +34,7 @@ const command = z
     [text, z.array(scalar).min(1)],
     'must be a shell command, or a list of a program and its arguments; put "{brokers}" in quotes',
   )
-  .transform((value) => (typeof value === "string" ? ["/bin/sh", "-c", value] : value))
+  .transform((value) => (typeof value === "string" ? [...SHELL, value] : value))
   .describe("A list of a program and its arguments, or a shell command. {brokers} is replaced.");
 const instances = z.int().min(1).describe("The number of copies, each with HOLDFAST_INSTANCE");
 

@@ -1,3 +1,4 @@
+import type { ApplicationOptions } from "../application/options.ts";
 import type { FindingKind, Guarantee } from "../checks/types.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import type { Reporter } from "../report/reporter.ts";
@@ -5,29 +6,7 @@ import type { Plan } from "../faults/plan.ts";
 import type { Scenario } from "../faults/types.ts";
 
 /** The options of {@link run}, which include those of its cluster. Relative paths start at the working directory. */
-export interface RunOptions extends ClusterSpec {
-  /**
-   * The application's program and its arguments. No shell interprets them, but `{brokers}` is replaced.
-   * One of this, `processes` and `compose` is required.
-   */
-  readonly command?: readonly string[] | undefined;
-  /** The number of copies of `command`, each with `HOLDFAST_INSTANCE` from 1 on. Implies `service`. Default: 1. */
-  readonly instances?: number | undefined;
-  /** The processes of an application that has several, by name. Implies `service`. */
-  readonly processes?: Readonly<Record<string, ProcessOptions>> | undefined;
-  /**
-   * The Compose files of an application that runs in containers, as for `docker compose -f`. The cluster stands in
-   * for their Kafka service, and `instances` scales the services that use it. Implies `service`.
-   */
-  readonly compose?: readonly string[] | undefined;
-  /** Whether the command runs until it is stopped, and may be restarted. Otherwise it may run to its own end. */
-  readonly service?: boolean | undefined;
-  /** Whether to run a short command again until the plan is complete. */
-  readonly repeat?: boolean | undefined;
-  /** A shell command that clears outside state before the run. */
-  readonly reset?: string | undefined;
-  /** The destination of numbered input: `topic:NAME`, an HTTP URL, `file:PATH`, `stdin` or `tcp:PORT`. Implies `service`. */
-  readonly feed?: string | undefined;
+export interface RunOptions extends ApplicationOptions, ClusterSpec {
   /** The template of an input's key, with `{id}`. Default: the id. */
   readonly key?: string | undefined;
   /** The template of an input's value, with `{id}`. Default: `{"id":{id}}`. */
@@ -45,15 +24,6 @@ export interface RunOptions extends ClusterSpec {
   readonly expect?: readonly string[] | undefined;
   /** Decides whether duplicates and reordering fail the run. Default: `["at-least-once"]`. */
   readonly guarantee?: readonly Guarantee[] | undefined;
-  /** Variables to add to the command's environment. They are not saved. */
-  readonly env?: Readonly<Record<string, string>> | undefined;
-  /**
-   * Where the command's output goes: with `"pipe"` to the reporters' `onOutput`, with `"inherit"` to this
-   * process's stdout and stderr, and with `"stderr"` all to its stderr. The last two also pass on stdin to a
-   * single instance. With several instances, each line starts with the name of its instance.
-   * Default: `"pipe"`.
-   */
-  readonly stdio?: "pipe" | "inherit" | "stderr" | undefined;
   /**
    * The scenarios to inject in rounds, by name or as the sets `"default"`, `"all"` and `"none"`.
    * Default: those of `scenarios` if there are any, or else `["default"]`.
@@ -76,8 +46,6 @@ export interface RunOptions extends ClusterSpec {
    * on until the command exits or `signal` aborts. Default: 0, which is one round.
    */
   readonly durationMs?: number | undefined;
-  /** How long the application may take to become ready and to send its first request. Default: 60,000. */
-  readonly startTimeoutMs?: number | undefined;
   /**
    * How long the application may make no progress on a healthy cluster, in milliseconds. Default: 15 seconds
    * more than the longest timeout that its clients have announced, and at least 30,000.
@@ -93,23 +61,4 @@ export interface RunOptions extends ClusterSpec {
   readonly maxEvidenceBytes?: number | undefined;
   /** They receive the events of the run. Default: none. */
   readonly reporters?: readonly Reporter[] | undefined;
-  /**
-   * Ends the run early, which still audits and reports. The command gets the signal that the reason names,
-   * such as `"SIGINT"`, or else SIGTERM. While the cluster is starting, `run` rejects with the reason.
-   */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** One of the processes of an application. */
-export interface ProcessOptions {
-  /** The program and its arguments. No shell interprets them, but `{brokers}` is replaced. */
-  readonly command: readonly string[];
-  /** Variables to add to its environment, in which `{brokers}` is replaced. */
-  readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Default: 1. */
-  readonly instances?: number | undefined;
-  /** How to tell that it is ready: an HTTP URL, `tcp:PORT`, `stdout:REGEX` or `exec:COMMAND`. Default: at once. */
-  readonly ready?: string | undefined;
-  /** Whether it only supplies input. A driver starts last and stops first, and no fault is aimed at it. */
-  readonly driver?: boolean | undefined;
 }

@@ -112,7 +112,7 @@ async function runOnCluster(config: RunConfig, context: RunContext): Promise<Gui
     reporters.emit((each) => each.onPhase?.("starting"));
     const onProgress = (sentence: string): void =>
       reporters.emit((each) => each.onStartProgress?.(sentence));
-    const effective = (await stack?.create(onProgress)) ?? config;
+    const effective = { ...config, ...(await stack?.create(onProgress)) };
     owned = await startCluster(effective, onProgress);
     await stack?.startSupport(owned.cluster, onProgress);
     const clientEnvironment = await clientEnvironmentOf(owned.cluster);

@@ -2,13 +2,18 @@ import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Writable } from "node:stream";
 import { ignore } from "../../base/ignore.ts";
 
-// Each input line replaces the list of pids. A node that is dying may still create a file, so the
-// removal is tried twice.
+// Each input line replaces the list of pids. A process that is dying may still fork or create a file, so the search
+// and the removal are repeated. The brackets keep the search from finding itself.
 const SCRIPT = `
 trap "" INT TERM HUP
 pids=
 while read -r line; do pids=$line; done
 kill -9 $pids
+[ -z "$2" ] || for pass in 1 2 3; do
+  if [ -e /proc/self/environ ]; then pids=$(grep -l "$2[=]" /proc/[0-9]*/environ | cut -d/ -f3)
+  else pids=$(ps axeww -o pid= -o command= | awk "/$2[=]/"' { print $1 }'); fi
+  for pid in $pids; do kill -9 "-$pid" "$pid"; done
+done
 [ -z "$1" ] || rm -rf "$1" || { sleep 1; rm -rf "$1"; }
 `;
 
@@ -21,8 +26,10 @@ export class Watchdog {
   readonly #shell: ChildProcessByStdio<Writable, null, null>;
   readonly #exited: Promise<void>;
 
-  constructor(temporaryDirectory: string | null) {
-    this.#shell = spawn("/bin/sh", ["-c", SCRIPT, "holdfast-watchdog", temporaryDirectory ?? ""], {
+  /** It also kills each process whose environment has a variable of the name `variable`. */
+  constructor(temporaryDirectory: string | null, variable: string | null = null) {
+    const args = ["holdfast-watchdog", temporaryDirectory ?? "", variable ?? ""];
+    this.#shell = spawn("/bin/sh", ["-c", SCRIPT, ...args], {
       stdio: ["pipe", "ignore", "ignore"],
       detached: true,
     });

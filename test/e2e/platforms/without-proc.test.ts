@@ -1,5 +1,5 @@
 // Holdfast on a system that, like macOS, has no /proc, and whose temporary directory is a long path through a
-// symbolic link. lsof tells which instance owns a connection; only that program gets to see /proc.
+// symbolic link. ps and lsof tell which instance owns a connection; only those programs get to see /proc.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";

@@ -5,7 +5,7 @@ import { messageOf } from "../../../client/errors.ts";
 import { sleep, within } from "../../../client/wait.ts";
 import type { Execution, ExecutionOptions } from "../processes/execution.ts";
 import type { Outcome } from "../processes/exit.ts";
-import { ProcessGroup } from "../processes/process-group.ts";
+import { ProcessExecution } from "../processes/process-execution.ts";
 import { type ContainerInfo, docker, inspect } from "./docker.ts";
 
 const POLL_MS = 100;
@@ -36,7 +36,7 @@ export class ContainerExecution implements Execution {
   readonly #dependencies: ContainerDependencies;
   readonly #stopped = new AbortController();
   /** The `docker start --attach` that relays the output and the exit code. */
-  #attachment: ProcessGroup | null = null;
+  #attachment: ProcessExecution | null = null;
   /** The container's description, once it runs. */
   #info: ContainerInfo | null = null;
   /** The end of the queue of commands. The engine rejects a signal for a container that is yet to start. */
@@ -111,7 +111,7 @@ export class ContainerExecution implements Execution {
     const [before] = await inspect([id]);
     const command = ["docker", "start", "--attach", id];
     if (!this.#stopped.signal.aborted)
-      this.#attachment = new ProcessGroup({ ...options, command, env: {}, stdin: "ignore" });
+      this.#attachment = new ProcessExecution({ ...options, command, env: {}, stdin: "ignore" });
     return before?.State.StartedAt;
   }
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import * as z from "zod";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import { ProcessGroup } from "../processes/process-group.ts";
+import { ProcessExecution } from "../processes/process-execution.ts";
 import type { Environment } from "../processes/spec.ts";
 
 const MAX_ERROR_LINE_COUNT = 8;
@@ -59,17 +59,18 @@ export async function docker(
   signal?.throwIfAborted();
   const output = { stdout: "", stderr: "" };
   // In a process group of its own, Ctrl-C does not end a call that the run needs in order to finish.
-  const group = new ProcessGroup({
+  const execution = new ProcessExecution({
     command: ["docker", ...args],
     env,
     stdin: "ignore",
+    sparesDaemons: true,
     onText: (text, stream) => (output[includesStderr ? "stdout" : stream] += text),
   });
-  const abort = (): void => group.requestStop("SIGKILL");
+  const abort = (): void => execution.requestStop("SIGKILL");
   signal?.addEventListener("abort", abort);
-  const outcome = await group.exited;
+  const outcome = await execution.exited;
   signal?.removeEventListener("abort", abort);
-  await group.close(0);
+  await execution.close(0);
   signal?.throwIfAborted();
   if (outcome === 0) return output.stdout;
   const reason = outcome instanceof Error ? outcome.message : lastLinesOf(output.stderr);

@@ -13,8 +13,8 @@ import { DEFAULT_NODE_COUNT } from "../../control/api/schemas.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree } from "../../targets/supervisor/ports.ts";
-import type { RunConfig } from "../../engine/config.ts";
-import type { RunOptions } from "../../engine/options.ts";
+import type { Situation } from "../../faults/types.ts";
+import type { ApplicationOptions } from "../options.ts";
 import {
   type Deployment,
   type Environment,
@@ -32,6 +32,14 @@ import { Startup } from "./startup.ts";
 const MAX_REPLICATION_FACTOR = 3;
 const PORT_REMEDY = 'If your own stack has it, stop that with "docker compose stop".';
 
+/** The part of a run's configuration that a Compose project reads and extends. */
+interface StackConfig {
+  readonly options: ApplicationOptions;
+  readonly spec: ClusterSpec;
+  readonly situation: Situation;
+  readonly startTimeoutMs: number;
+}
+
 interface Container {
   readonly id: string;
   readonly service: string;
@@ -43,7 +51,7 @@ interface Container {
 export class ComposeStack implements Deployment {
   /** The containers of the application, once they have been created. */
   instances: readonly InstanceSpec[] = [];
-  readonly #config: RunConfig;
+  readonly #config: StackConfig;
   readonly #name: string;
   readonly #original: Project;
   readonly #plan: ComposePlan;
@@ -61,7 +69,7 @@ export class ComposeStack implements Deployment {
   /** The failures since the application was started. Each makes the run inconclusive. */
   readonly #failures: Doubt[] = [];
 
-  private constructor(config: RunConfig, name: string, original: Project, plan: ComposePlan) {
+  private constructor(config: StackConfig, name: string, original: Project, plan: ComposePlan) {
     this.#config = config;
     this.#name = name;
     this.#original = original;
@@ -69,7 +77,7 @@ export class ComposeStack implements Deployment {
   }
 
   /** Reads the option `compose`, and creates nothing. Rejects with INVALID_ARGUMENT if the project cannot be run. */
-  static async load(config: RunConfig): Promise<ComposeStack> {
+  static async load(config: StackConfig): Promise<ComposeStack> {
     const { compose: files = [], instances, signal } = config.options;
     const name = `holdfast-${randomBytes(6).toString("hex")}`;
     const original = await readProject(files, name, config.options);
@@ -113,7 +121,7 @@ export class ComposeStack implements Deployment {
    * Builds the images and creates the containers. Resolves with the run's configuration, extended by what the
    * project implies. Call `close` in the end, even if this rejects.
    */
-  async create(onProgress: (sentence: string) => void): Promise<RunConfig> {
+  async create(onProgress: (sentence: string) => void): Promise<StackConfig> {
     const { options, spec, situation } = this.#config;
     const { project, kafka, roles } = this.#plan;
     onProgress(`Building and creating the containers of the Compose project ${this.#name}`);
@@ -294,7 +302,7 @@ export class ComposeStack implements Deployment {
 async function readProject(
   files: readonly string[],
   name: string,
-  { env, signal }: RunOptions,
+  { env, signal }: ApplicationOptions,
 ): Promise<Project> {
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) {

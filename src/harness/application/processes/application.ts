@@ -4,7 +4,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../faults/application.ts";
 import type { Target } from "../../faults/target.ts";
-import type { RunOptions } from "../../engine/options.ts";
+import type { ApplicationOptions } from "../options.ts";
 import type { Stream } from "./execution.ts";
 import { type ApplicationExit, exitOf } from "./exit.ts";
 import { Instance } from "./instance.ts";
@@ -31,7 +31,7 @@ const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [250, 4_000];
 const clock = new SystemClock();
 
 export interface ApplicationDependencies {
-  readonly options: RunOptions;
+  readonly options: ApplicationOptions;
   readonly bootstrapServers: string;
   /** The variables with which a client connects, and the run's own. */
   readonly env: Environment;
@@ -107,8 +107,12 @@ export class Application {
     const { options, bootstrapServers } = this.#dependencies;
     if (options.reset === undefined) return;
     const signal = AbortSignal.any([this.#stopped.signal, options.signal ?? []].flat());
-    const limits = { timeoutMs: this.#startTimeoutMs(), signal };
-    const failure = await runShell(withBrokers(options.reset, bootstrapServers), this.#env, limits);
+    const { failure } = await runShell(withBrokers(options.reset, bootstrapServers), {
+      env: this.#env,
+      timeoutMs: this.#startTimeoutMs(),
+      signal,
+      sparesDaemons: true,
+    });
     if (failure === null || signal.aborted) return;
     throw new ClusterError("START_FAILED", `The reset command ${failure}. Correct --reset.`);
   }

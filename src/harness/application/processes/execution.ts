@@ -9,9 +9,9 @@ export interface ExecutionOptions {
   readonly onLine?: (text: string, stream: Stream) => void;
 }
 
-/** The life of an instance from one start to its exit: a process group, or a container. */
+/** The life of an instance from one start to its exit: a tree of processes, or a container. */
 export interface Execution {
-  /** Resolves when the first process has exited. Never rejects. */
+  /** Resolves when the main process has exited. Never rejects. */
   readonly exited: Promise<Outcome>;
   readonly hasExited: boolean;
   /** The last signal that requested the processes to exit. */

@@ -175,7 +175,7 @@ export class Instance {
     this.#execution = null;
     if (!neededKill) return;
     this.#dependencies.onNotice(
-      `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL.`,
+      `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL. As in Docker, only its main process gets SIGTERM, so a wrapper script must use exec.`,
     );
   }
 
@@ -187,8 +187,8 @@ export class Instance {
     if (ready.kind === "tcp") return probeTcp(ready.port);
     if (ready.kind === "stdout")
       return this.#hasReadyLine ? null : `no line of its output matches ${String(ready.pattern)}`;
-    const limits = { timeoutMs: READY_COMMAND_TIMEOUT_MS, signal };
-    const failure = await runShell(ready.command, env, limits);
+    const timeoutMs = READY_COMMAND_TIMEOUT_MS;
+    const { failure } = await runShell(ready.command, { env, timeoutMs, signal });
     return failure === null ? null : `its readiness command ${failure}`;
   }
 }

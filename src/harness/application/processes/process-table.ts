@@ -1,29 +1,56 @@
-// What the operating system knows about a process group: from /proc on Linux, and from lsof elsewhere.
-import { execFile } from "node:child_process";
+// What the operating system knows about processes: from /proc on Linux, and from ps and lsof elsewhere.
+import { execFile, execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 
 const HAS_PROC = existsSync("/proc/self/stat");
-/** macOS always has lsof, but a short PATH lacks its directory. */
-const LSOF = process.platform === "darwin" ? "/usr/sbin/lsof" : "lsof";
-const LSOF_TIMEOUT_MS = 5_000;
+/** macOS always has these programs, but a short PATH lacks their directories. */
+const [PS, LSOF] = process.platform === "darwin" ? ["/bin/ps", "/usr/sbin/lsof"] : ["ps", "lsof"];
+const PS_COLUMNS = ["pid", "ppid", "pgid", "stat", "lstart", "command"];
+const TOOL_LIMITS = { timeout: 5_000, maxBuffer: 256 * 1024 ** 2 };
 
-/**
- * Whether all processes of a group that still exists have exited. Without an init process, as in many
- * containers, orphans stay zombies forever. On macOS, launchd reaps them, and until then kill() fails with EPERM.
- */
-export function hasOnlyZombies(groupId: number): boolean {
-  return HAS_PROC && pidsOf(groupId).length === 0;
+/** A process that has not exited. */
+export interface ProcessEntry {
+  readonly pid: number;
+  readonly parentPid: number;
+  readonly groupId: number;
+  /** Its pid and its start time. Unlike a pid, the system never gives it to another process. */
+  readonly identity: string;
+  /** Returns its arguments and then the variables with which it has started, separated by spaces. */
+  commandLine(): string;
 }
 
-/** Returns the local ports of a process group's TCP connections, or none if they cannot be found out. */
-export function localPortsOf(groupId: number): Promise<number[]> {
-  if (HAS_PROC) return Promise.resolve(portsFromProc(groupId));
-  const args = ["-nP", "-a", "-g", String(groupId), "-iTCP", "-Fn"];
+/**
+ * Returns the processes that may descend from this one, or none if they cannot be found out. Zombies are left out:
+ * without an init process, as in many containers, orphans stay zombies forever.
+ */
+export function listProcesses(): ProcessEntry[] {
+  if (HAS_PROC) return processesFromProc();
+  const args = ["axeww", ...PS_COLUMNS.flatMap((column) => ["-o", `${column}=`])];
+  const env = { ...process.env, LC_ALL: "C" };
+  const options = { ...TOOL_LIMITS, env, encoding: "latin1", stdio: "pipe" } as const;
+  return parsePs(orElse(() => execFileSync(PS, args, options), ""));
+}
+
+/** Parses the output of ps, which has lines such as `812 811 811 S+ Tue Mar  3 09:30:00 2026 node app.js HOME=/`. */
+export function parsePs(output: string): ProcessEntry[] {
+  const rows = output.matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z\s]\S* +((?:\S+ +){5})(.*)$/gm);
+  return Array.from(rows, ([, pid, parentPid, groupId, start = "", commandLine = ""]) => ({
+    pid: Number(pid),
+    parentPid: Number(parentPid),
+    groupId: Number(groupId),
+    identity: `${pid} ${start.trim()}`,
+    commandLine: () => commandLine,
+  }));
+}
+
+/** Returns the local ports of the TCP connections of processes, or none if they cannot be found out. */
+export function localPortsOf(pids: readonly number[]): Promise<number[]> {
+  if (pids.length === 0) return Promise.resolve([]);
+  if (HAS_PROC) return Promise.resolve(portsFromProc(pids));
+  const args = ["-nP", "-a", "-p", pids.join(","), "-iTCP", "-Fn"];
   return new Promise((resolve) => {
     // lsof also fails if it finds nothing.
-    execFile(LSOF, args, { timeout: LSOF_TIMEOUT_MS }, (_error, stdout) =>
-      resolve(parseLsof(stdout)),
-    );
+    execFile(LSOF, args, TOOL_LIMITS, (_error, stdout) => resolve(parseLsof(stdout)));
   });
 }
 
@@ -32,9 +59,9 @@ export function parseLsof(output: string): number[] {
   return Array.from(output.matchAll(/^n.*:(\d+)->/gm), ([, port]) => Number(port));
 }
 
-function portsFromProc(groupId: number): number[] {
+function portsFromProc(pids: readonly number[]): number[] {
   const files = new Set(
-    pidsOf(groupId).flatMap((pid) =>
+    pids.flatMap((pid) =>
       orElse(() => readdirSync(`/proc/${pid}/fd`), []).map((fd) =>
         orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), ""),
       ),
@@ -49,20 +76,29 @@ function portsFromProc(groupId: number): number[] {
   });
 }
 
-/** Returns the processes of a group, other than zombies. */
-function pidsOf(groupId: number): string[] {
-  return orElse(() => readdirSync("/proc"), []).filter((name) => {
-    if (!/^\d+$/.test(name)) return false;
-    const stat = textOf(`/proc/${name}/stat`);
-    // The program's name is in parentheses, and may contain any character.
-    const {
-      0: state,
-      2: group,
-      17: threadCount,
-    } = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+function processesFromProc(): ProcessEntry[] {
+  const ownStart = Number(statOf("self")[19]);
+  const pids = orElse(() => readdirSync("/proc"), []).filter((name) => /^\d+$/.test(name));
+  return pids.flatMap((pid) => {
+    const { 0: state, 1: parentPid, 2: groupId, 17: threadCount, 19: start } = statOf(pid);
     // The main thread is a zombie while the others are still exiting, and the files are still open.
-    return Number(group) === groupId && (state !== "Z" || Number(threadCount) > 1);
+    const isZombie = state === "Z" && Number(threadCount) <= 1;
+    if (start === undefined || isZombie || Number(start) < ownStart) return [];
+    return {
+      pid: Number(pid),
+      parentPid: Number(parentPid),
+      groupId: Number(groupId),
+      identity: `${pid} ${start}`,
+      commandLine: () =>
+        (textOf(`/proc/${pid}/cmdline`) + textOf(`/proc/${pid}/environ`)).replaceAll("\0", " "),
+    };
   });
+}
+
+/** Returns the fields of proc_pid_stat(5) after the program's name, which may contain any character. */
+function statOf(pid: string): string[] {
+  const stat = textOf(`/proc/${pid}/stat`);
+  return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
 }
 
 function textOf(path: string): string {

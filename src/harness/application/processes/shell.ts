@@ -1,33 +1,51 @@
 import { sleep } from "../../../client/wait.ts";
+import { printable } from "../../report/text.ts";
 import { exitOf } from "./exit.ts";
-import { ProcessGroup } from "./process-group.ts";
-import type { Environment } from "./spec.ts";
+import { ProcessExecution, type ProcessExecutionOptions } from "./process-execution.ts";
+import { SHELL } from "./process-tree.ts";
 
-const MAX_OUTPUT_LENGTH = 500;
+const MAX_STDOUT_LENGTH = 256 * 1024 ** 2;
+const MAX_QUOTED_LENGTH = 500;
 
-/**
- * Runs a shell command, and then kills whatever it has left running. Resolves with null if it succeeds, or
- * else with the rest of a sentence about it, which includes the end of its output.
- */
+export interface ShellOptions extends Pick<ProcessExecutionOptions, "env" | "sparesDaemons"> {
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface ShellResult {
+  readonly stdout: string;
+  /** Null if the command has succeeded. Otherwise it continues the sentence "The command", and quotes its last output. */
+  readonly failure: string | null;
+}
+
+/** Runs a shell command, and then kills whatever it has left running. */
 export async function runShell(
   command: string,
-  env: Environment,
-  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal },
-): Promise<string | null> {
-  let output = "";
-  const group = new ProcessGroup({
-    command: ["/bin/sh", "-c", command],
-    env,
-    stdin: "ignore",
-    onText: (text) => (output = (output + text).slice(-MAX_OUTPUT_LENGTH)),
-  });
+  { timeoutMs, signal, ...options }: ShellOptions,
+): Promise<ShellResult> {
+  const output = { stdout: "", stderr: "" };
   const ended = new AbortController();
+  const execution = new ProcessExecution({
+    ...options,
+    command: [...SHELL, command],
+    stdin: "ignore",
+    onText(text, stream) {
+      if (stream === "stderr") output.stderr = (output.stderr + text).slice(-MAX_QUOTED_LENGTH);
+      else if (output.stdout.length <= MAX_STDOUT_LENGTH) output.stdout += text;
+      else ended.abort();
+    },
+  });
   const timeout = sleep(timeoutMs, AbortSignal.any([signal, ended.signal]));
-  const outcome = await Promise.race([group.exited, timeout]);
+  const outcome = await Promise.race([execution.exited, timeout]);
   ended.abort();
-  await group.close(0);
-  if (outcome === 0) return null;
+  execution.requestStop("SIGKILL");
+  await execution.close(0);
+  const { stdout, stderr } = output;
+  if (stdout.length > MAX_STDOUT_LENGTH)
+    return { stdout, failure: `printed more than ${MAX_STDOUT_LENGTH} characters` };
+  if (outcome === 0) return { stdout, failure: null };
   const unfinished = signal.aborted ? "was interrupted" : `did not finish within ${timeoutMs} ms`;
   const status = outcome === undefined ? unfinished : exitOf(outcome, null).status;
-  return output.trim() === "" ? status : `${status} (${output.trim()})`;
+  const quote = (stderr.trim() || stdout.slice(-MAX_QUOTED_LENGTH).trim()).replaceAll(/\s+/g, " ");
+  return { stdout, failure: quote === "" ? status : `${status} (${printable(quote)})` };
 }

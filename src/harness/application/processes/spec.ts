@@ -1,7 +1,7 @@
 // Turns the options of a run into the list of instances to start.
-import type { ProcessOptions, RunOptions } from "../../engine/options.ts";
+import type { ApplicationOptions, ProcessOptions } from "../options.ts";
 import type { Execution, ExecutionOptions } from "./execution.ts";
-import { ProcessGroup } from "./process-group.ts";
+import { ProcessExecution } from "./process-execution.ts";
 import { parseReadiness, type Readiness } from "./readiness.ts";
 
 export const DEFAULT_START_TIMEOUT_MS = 60_000;
@@ -50,12 +50,12 @@ export function isService({
   instances,
   processes,
   compose,
-}: Pick<RunOptions, "service" | "feed" | "instances" | "processes" | "compose">): boolean {
+}: Pick<ApplicationOptions, "service" | "feed" | "instances" | "processes" | "compose">): boolean {
   return service === true || (feed ?? instances ?? processes ?? compose) !== undefined;
 }
 
 /** Returns the application's processes by name. The option `command` is the process "application", and so is a Compose project. */
-export function processesOf(options: RunOptions): [string, ProcessOptions][] {
+export function processesOf(options: ApplicationOptions): [string, ProcessOptions][] {
   const { compose = [], instances } = options;
   const {
     command = ["docker", "compose", ...compose.flatMap((file) => ["-f", file]), "up"],
@@ -66,7 +66,7 @@ export function processesOf(options: RunOptions): [string, ProcessOptions][] {
 
 /** Returns the variables that all processes get. `own` are those of the run. */
 export function sharedEnvironmentOf(
-  { env }: RunOptions,
+  { env }: ApplicationOptions,
   brokers: string,
   own: Environment,
 ): Environment {
@@ -81,7 +81,7 @@ export function sharedEnvironmentOf(
 
 /** Throws INVALID_ARGUMENT if a readiness check is invalid. */
 export function instancesOf(
-  options: RunOptions,
+  options: ApplicationOptions,
   brokers: string,
   shared: Environment,
 ): InstanceSpec[] {
@@ -97,7 +97,7 @@ export function instancesOf(
       };
       return {
         name: instanceNameOf(name, index, instances),
-        launch: (streams) => new ProcessGroup({ ...program, ...streams }),
+        launch: (streams) => new ProcessExecution({ ...program, ...streams }),
         env: program.env,
         ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
         isDriver: driver === true,
@@ -114,7 +114,7 @@ export function withBrokers(text: string, brokers: string): string {
   return text.replaceAll("{brokers}", () => brokers);
 }
 
-function valuesWithBrokers(env: RunOptions["env"] = {}, brokers: string): Environment {
+function valuesWithBrokers(env: ApplicationOptions["env"] = {}, brokers: string): Environment {
   return Object.fromEntries(
     Object.entries(env).map(([name, value]) => [name, withBrokers(value, brokers)]),
   );

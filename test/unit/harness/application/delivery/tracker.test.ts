@@ -171,8 +171,8 @@ describe("exec sink", () => {
       accepted,
       expect: ["exec:echo oops >&2; exit 3"],
     });
-    expect((await tracker.poll()).sinkError).toContain("exit code 3: oops.");
-    expect((await finalSink()).error).toContain("exit code 3: oops.");
+    expect((await tracker.poll()).sinkError).toContain("exited with code 3 (oops).");
+    expect((await finalSink()).error).toContain("exited with code 3 (oops).");
   });
 
   test("rejects if the command hangs", async () => {

@@ -6,8 +6,6 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import { Application } from "../../../../../src/harness/application/processes/application.ts";
-import { ProcessGroup } from "../../../../../src/harness/application/processes/process-group.ts";
-import { parseLsof } from "../../../../../src/harness/application/processes/process-table.ts";
 import { until } from "../../../../support/until.ts";
 
 const NEVER = new AbortController().signal;
@@ -172,26 +170,4 @@ describe("a service", () => {
     // The line that the kill has cut short is not among them.
     expect([lines.slice(3), notices]).toEqual([["worker#2: up"], []]);
   });
-});
-
-test("a process group is killed if a child ignores SIGTERM", async () => {
-  const lines: string[] = [];
-  const group = new ProcessGroup({
-    command: sh(`(trap '' TERM; echo up; ${WAIT}) & wait`),
-    env: {},
-    stdin: "ignore",
-    onLine: (line) => lines.push(line),
-  });
-  await until(() => lines.length > 0, "the child runs");
-  expect(await group.close(50)).toBe(true);
-});
-
-test("the output of lsof gives the local ports of connections", () => {
-  const output =
-    "p7\nf3\nn*:8080\nf4\nn127.0.0.1:50001->127.0.0.1:9092\nn[::1]:50002->[::1]:9092\n";
-  expect(parseLsof(output)).toEqual([50_001, 50_002]);
-  // With -g, each process also has a line for its group. An unconnected socket has no arrow.
-  const ofGroup =
-    "p811\ng811\nf21\nn*:*\np812\ng811\nf9\nn[::127.0.0.1]:49731->[::127.0.0.1]:9092\n";
-  expect(parseLsof(ofGroup)).toEqual([49_731]);
 });

@@ -3,79 +3,70 @@ import { finished } from "node:stream/promises";
 import { delay, SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { within } from "../../../client/wait.ts";
-import { Watchdog } from "../../targets/watchdog.ts";
 import type { Execution, ExecutionOptions } from "./execution.ts";
 import type { Outcome } from "./exit.ts";
 import { LineSplitter } from "./lines.ts";
-import { hasOnlyZombies, localPortsOf } from "./process-table.ts";
+import { localPortsOf } from "./process-table.ts";
+import { ProcessTree } from "./process-tree.ts";
 
-const POLL_MS = 20;
+const POLL_MS = 50;
 /** How long the system may take to end the processes after SIGKILL. */
 const KILL_TIMEOUT_MS = 5_000;
-/** How long to read on after the last process has exited. One that left the group may keep a pipe open. */
-const DRAIN_TIMEOUT_MS = 1_000;
+/** How long to read on after the last process has exited. A daemon that was spared may keep a pipe open. */
+const DRAIN_TIMEOUT_MS = 5_000;
 
 const clock = new SystemClock();
 
-export interface ProcessGroupOptions extends ExecutionOptions {
+export interface ProcessExecutionOptions extends ExecutionOptions {
   readonly command: readonly string[];
   /** Variables to add to this process's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** Whether a daemon that the command starts, such as a database, belongs to the machine and may run on. */
+  readonly sparesDaemons?: boolean;
 }
 
-/**
- * One execution of a command. It has a process group of its own, so that a signal also reaches the children
- * of a wrapper such as `npm run`. No process of that group outlives this one.
- */
-export class ProcessGroup implements Execution {
+/** One execution of a command on this machine. It gets signals, and ends, as a container does. */
+export class ProcessExecution implements Execution {
   readonly exited: Promise<Outcome>;
   stopSignal: NodeJS.Signals | null = null;
   hasExited = false;
   readonly seenPorts = new Set<number>();
-  readonly #options: ProcessGroupOptions;
-  readonly #watchdog = new Watchdog(null);
+  readonly #options: ProcessExecutionOptions;
+  readonly #tree: ProcessTree;
   readonly #lines = { stdout: new LineSplitter(), stderr: new LineSplitter() };
   #child: ChildProcess | undefined;
-  /** Undefined if the group has no process. */
-  #id: number | undefined;
+  #isFrozen = false;
   #killDeadlineMs = Infinity;
   #closed: Promise<boolean> | undefined;
 
   /** Spawns the command. Call `close` in the end, even if it has exited. */
-  constructor(options: ProcessGroupOptions) {
+  constructor(options: ProcessExecutionOptions) {
     this.#options = options;
+    this.#tree = new ProcessTree({ sparesDaemons: options.sparesDaemons === true });
     this.exited = this.#spawn()
       .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))))
       .finally(() => (this.hasExited = true));
   }
 
-  /** Returns whether the group still has a process. Signal 0 only checks that. */
-  signal(signal: NodeJS.Signals | 0): boolean {
-    if (this.#id === undefined) return false;
-    try {
-      return process.kill(-this.#id, signal);
-    } catch {
-      // The group is empty, and the system may now reuse its id.
-      this.#id = undefined;
-      return false;
-    }
-  }
-
   freeze(): Promise<void> {
-    this.signal("SIGSTOP");
+    this.#isFrozen = true;
+    this.#tree.freeze();
     return Promise.resolve();
   }
 
   unfreeze(): void {
-    this.signal("SIGCONT");
+    if (this.#isFrozen) this.#tree.unfreeze();
+    this.#isFrozen = false;
   }
 
   requestStop(signal: NodeJS.Signals): void {
-    if (this.stopSignal !== null && signal !== "SIGKILL") return;
+    if (signal !== "SIGKILL" && (this.stopSignal !== null || this.hasExited)) return;
     if (!this.hasExited) this.stopSignal = signal;
-    this.signal(signal);
+    if (signal === "SIGKILL") this.#tree.kill();
+    else if (signal === "SIGTERM") this.#tree.terminate();
+    else this.#tree.signalGroup(signal);
     // A frozen process handles no signal, and one that reads its input may wait for the end of it.
-    this.signal("SIGCONT");
+    this.unfreeze();
     this.#child?.stdin?.end();
   }
 
@@ -91,7 +82,7 @@ export class ProcessGroup implements Execution {
   }
 
   async localPorts(): Promise<readonly number[]> {
-    const ports = this.#id === undefined ? [] : await localPortsOf(this.#id);
+    const ports = await localPortsOf(this.#tree.search().map(({ pid }) => pid));
     for (const port of ports) this.seenPorts.add(port);
     return ports;
   }
@@ -103,17 +94,16 @@ export class ProcessGroup implements Execution {
       const child = spawn(program, args, {
         stdio: [stdin, "pipe", "pipe"],
         detached: true,
-        env: { ...process.env, ...env },
+        env: { ...process.env, ...env, ...this.#tree.env },
       });
       child.once("error", reject).once("exit", (code, signal) => resolve(signal ?? code ?? 1));
       this.#child = child;
-      this.#id = child.pid;
-      if (child.pid !== undefined) this.#watchdog.watch([-child.pid]);
+      if (child.pid !== undefined) this.#tree.begin(child.pid);
       child.stdin?.on("error", ignore);
       for (const stream of ["stdout", "stderr"] as const) {
         child[stream]?.setEncoding("utf8").on("data", (text: string) => {
           onText?.(text, stream);
-          for (const line of this.#lines[stream].push(text)) onLine?.(line, stream);
+          if (onLine) for (const line of this.#lines[stream].push(text)) onLine(line, stream);
         });
       }
     });
@@ -121,14 +111,17 @@ export class ProcessGroup implements Execution {
 
   async #close(): Promise<boolean> {
     this.requestStop("SIGTERM");
-    const needsKill = !(await this.#waitUntilEmpty(() => this.#killDeadlineMs));
-    if (needsKill) {
-      this.requestStop("SIGKILL");
-      const deadlineMs = clock.nowMs() + KILL_TIMEOUT_MS;
-      await this.#waitUntilEmpty(() => deadlineMs);
-    }
+    const needsKill = !(await this.#waitUntil(
+      () => this.#hasEnded(),
+      () => this.#killDeadlineMs,
+    ));
+    this.requestStop("SIGKILL");
+    const deadlineMs = clock.nowMs() + KILL_TIMEOUT_MS;
+    await this.#waitUntil(
+      () => this.#tree.search().length === 0,
+      () => deadlineMs,
+    );
     const outcome = await this.exited;
-    this.#id = undefined;
     const pipes = [this.#child?.stdout, this.#child?.stderr].flatMap((pipe) => pipe ?? []);
     await within(DRAIN_TIMEOUT_MS, Promise.allSettled(pipes.map((pipe) => finished(pipe))));
     for (const pipe of [...pipes, this.#child?.stdin]) pipe?.destroy();
@@ -136,13 +129,22 @@ export class ProcessGroup implements Execution {
     for (const stream of typeof outcome === "number" ? (["stdout", "stderr"] as const) : []) {
       for (const line of this.#lines[stream].end()) this.#options.onLine?.(line, stream);
     }
-    await this.#watchdog.close();
+    await this.#tree.close();
     return needsKill;
   }
 
-  async #waitUntilEmpty(deadlineMs: () => number): Promise<boolean> {
-    while (this.#id !== undefined && this.signal(0)) {
-      if (this.hasExited && hasOnlyZombies(this.#id)) break;
+  /**
+   * A container ends with its main process. But there, a signal cannot kill a main process that has no handler for
+   * it, such as a wrapper script. Its children run on until the end of the grace period, and so they do here.
+   */
+  #hasEnded(): boolean {
+    if (!this.hasExited) return false;
+    const hadNoHandler = this.stopSignal !== null && this.#child?.signalCode === this.stopSignal;
+    return !hadNoHandler || this.#tree.search().length === 0;
+  }
+
+  async #waitUntil(isDone: () => boolean, deadlineMs: () => number): Promise<boolean> {
+    while (!isDone()) {
       if (clock.nowMs() >= deadlineMs()) return false;
       await delay(clock, POLL_MS);
     }

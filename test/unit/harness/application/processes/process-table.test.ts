@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import {
+  parseLsof,
+  parsePs,
+} from "../../../../../src/harness/application/processes/process-table.ts";
+
+test("the output of ps gives the processes other than zombies", () => {
+  const output =
+    "  812   811   810 S+   Tue Mar  3 09:30:00 2026     node app.js HOME=/\n" +
+    "  813   812   810 Z+   Tue Mar  3 09:30:01 2026     <defunct>\n";
+  const [first, ...others] = parsePs(output);
+  expect(first).toMatchObject({ pid: 812, parentPid: 811, groupId: 810 });
+  expect([first!.commandLine(), others]).toEqual(["node app.js HOME=/", []]);
+});
+
+test("the output of lsof gives the local ports of connections", () => {
+  const output =
+    "p7\nf3\nn*:8080\nf4\nn127.0.0.1:50001->127.0.0.1:9092\nn[::1]:50002->[::1]:9092\n";
+  expect(parseLsof(output)).toEqual([50_001, 50_002]);
+  // An unconnected socket has no arrow.
+  const ofSeveral = "p811\nf21\nn*:*\np812\nf9\nn[::127.0.0.1]:49731->[::127.0.0.1]:9092\n";
+  expect(parseLsof(ofSeveral)).toEqual([49_731]);
+});
