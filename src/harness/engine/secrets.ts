@@ -3,19 +3,30 @@ import type { Observations } from "../timeline/observations.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
-import type { Environment } from "../application/processes/spec.ts";
+import { type Environment, processesOf } from "../application/processes/spec.ts";
 
 const HIDDEN = "[hidden]";
-/** The names of the variables and headers whose values are secret. */
-const SECRET_NAME =
-  /password|passwd|secret|token|credential|authorization|(api|access|private).?key/i;
+/** The words that make a name that of a secret. `PASS` and `PWD` are parts of other names, and `PWD` alone is a path. */
+const SECRET_WORD = String.raw`password|passwd|passphrase|secret|token|credentials?|authorization|(?:api|access|private|secret).?key|[_.-](?:pass|pwd)(?![a-z])`;
+const SECRET_NAME = new RegExp(SECRET_WORD, "i");
 /** A shorter value would occur in the text by chance. */
 const MIN_SECRET_LENGTH = 6;
-/** The text before a password, and the password: in a URL, or in an assignment such as `--password=x`. */
+const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|\\".*?\\"`;
+const SCHEME = "(?:Bearer|Basic) ";
+/** An option whose next argument is a secret. */
+const SECRET_OPTION = String.raw`--?(?:[\w.-]{0,40}(?:${SECRET_WORD})|pass)`;
+/** The text before a secret, and the secret. */
 const INLINE_SECRETS = [
-  /(:\/\/[^\s/:@]*:)[^\s/@]+(?=@)/g,
-  /((?:password|passwd|secret|token|api.?key)=)(?:"[^"]*"|'[^']*'|[^\s"'&;,]+)/gi,
-];
+  // postgres://app:SECRET@db
+  String.raw`(://[^\s/:@]*:)[^\s/]+(?=@)`,
+  // password=SECRET, password = "SECRET", "password": "SECRET", Authorization: Bearer SECRET
+  String.raw`((?:${SECRET_WORD}|(?<=;)pwd)(?:\\?["'])?(?: ?[=:] *))(?:${QUOTED}|(?:${SCHEME})?[^\s"'&;,]+)`,
+  // --password SECRET
+  String.raw`((?<![\w-])${SECRET_OPTION} +)(?:${QUOTED}|[^\s"'-]\S*)`,
+  // curl -u app:SECRET
+  String.raw`(\bcurl\b.{0,200}? (?:-u|--user) +["']?[^\s:]+:)[^\s"']+`,
+  String.raw`(\bBearer )[\w.~+/=-]{8,}`,
+].map((source) => new RegExp(source, "gi"));
 
 export type Redact = (text: string) => string;
 
@@ -27,10 +38,14 @@ export function redactorOf(options: RunOptions, inherited: Environment): Redact 
     .flatMap(([name, value = ""]) =>
       SECRET_NAME.test(name) && value.length >= MIN_SECRET_LENGTH ? value : [],
     );
-  const hide = hiderOf([...secrets, ...commandConfigSecretsOf(options)]);
+  const commands = processesOf(options).flatMap(([, { command }]) => secretArgumentsOf(command));
+  const hide = hiderOf([...secrets, ...commands, ...commandConfigSecretsOf(options)]);
   return (text) => {
     let result = hide(text);
-    for (const pattern of INLINE_SECRETS) result = result.replace(pattern, `$1${HIDDEN}`);
+    for (const pattern of INLINE_SECRETS)
+      result = result.replace(pattern, (all, before: string) =>
+        isHidden(all.slice(before.length)) ? all : before + HIDDEN,
+      );
     return result;
   };
 }
@@ -57,6 +72,19 @@ export function redactObservations(observations: Observations, redact: Redact): 
     output: output.map((line) => ({ ...line, text: redact(line.text) })),
     doubts: doubts.map((doubt) => ({ ...doubt, reason: redact(doubt.reason) })),
   };
+}
+
+/** Whether nothing is left of a secret but its quotes. */
+function isHidden(secret: string): boolean {
+  return secret.replaceAll(/["'\\]/g, "") === HIDDEN;
+}
+
+/** Returns the arguments that follow an option such as `--password`. */
+function secretArgumentsOf(command: readonly string[]): string[] {
+  const option = new RegExp(`^${SECRET_OPTION}$`, "i");
+  return command.filter(
+    (each, index) => /^[^-]/.test(each) && option.test(command[index - 1] ?? ""),
+  );
 }
 
 function commandConfigSecretsOf({ commandConfig }: RunOptions): readonly string[] {

@@ -7,9 +7,20 @@ const redact = redactorOf(
   {
     env: { API_KEY: "key-of-the-run", TOPIC: "orders" },
     headers: { Authorization: "Bearer abcdef" },
-    processes: { worker: { command: ["worker"], env: { DB_SECRET: "key-of-the-run-too" } } },
+    processes: {
+      worker: {
+        command: ["worker", "--db-password", "in-the-command"],
+        env: { DB_SECRET: "key-of-the-run-too" },
+      },
+    },
   },
-  { KAFKA_SASL_PASSWORD: "hunter22", USE_TOKEN: "1", UNSET_TOKEN: undefined },
+  {
+    KAFKA_SASL_PASSWORD: "hunter22",
+    DB_PASS: "hunter33",
+    PWD: "/home/app",
+    USE_TOKEN: "1",
+    UNSET_TOKEN: undefined,
+  },
 );
 
 test.for([
@@ -19,6 +30,19 @@ test.for([
   ["psql postgres://shop:pw@localhost:5432/db", "psql postgres://shop:[hidden]@localhost:5432/db"],
   ["PGPASSWORD='a b' psql", "PGPASSWORD=[hidden] psql"],
   ["http://localhost:80/?token=abc&all", "http://localhost:80/?token=[hidden]&all"],
+  ["hunter33 in /home/app", "[hidden] in /home/app"],
+  ["in-the-command", "[hidden]"],
+  ['{"password": "a \\" b", "id": 1}', '{"password": [hidden], "id": 1}'],
+  [String.raw`{\"apiKey\":\"abc\"}`, String.raw`{\"apiKey\":[hidden]}`],
+  ["  password: abc", "  password: [hidden]"],
+  ["ssl.key.password = abc", "ssl.key.password = [hidden]"],
+  ["Authorization: Basic YTpi next", "Authorization: [hidden] next"],
+  ["sent Bearer made-up-6", "sent Bearer [hidden]"],
+  ["mysql --password abc -e x", "mysql --password [hidden] -e x"],
+  ["psql --no-password -c x", "psql --no-password -c x"],
+  ["curl -s -u elastic:abc localhost", "curl -s -u elastic:[hidden] localhost"],
+  ["amqp://app:p@ss@broker/", "amqp://app:[hidden]@broker/"],
+  ["tests passed: 3, first pass: 2", "tests passed: 3, first pass: 2"],
   ["sent 1 to orders", "sent 1 to orders"],
 ] as const)("%s becomes %s", ([text, expected]) => {
   expect(redact(text)).toBe(expected);
