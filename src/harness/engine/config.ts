@@ -1,4 +1,5 @@
 // Turns the options of a run into its configuration: validated, with defaults, and with its files loaded.
+import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -11,6 +12,7 @@ import { parse } from "../../client/validate.ts";
 import { within } from "../../client/wait.ts";
 import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
+import { controlToken } from "../control/client/control-token.ts";
 import { bootstrapServersOf, externalTargetOf } from "../targets/external/options.ts";
 import type { Reporter } from "../report/reporter.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
@@ -32,6 +34,7 @@ import {
 const DEFAULT_COMMAND_TIMEOUT_MS = 60_000;
 const MAX_INSTANCE_COUNT = 100;
 const DEFAULT_SCENARIO_TIMEOUT_MS = 120_000;
+const TOKEN_BYTES = 16;
 const MAX_RANDOM_SEED = 100_000;
 
 /** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
@@ -265,8 +268,14 @@ function checkComposeOptions(options: RunOptions): void {
   }
 }
 
+/** The control API always gets a token, because any user of the machine can reach its port. */
 function specOf(options: RunOptions): ClusterSpec {
-  return Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape));
+  const token =
+    options.control?.token ?? controlToken() ?? randomBytes(TOKEN_BYTES).toString("hex");
+  return {
+    ...Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape)),
+    control: { ...options.control, token },
+  };
 }
 
 function situationOf(options: RunOptions): Situation {

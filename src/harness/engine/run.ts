@@ -115,7 +115,10 @@ async function runOnCluster(config: RunConfig, context: RunContext): Promise<Gui
     const effective = { ...config, ...(await stack?.create(onProgress)) };
     owned = await startCluster(effective, onProgress);
     await stack?.startSupport(owned.cluster, onProgress);
-    const clientEnvironment = await clientEnvironmentOf(owned.cluster);
+    const clientEnvironment = {
+      ...(await clientEnvironmentOf(owned.cluster)),
+      HOLDFAST_CONTROL_TOKEN: config.spec.control?.token ?? "",
+    };
     result = await new Run(
       { owned, reporters, directory, clientEnvironment, stack, ...context },
       effective,

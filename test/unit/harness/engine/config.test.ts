@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { configOf } from "../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../src/harness/engine/options.ts";
 import type { Scenario } from "../../../../src/harness/faults/types.ts";
@@ -72,4 +72,14 @@ test.for<[RunOptions, isService: boolean, instanceCount: number, survivesKill: b
 ])("derives the situation from %j", ([options, isService, instanceCount, survivesKill]) => {
   const situation = { profile: "durable", isService, instanceCount, survivesKill };
   expect(configOf(options)).toMatchObject({ isService, situation });
+});
+
+test("the control API of a run has the given token, or else a random one", () => {
+  const tokenOf = (options: RunOptions) => configOf({ command, ...options }).spec.control?.token;
+  vi.stubEnv("HOLDFAST_CONTROL_TOKEN", "");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(tokenOf({})).toMatch(/^[\da-f]{32}$/);
+  expect(tokenOf({})).not.toBe(tokenOf({}));
+  vi.stubEnv("HOLDFAST_CONTROL_TOKEN", "inherited");
+  expect([tokenOf({}), tokenOf({ control: { token: "given" } })]).toEqual(["inherited", "given"]);
 });
