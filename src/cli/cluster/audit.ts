@@ -1,5 +1,5 @@
 import { Command, Option } from "commander";
-import { ClusterError } from "../../client/errors.ts";
+import { ClusterError, messageOf } from "../../client/errors.ts";
 import type { AuditOptions, FindingKind, Guarantee } from "../../harness/checks/types.ts";
 import type { AuditReport } from "../../harness/report/types.ts";
 import { formatSummary } from "../../harness/report/summary.ts";
@@ -67,7 +67,7 @@ async function auditSavedRun(directory: string, given: AuditOptions): Promise<Au
 async function save(report: AuditReport, directory: string): Promise<void> {
   const { writeReports } = await import("../../harness/report/files.ts");
   const { html } = await writeReports(directory, report).catch((cause: unknown) => {
-    const message = `Cannot write the report to ${directory} (${String(cause)}). Choose another directory with --report.`;
+    const message = `Cannot write the report to ${directory} (${messageOf(cause)}). Choose another directory with --report.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });
   });
   printDiagnostic(`Report: ${html}`);

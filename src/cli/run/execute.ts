@@ -11,7 +11,7 @@ import {
 import { reportPathsOf } from "../../harness/report/files.ts";
 import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
-import { exitCodeOfSignal } from "../../harness/application/processes/exit.ts";
+import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import { isModuleList, readJsonFile } from "../../harness/engine/config.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";

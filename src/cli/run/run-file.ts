@@ -6,7 +6,7 @@ import { FINDING_KINDS, GUARANTEES } from "../../harness/checks/types.ts";
 import { input, oneOf } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import { SHELL } from "../../harness/application/processes/process-tree.ts";
+import { SHELL } from "../../harness/application/execution/process-tree.ts";
 import { clusterSpec } from "../../harness/control/api/schemas.ts";
 import { SASL_MECHANISMS } from "../../harness/control/api/security-names.ts";
 import { collectTopic } from "../common/arguments.ts";

@@ -10,7 +10,7 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import type { ClusterSpec, Config } from "../control/api/types.ts";
 import { holdfastCommand } from "../report/command.ts";
-import { createDirectories, reportPathsOf } from "../report/files.ts";
+import { checkReportsAreOwn, createDirectories, reportPathsOf } from "../report/files.ts";
 import type { RunDetails } from "../report/reporter.ts";
 import { shellQuoted } from "../report/text.ts";
 import { parsePlan } from "../faults/plan-schema.ts";
@@ -98,6 +98,7 @@ export class RunDirectory {
     try {
       await createDirectories(path);
       await checkOwnership(path);
+      await checkReportsAreOwn(path);
       const stale = [files.run, files.evidence, ...Object.values(reportPathsOf(path))];
       // A run that fails to start must not cost the user the plan that was passed to it.
       if (typeof plan !== "string" || resolve(plan) !== resolve(files.plan)) stale.push(files.plan);

@@ -1,4 +1,4 @@
-import { mkdir, rename, stat, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { AuditReport } from "./types.ts";
 import { renderHtml } from "./html.ts";
@@ -7,12 +7,16 @@ import { renderJunit } from "./junit.ts";
 import { renderMarkdown } from "./markdown.ts";
 import type { Reporter, RunDetails } from "./reporter.ts";
 
-/** The file of each format, and the function that renders it. */
+/** The file of each format, the function that renders it, and a pattern that only Holdfast's own file matches. */
 const FORMATS = [
-  { file: "report.json", render: renderJson },
-  { file: "junit.xml", render: renderJunit },
-  { file: "report.html", render: renderHtml },
-  { file: "report.md", render: renderMarkdown },
+  {
+    file: "report.json",
+    render: renderJson,
+    own: /^ {2}"verdict": "(passed|failed|inconclusive)"/m,
+  },
+  { file: "junit.xml", render: renderJunit, own: /^<testsuites name="holdfast" tests=/m },
+  { file: "report.html", render: renderHtml, own: /^<meta name="generator" content="Holdfast">/m },
+  { file: "report.md", render: renderMarkdown, own: /^<h3>Holdfast / },
 ] as const;
 
 /** Keeps the temporary files of concurrent writes apart. */
@@ -29,6 +33,17 @@ export function reportPathsOf(directory: string) {
   };
 }
 
+/** Rejects if writing the reports to a directory would replace a file of the user's, as with `--report .`. */
+export async function checkReportsAreOwn(directory: string): Promise<void> {
+  for (const { file, own } of FORMATS) {
+    const path = join(directory, file);
+    // A run that was killed may have left an empty file.
+    const sizeBytes = (await stat(path).catch(() => null))?.size ?? 0;
+    if (sizeBytes === 0 || own.test(await readFile(path, "utf8"))) continue;
+    throw new Error(`it would replace ${path}, which no run has written`);
+  }
+}
+
 /** Returns a reporter for each format, which writes its file to an existing directory. */
 export function fileReporters(directory: string): Reporter[] {
   return FORMATS.map(({ file, render }) => ({
@@ -36,8 +51,9 @@ export function fileReporters(directory: string): Reporter[] {
   }));
 }
 
-/** Writes the file of each format, and returns their paths. Creates the directory, and replaces earlier reports. */
+/** Writes the file of each format, and returns their paths. Creates the directory, and replaces only earlier reports. */
 export async function writeReports(directory: string, report: AuditReport, run?: RunDetails) {
+  await checkReportsAreOwn(directory);
   await createDirectories(directory);
   for (const { file, render } of FORMATS)
     await writeFile(join(directory, file), render(report, run));

@@ -41,6 +41,7 @@ export function renderPage({ title, body, styles = "", script = "" }: Page): str
 <head>
 <meta charset="utf-8">
 <meta http-equiv="Content-Security-Policy" content="${{ html: policy }}">
+<meta name="generator" content="Holdfast">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${title}</title>
 <link rel="icon" href="data:,">

@@ -136,7 +136,7 @@ test.each([
   [{ args: "run", archive: "", sha256: "0".repeat(64) }, "no archive to check"],
   [{ args: "run", "working-directory": "missing" }, "names no directory"],
 ])("is broken with %j, whatever an earlier step has reported", async (inputs, message) => {
-  await user.write("holdfast-report/report.md", "PASSED");
+  await user.write("holdfast-report/report.md", "<h3>Holdfast PASSED</h3>");
   const { exitCode, outputs, summary } = await runAction(inputs);
   expect(summary).toContain(message);
   expect(summary).not.toContain("PASSED");

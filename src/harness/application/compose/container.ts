@@ -3,9 +3,9 @@ import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { messageOf } from "../../../client/errors.ts";
 import { sleep, within } from "../../../client/wait.ts";
-import type { Execution, ExecutionOptions } from "../processes/execution.ts";
-import type { Outcome } from "../processes/exit.ts";
-import { ProcessExecution } from "../processes/process-execution.ts";
+import type { Execution, ExecutionOptions } from "../execution/execution.ts";
+import type { Outcome } from "../execution/exit.ts";
+import { ProcessExecution } from "../execution/process-execution.ts";
 import { type ContainerInfo, docker, inspect } from "./docker.ts";
 
 const POLL_MS = 100;

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import * as z from "zod";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import { ProcessExecution } from "../processes/process-execution.ts";
+import { ProcessExecution } from "../execution/process-execution.ts";
 import type { Environment } from "../processes/spec.ts";
 
 const MAX_ERROR_LINE_COUNT = 8;

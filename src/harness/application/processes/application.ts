@@ -5,10 +5,10 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../faults/application.ts";
 import type { Target } from "../../faults/target.ts";
 import type { ApplicationOptions } from "../options.ts";
-import type { Stream } from "./execution.ts";
-import { type ApplicationExit, exitOf } from "./exit.ts";
+import type { Stream } from "../execution/execution.ts";
+import { type ApplicationExit, exitOf } from "../execution/exit.ts";
 import { Instance } from "./instance.ts";
-import { runShell } from "./shell.ts";
+import { runShell } from "../execution/shell.ts";
 import {
   DEFAULT_START_TIMEOUT_MS,
   type Deployment,

@@ -1,9 +1,9 @@
 import { SystemClock } from "../../../base/clock.ts";
 import { sleep } from "../../../client/wait.ts";
-import type { Execution, ExecutionOptions } from "./execution.ts";
-import { type ApplicationExit, exitOf } from "./exit.ts";
+import type { Execution, ExecutionOptions } from "../execution/execution.ts";
+import { type ApplicationExit, exitOf } from "../execution/exit.ts";
 import { probeHttp, probeTcp } from "./readiness.ts";
-import { runShell } from "./shell.ts";
+import { runShell } from "../execution/shell.ts";
 import type { InstanceSpec } from "./spec.ts";
 
 /** How long the processes may take to exit at the end of a run, as with `docker stop`. */

@@ -1,7 +1,7 @@
 // Turns the options of a run into the list of instances to start.
 import type { ApplicationOptions, ProcessOptions } from "../options.ts";
-import type { Execution, ExecutionOptions } from "./execution.ts";
-import { ProcessExecution } from "./process-execution.ts";
+import type { Execution, ExecutionOptions } from "../execution/execution.ts";
+import { ProcessExecution } from "../execution/process-execution.ts";
 import { parseReadiness, type Readiness } from "./readiness.ts";
 
 export const DEFAULT_START_TIMEOUT_MS = 60_000;

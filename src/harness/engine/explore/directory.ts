@@ -6,7 +6,12 @@ import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import { writeExplorationReports } from "../../report/exploration/files.ts";
-import { createDirectories, replaceFile, writeReports } from "../../report/files.ts";
+import {
+  checkReportsAreOwn,
+  createDirectories,
+  replaceFile,
+  writeReports,
+} from "../../report/files.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { readJsonFile } from "../config.ts";
 import { replayCommandsAt } from "../saved-run.ts";
@@ -69,6 +74,7 @@ export class ExplorationDirectory {
         if (await exists(join(this.path, name)))
           throw new Error(`it has ${name}, which no exploration has written`);
       }
+      await checkReportsAreOwn(this.path);
       await createDirectories(this.path);
       await this.save(state, []);
       for (const name of SUBDIRECTORIES)

@@ -201,7 +201,7 @@ describe("a new run", () => {
     expect(remaining()).toEqual(["evidence", "evidence/.gitignore", "notes.txt"]);
   });
 
-  test.for(["plan.json", "run.json", "evidence/photo.jpg"])(
+  test.for(["plan.json", "run.json", "evidence/photo.jpg", "report.md", "junit.xml"])(
     "does not replace a %s of the user's",
     async (name) => {
       const path = emptyDirectory();

@@ -1,4 +1,4 @@
-import { runShell } from "../../processes/shell.ts";
+import { runShell } from "../../execution/shell.ts";
 import { type Caveat, QUERY_TIMEOUT_MS, type Sink, type Visit, visitLines } from "./sink.ts";
 
 /** The lines that a shell command prints, such as the rows of a query. */

@@ -2,9 +2,9 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { ProcessExecution } from "../../../../../src/harness/application/processes/process-execution.ts";
-import { SHELL } from "../../../../../src/harness/application/processes/process-tree.ts";
-import { runShell } from "../../../../../src/harness/application/processes/shell.ts";
+import { ProcessExecution } from "../../../../../src/harness/application/execution/process-execution.ts";
+import { SHELL } from "../../../../../src/harness/application/execution/process-tree.ts";
+import { runShell } from "../../../../../src/harness/application/execution/shell.ts";
 import { until } from "../../../../support/until.ts";
 
 const NEVER = new AbortController().signal;
@@ -90,7 +90,7 @@ describe("real-faults", () => {
   );
 
   test("an orphan in a session of its own ends when Holdfast is killed", async () => {
-    const path = resolve("src/harness/application/processes/process-execution.ts");
+    const path = resolve("src/harness/application/execution/process-execution.ts");
     const command = [...SHELL, ESCAPES["whose parent has exited"]];
     const script = `
       const { ProcessExecution } = await import(${JSON.stringify(path)});

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import {
   parseLsof,
   parsePs,
-} from "../../../../../src/harness/application/processes/process-table.ts";
+} from "../../../../../src/harness/application/execution/process-table.ts";
 
 test("the output of ps gives the processes other than zombies", () => {
   const output =

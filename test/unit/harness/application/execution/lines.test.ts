@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import {
   LineSplitter,
   MAX_LINE_LENGTH,
-} from "../../../../../src/harness/application/processes/lines.ts";
+} from "../../../../../src/harness/application/execution/lines.ts";
 
 test("joins lines across chunks, and truncates one that is too long", () => {
   const splitter = new LineSplitter();
