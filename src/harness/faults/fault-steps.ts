@@ -320,8 +320,8 @@ function resolved(fault: ClusterFault<PlannedNode>, request: HeldRequest | null)
 
 function idsOf(node: PlannedNode, request: HeldRequest | null): readonly NodeSelector[] {
   if (node !== "receiver" && node !== "followers") return [node];
-  const { leader, replicas } = triggering(request);
-  return node === "receiver" ? [leader] : replicas.filter((id) => id !== leader);
+  const { node: receiver, leader, replicas } = triggering(request);
+  return node === "receiver" ? [receiver] : replicas.filter((id) => id !== leader);
 }
 
 function triggering(request: HeldRequest | null): HeldRequest {
@@ -341,5 +341,5 @@ function describe(
   const part = partial === true ? "one partition of " : "";
   const subject = request.partition < 0 ? "" : ` for ${partitionOf(request)}`;
   const repeats = repeatMs === undefined ? "" : `, and into those of the next ${repeatMs} ms`;
-  return `${injected} ${moment} ${part}the ${request.api} request${subject} at node ${request.leader}${repeats}.`;
+  return `${injected} ${moment} ${part}the ${request.api} request${subject} at node ${request.node}${repeats}.`;
 }

@@ -61,7 +61,9 @@ export interface HeldRequest {
    */
   readonly topic: string;
   readonly partition: number;
-  /** The node that holds the request, which is the partition's leader. */
+  /** The node that holds the request. It is the leader, unless a consumer fetches from a follower. */
+  readonly node: number;
+  /** The partition's leader. */
   readonly leader: number;
   readonly replicas: readonly number[];
 }
@@ -194,7 +196,7 @@ export interface Target {
  */
 export interface TargetSession {
   /**
-   * Waits for a request that has reached the right leader or coordinator. That request and all later ones
+   * Waits for a request that has reached a node that serves it. That request and all later ones
    * of these APIs stay held. Resolves with null if none arrives in time, or the session is cancelled.
    */
   next(query: RequestQuery): Promise<HeldRequest | null>;

@@ -98,6 +98,19 @@ describe("cluster.scenario", () => {
     expect(await valuesIn(topic)).toEqual(["0", "0", "1", "2"]);
   });
 
+  // KafkaJS sends no leader epoch, so the former leader keeps serving it as a follower.
+  test("a scenario meets a consumer that keeps fetching from a former leader", async () => {
+    const topic = await newTopic();
+    await consume(topic);
+    const options = { topic, timeoutMs: 20_000 };
+    await cluster.scenario("leader-move-under-consumer", { topic, ...WAIT_FOREVER });
+    const leader = await cluster.leaderOf(topic);
+    const { metTraffic } = await cluster.scenario("throttling", options);
+    const fetches = await cluster.requests({ api: "Fetch", topic });
+    expect(fetches.map(({ node }) => node)).not.toContain(leader.id);
+    expect(metTraffic).toBe(true);
+  });
+
   test.for<[ScenarioName, Config, number]>([
     ["power-loss-all", NO_FSYNC, -1],
     ["isr-shrink-power-loss", { "min.insync.replicas": 1, ...NO_FSYNC }, -1],

@@ -14,8 +14,11 @@ import type { PartitionId, Snapshot } from "./snapshot.ts";
 
 type Server = (typeof TRIGGER_APIS)[TriggerApi];
 
+/** From this version of Fetch on, a follower serves consumers too (KIP-392). */
+const FIRST_FOLLOWER_FETCH_VERSION = 11;
+
 /**
- * Returns null if the query excludes the request, or if the node is going to reject it anyway. `takeView`
+ * Returns null if the query excludes the request, or if the node cannot serve it. `takeView`
  * returns the node's own view, which decides that. It costs a round trip, so it is called last.
  */
 export async function locate(
@@ -33,7 +36,7 @@ export async function locate(
   const topics = request.topics.filter(({ topic }) => topic === (query.topic ?? topic));
   if (isExcluded(request, server, query) || (server === "leader" && topics.length === 0))
     return null;
-  const leader = request.node.id;
+  const node = request.node.id;
   const common = {
     api,
     groups,
@@ -41,9 +44,9 @@ export async function locate(
     clientId,
     clientPort: sender.port,
     isAcksAll: sender.acks === -1,
-    leader,
+    node,
   };
-  if (server === "any") return { ...common, ...NO_PARTITION, replicas: [leader] };
+  if (server === "any") return { ...common, ...NO_PARTITION, leader: node, replicas: [node] };
   request.node.watch?.({ topics: topics.map(({ topic }) => topic), groups, transactionalIds });
   const snapshot = await takeView();
   const location = locationOf({ ...request, topics }, server, query, snapshot);
@@ -56,22 +59,27 @@ function locationOf(
   server: Server,
   query: RequestQuery,
   snapshot: Snapshot,
-): Pick<HeldRequest, "topic" | "partition" | "replicas"> | null {
-  const leader = request.node.id;
+): Pick<HeldRequest, "topic" | "partition" | "leader" | "replicas"> | null {
+  const node = request.node.id;
   const key = coordinatorKeyOf(server, request);
   if (server !== "leader" && snapshot.isExternal)
     return snapshot.findCoordinator(key) === request.node
-      ? { ...NO_PARTITION, replicas: [leader] }
+      ? { ...NO_PARTITION, leader: node, replicas: [node] }
       : null;
   const named = server === "leader" ? request.topics : coordinatorTopicsOf(key, snapshot);
-  const view = snapshot.partitions.find(
-    (each) =>
-      each.leader === leader &&
-      each.partition === (query.partition ?? each.partition) &&
-      names(named, each),
+  const views = snapshot.partitions.filter(
+    (each) => each.partition === (query.partition ?? each.partition) && names(named, each),
   );
-  if (view === undefined) return null;
-  return { topic: view.topic, partition: view.partition, replicas: view.replicas };
+  const followerMayServe =
+    request.api === "Fetch" && request.apiVersion >= FIRST_FOLLOWER_FETCH_VERSION;
+  const view =
+    views.find(({ leader }) => leader === node) ??
+    views.find(
+      ({ leader, replicas }) => followerMayServe && leader !== null && replicas.includes(node),
+    );
+  if (view === undefined || view.leader === null) return null;
+  const { topic, partition, leader, replicas } = view;
+  return { topic, partition, leader, replicas };
 }
 
 export function names(topics: GatedRequest["topics"], { topic, partition }: PartitionId): boolean {

@@ -42,6 +42,8 @@ export class SessionRequests {
   readonly #requests: GatedRequest[] = [];
   /** The last view of each node, by its id. */
   readonly #views = new Map<number, { readonly snapshot: Snapshot; readonly takenMs: number }>();
+  /** The connections that have fetched from a follower, each with the partition and its leader at that time. */
+  readonly #followerFetches = new Set<string>();
   /** The fault that several requests share, until `releaseAll`. */
   #repeated: ReservedFault | null = null;
   #isWaiting = false;
@@ -82,7 +84,8 @@ export class SessionRequests {
       for (let request; (request = await gate.oldest(ended)) !== null;) {
         const { node } = request;
         const found = await locate(request, query, () => this.#viewOf(node));
-        if (found !== null) return { id: this.#requests.push(request) - 1, ...found };
+        if (found !== null && this.#isAtItsServer(found))
+          return { id: this.#requests.push(request) - 1, ...found };
         gate.release(request);
       }
       signal.throwIfAborted();
@@ -141,6 +144,18 @@ export class SessionRequests {
       if (await hasHappened()) return true;
       await sleep(REQUEST_EVENT_POLL_MS, ended);
     }
+    return false;
+  }
+
+  /**
+   * Whether a request is at the node that serves its client. A follower rejects a fetch with an old leader epoch,
+   * and that client moves on. A client that fetches there again stays: it has chosen the follower for its rack, or
+   * it sends no epoch and so never learns that the leader has moved, as aiokafka and KafkaJS do.
+   */
+  #isAtItsServer({ node, leader, clientPort, topic, partition }: Omit<HeldRequest, "id">): boolean {
+    const key = [node, clientPort, topic, partition, leader].join();
+    if (node === leader || this.#followerFetches.has(key)) return true;
+    this.#followerFetches.add(key);
     return false;
   }
 

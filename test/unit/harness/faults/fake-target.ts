@@ -40,7 +40,7 @@ export class FakeTarget implements Target {
   #isCancelled = false;
 
   constructor(apis: readonly TriggerApi[]) {
-    const location = { topic: "orders", partition: 0, leader: 2, replicas: [1, 2, 3] };
+    const location = { topic: "orders", partition: 0, node: 2, leader: 2, replicas: [1, 2, 3] };
     const names = {
       clientId: "app",
       clientPort: 40_000,
