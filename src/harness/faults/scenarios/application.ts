@@ -17,6 +17,8 @@ import type { Scenario, ScenarioRun, Situation } from "../types.ts";
 
 /** How long to wait for a commit. Clients commit automatically every 5 seconds. */
 const COMMIT_WAIT_MS = 6_000;
+/** The same for a group member that sends no writes. Kafka Streams commits every 30 seconds. */
+const SLOW_COMMIT_WAIT_MS = 35_000;
 
 export const APPLICATION_RESTART: Scenario = {
   description: "One instance gets SIGTERM while its write is held, and is restarted.",
@@ -34,16 +36,19 @@ export const APPLICATION_RESTART: Scenario = {
 
 export const APPLICATION_CRASH: Scenario = {
   description:
-    "One instance is killed right after a commit, or else during a write, and restarted.",
+    "One instance is killed right after a commit, or else during a write, or else while it reads, and restarted.",
   estimatedMs: 5_000,
-  apis: [...WRITES, ...COMMITS],
+  apis: [...WRITES, ...COMMITS, ...FETCHES],
   needs: ["requests", "application"],
   isDefault: isKillable,
   isExplored: isKillable,
   appliesTo: forServices,
   async play(run, first) {
     const request = await commitOrWrite(run, first);
-    if (request === null) return;
+    if (request === null) {
+      await run.crashApplication(first);
+      return;
+    }
     const isWrite = request.api === "Produce";
     if (!(await run.crashApplication(request, isWrite ? DISCARD : WITHHOLD))) return;
     run.log(
@@ -101,9 +106,16 @@ function isKillable({ isService, survivesKill }: Situation): boolean {
   return isService && survivesKill;
 }
 
-/** Returns a held commit, or else a held write. A crash exposes more at a commit, but writes are far more frequent. */
+/**
+ * Returns a held commit, or else a held write, or null if the application sends neither. A crash exposes the most
+ * at a commit, but writes and fetches are far more frequent.
+ */
 async function commitOrWrite(run: ScenarioRun, first: HeldRequest): Promise<HeldRequest | null> {
-  if (first.api !== "Produce") return first;
-  if ((await run.absenceMs([...COMMITS, ...HEARTBEATS])) >= COMMIT_WAIT_MS) return first;
+  const mayCommit = (await run.absenceMs([...COMMITS, ...HEARTBEATS])) < COMMIT_WAIT_MS;
+  const request =
+    first.api === "Fetch"
+      ? await run.next([...COMMITS, ...WRITES], mayCommit ? SLOW_COMMIT_WAIT_MS : COMMIT_WAIT_MS)
+      : first;
+  if (request?.api !== "Produce" || !mayCommit) return request;
   return (await run.next(COMMITS, COMMIT_WAIT_MS)) ?? run.next(WRITES, RETRY_WAIT_MS);
 }

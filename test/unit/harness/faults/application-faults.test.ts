@@ -22,6 +22,10 @@ async function play(name: ScenarioName, target: FakeTarget): Promise<boolean> {
 test.for<[ScenarioName, TriggerApi[], string]>([
   ["application-crash", ["Produce", "OffsetCommit"], `SIGSTOP | delay-response 1 | ${KILL}`],
   ["application-crash", ["Produce", "Produce"], `SIGSTOP | blackhole 1 | ${KILL}`],
+  ["application-crash", ["Fetch", "OffsetCommit"], `SIGSTOP | delay-response 1 | ${KILL}`],
+  ["application-crash", ["Fetch", "Produce", "EndTxn"], `SIGSTOP | delay-response 2 | ${KILL}`],
+  // It keeps its offsets in its own store, and writes nothing to Kafka.
+  ["application-crash", ["Fetch"], `SIGSTOP | ${KILL}`],
   ["application-crash-before-commit", ["Produce", "EndTxn"], `SIGSTOP | blackhole 1 | ${KILL}`],
   [
     "application-restart",

@@ -13,7 +13,7 @@ const WRITE: HeldRequest = {
   groups: [],
   transactionalIds: [],
   isAcksAll: true,
-  node: 1,
+  node: 2,
   topic: "invoices",
   partition: 0,
   leader: 2,
