@@ -35,7 +35,7 @@ function stepsFor(apis: readonly TriggerApi[], traits: Partial<RequestTraits> = 
     };
     return outcomesOf(request, SERVICE)
       .filter(({ estimatedMs }) => estimatedMs <= MAX_QUICK_MS)
-      .map(({ step, at }) => ({ trigger: { api, at }, ...step, pauseMs: 200 }));
+      .map(({ step, at }) => ({ trigger: { operation: api, at }, ...step, pauseMs: 200 }));
   });
 }
 

@@ -140,7 +140,7 @@ export async function waitForTrigger(
   session: Pick<TargetSession, "next" | "release">,
 ): Promise<HeldRequest | null> {
   const {
-    api,
+    operation,
     topic,
     group,
     occurrence = 1,
@@ -148,7 +148,7 @@ export async function waitForTrigger(
   } = must(trigger, "the step has a trigger");
   for (let count = 1; ; count += 1) {
     const request = await session.next({
-      apis: [api],
+      apis: [operation],
       topic,
       group,
       hasSeveralPartitions: partial,

@@ -9,7 +9,7 @@ import {
   waitForTrigger,
 } from "./fault-steps.ts";
 import type { FaultStep, Phase, Trigger } from "./plan.ts";
-import type { HeldRequest, RequestQuery, Target, TargetSession } from "./target.ts";
+import type { HeldCall, HeldRequest, RequestQuery, Target, TargetSession } from "./target.ts";
 
 /** How often the wait for a request checks whether its time is up, which the previous step decides. */
 const POLL_MS = 200;
@@ -52,14 +52,14 @@ export class Overlap {
 
   /** The `Stage.beforePhase` of the previous step. Resolves when the requests are held, if this is their phase. */
   readonly beforePhase = async (phase: Phase, instance?: string): Promise<void> => {
-    const { api, during } = this.#trigger;
+    const { operation, during } = this.#trigger;
     // The process that was shutting down has exited.
     if (phase === "startup" && during === "shutdown") this.#deadlineMs = -Infinity;
     if (phase !== during) return;
     if (this.#opening === null) {
       this.#opening = this.#dependencies.target.open({
         scenario: null,
-        apis: [api],
+        apis: [operation],
         overlaps: true,
       });
       this.#playing = this.#opening.then((session) => this.#play(session, instance));
@@ -128,7 +128,7 @@ export class Overlap {
   }
 
   /** Whether the process that stops or starts has sent a request. During a recovery, any sender will do. */
-  async #isFrom(instance: string | undefined, { clientPort }: HeldRequest): Promise<boolean> {
+  async #isFrom(instance: string | undefined, { clientPort }: HeldCall): Promise<boolean> {
     if (instance === undefined) return true;
     const sender = await this.#dependencies.application?.instanceAt(clientPort);
     // An instance no longer counts as running once it has got its signal.

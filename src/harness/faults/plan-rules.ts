@@ -69,11 +69,11 @@ function selectionProblemOf({ trigger, fault }: FaultStep): string | null {
   if (fault.kind === "move-leader" && "topic" in fault !== "partition" in fault)
     return 'move-leader needs both "topic" and "partition", or neither for the partition of the trigger.';
   if (trigger === undefined) return null;
-  const server = TRIGGER_APIS[trigger.api];
+  const server = TRIGGER_APIS[trigger.operation];
   if (trigger.topic !== undefined && server !== "leader")
-    return `${trigger.api} requests cannot be selected by topic. Remove "topic".`;
+    return `${trigger.operation} requests cannot be selected by topic. Remove "topic".`;
   if (trigger.group !== undefined && server !== "group")
-    return `${trigger.api} requests cannot be selected by group. Remove "group".`;
+    return `${trigger.operation} requests cannot be selected by group. Remove "group".`;
   return null;
 }
 
@@ -81,9 +81,9 @@ function partialProblemOf({ trigger, fault, partial }: FaultStep): string | null
   if (partial !== true || trigger === undefined)
     return partial === true ? '"partial" refers to a request. Add a trigger.' : null;
   if (!("error" in fault)) return `${fault.kind} cannot hit only one partition. Remove "partial".`;
-  return PARTIAL_APIS.includes(trigger.api)
+  return PARTIAL_APIS.includes(trigger.operation)
     ? null
-    : `${trigger.api} requests cannot fail for only one partition. Remove "partial".`;
+    : `${trigger.operation} requests cannot fail for only one partition. Remove "partial".`;
 }
 
 /** `trigger` is the last one of this step and of those whose faults are kept for it. */
@@ -97,9 +97,9 @@ function referenceProblemOf({ fault, until }: FaultStep, trigger?: Trigger): str
       ofPartition ?? find("receiver", "response", "disconnect", "move-coordinator", "rebalance");
     return name === undefined ? null : `"${name}" refers to a request. Add a trigger.`;
   }
-  return ofPartition === undefined || TRIGGER_APIS[trigger.api] !== "any"
+  return ofPartition === undefined || TRIGGER_APIS[trigger.operation] !== "any"
     ? null
-    : `"${ofPartition}" refers to the request's partition, but ${trigger.api} requests have none. Choose another API.`;
+    : `"${ofPartition}" refers to the request's partition, but ${trigger.operation} requests have none. Choose another API.`;
 }
 
 function keepProblemOf({ keep, pauseMs }: FaultStep, next: PlanStep | undefined): string | null {

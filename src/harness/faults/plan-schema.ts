@@ -16,6 +16,7 @@ import {
   EXPIRY_FAULT_KINDS,
 } from "./faults.ts";
 import {
+  ENDPOINTS,
   type FaultStep,
   type Plan,
   PLAN_VERSION,
@@ -105,7 +106,8 @@ const scenarioStep: z.ZodType<ScenarioStep> = input({
 
 const faultStep: z.ZodType<FaultStep> = input({
   trigger: input({
-    api,
+    endpoint: oneOf("endpoint", ENDPOINTS).optional(),
+    operation: api,
     ...aim,
     occurrence: z.int32().min(1).optional(),
     at: oneOf("moment", ["before", "after"]).optional(),

@@ -53,10 +53,17 @@ export interface FaultStep {
 /** The part of a step that the next step can aim at. {@link Trigger.during} describes each. */
 export type Phase = "recovery" | "shutdown" | "startup";
 
-/** Selects one request of the application. */
+/** A system that the application calls. */
+export type Endpoint = (typeof ENDPOINTS)[number];
+export const ENDPOINTS = ["kafka"] as const;
+
+/** Selects one request of the application by its endpoint, its operation and its occurrence. */
 export interface Trigger {
-  readonly api: TriggerApi;
-  /** For a request to a leader. Default: any topic. */
+  /** Default: `"kafka"`. */
+  readonly endpoint?: Endpoint | undefined;
+  /** What the request asks of the endpoint. For Kafka, this is the name of an API. */
+  readonly operation: TriggerApi;
+  /** For a request to a partition's leader. Default: any topic. */
   readonly topic?: string | undefined;
   /** For a request to a group coordinator. Default: any group. */
   readonly group?: string | undefined;

@@ -221,7 +221,7 @@ export class PlanPlayer {
 }
 
 function faultAct(steps: readonly FaultStep[]): Act {
-  const api = steps[0]?.trigger?.api;
+  const api = steps[0]?.trigger?.operation;
   return {
     name: nameOf(steps),
     scenario: null,

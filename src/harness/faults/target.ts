@@ -42,14 +42,18 @@ export type TriggerApi = keyof typeof TRIGGER_APIS;
 /** The `topic` and `partition` of a request that any broker can serve. */
 export const NO_PARTITION = { topic: "", partition: -1 } as const;
 
-/** A request of the application that waits at the broker which is to serve it, before it has any effect. */
-export interface HeldRequest {
+/** A request of the application to any endpoint. It waits there, before it has any effect. */
+export interface HeldCall {
   /** Identifies the request within its session. */
   readonly id: number;
-  readonly api: TriggerApi;
-  readonly clientId: string | null;
   /** The client's end of the connection, by which a run finds the process that has sent the request. */
   readonly clientPort: number;
+}
+
+/** A Kafka request that waits at the broker which is to serve it. */
+export interface HeldRequest extends HeldCall {
+  readonly api: TriggerApi;
+  readonly clientId: string | null;
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
   /** Whether it is a Produce request with acks=all, which cannot succeed while replication is stalled. */
@@ -201,19 +205,19 @@ export interface TargetSession {
    */
   next(query: RequestQuery): Promise<HeldRequest | null>;
   /** Lets one request proceed or, with "held", all that are held now. Later ones stay held. */
-  release(request: HeldRequest | "held"): Promise<void>;
+  release(request: HeldCall | "held"): Promise<void>;
   /**
    * Lets one request, which must still be held, proceed with a fault, and resolves when the fault has been
    * applied. A JoinGroup or SyncGroup request needs those of the other members, so all requests proceed with it.
    */
   failRequest(request: HeldRequest, action: RequestAction, options?: FailureOptions): Promise<void>;
   /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
-  releaseAll(request: HeldRequest | null): Promise<void>;
+  releaseAll(request: HeldCall | null): Promise<void>;
   /**
    * Resolves with true when the broker has finished a released request, or when its connection has closed.
    * Resolves with false after 320 seconds or a cancellation.
    */
-  waitForRequest(request: HeldRequest, event: "response" | "disconnect"): Promise<boolean>;
+  waitForRequest(request: HeldCall, event: "response" | "disconnect"): Promise<boolean>;
   /** Resolves when the fault is in force. It lasts until the session closes. A rebalance lets all requests proceed. */
   inject(fault: ClusterFault): Promise<void>;
   /** Lets all requests proceed, with these faults for `durationMs` or until the session is cancelled. */

@@ -190,7 +190,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     const steps = [
       { fault: { kind: "kill", nodes: [1] }, keep: true },
       { fault: { kind: "application-crash" }, keep: true },
-      { trigger: { api: "OffsetCommit" }, fault: { kind: "application-restart" } },
+      { trigger: { operation: "OffsetCommit" }, fault: { kind: "application-restart" } },
     ];
     writeFileSync(join(folder, "plan.json"), JSON.stringify({ version: 1, steps }));
     const { code, stdout, stderr } = await startRun(folder, { ...OPTIONS, plan: "plan.json" })

@@ -19,7 +19,7 @@ describe.concurrent("run()", () => {
   });
 
   test("does not pass a command that ignores the failure of its last write", async () => {
-    const trigger = { api: "Produce", occurrence: 3 } as const;
+    const trigger = { operation: "Produce", occurrence: 3 } as const;
     const fault = { kind: "error", error: "NOT_LEADER_OR_FOLLOWER" } as const;
     const report = await run({
       ...ONE_NODE,

@@ -3,26 +3,29 @@ import { type PlanStep, run } from "../../../src/index.ts";
 import { PIPELINE_WORDS } from "./support.ts";
 
 const error = (name: string) => ({ kind: "error", error: name }) as const;
-const restart = { trigger: { api: "Fetch" }, fault: { kind: "application-restart" } } as const;
+const restart = {
+  trigger: { operation: "Fetch" },
+  fault: { kind: "application-restart" },
+} as const;
 
 /** Each list is played without a gap. The application recovers between two of them. */
 const POINTS: readonly (readonly PlanStep[])[] = [
   [
-    { trigger: { api: "Produce" }, fault: { kind: "drop-response" } },
+    { trigger: { operation: "Produce" }, fault: { kind: "drop-response" } },
     {
-      trigger: { api: "Produce", during: "recovery" },
+      trigger: { operation: "Produce", during: "recovery" },
       fault: error("NOT_ENOUGH_REPLICAS"),
       repeatMs: 1_000,
     },
   ],
   [
-    { trigger: { api: "Produce" }, fault: { kind: "move-leader" } },
-    { trigger: { api: "Metadata", during: "recovery" }, fault: { kind: "drop-request" } },
+    { trigger: { operation: "Produce" }, fault: { kind: "move-leader" } },
+    { trigger: { operation: "Metadata", during: "recovery" }, fault: { kind: "drop-request" } },
   ],
   [
-    { trigger: { api: "Heartbeat" }, fault: { kind: "rebalance" } },
+    { trigger: { operation: "Heartbeat" }, fault: { kind: "rebalance" } },
     {
-      trigger: { api: "JoinGroup", during: "recovery" },
+      trigger: { operation: "JoinGroup", during: "recovery" },
       fault: { kind: "stall", delayMs: 200 },
       until: "disconnect",
     },
@@ -30,7 +33,7 @@ const POINTS: readonly (readonly PlanStep[])[] = [
   [
     restart,
     {
-      trigger: { api: "LeaveGroup", during: "shutdown" },
+      trigger: { operation: "LeaveGroup", during: "shutdown" },
       fault: { kind: "delay-request", delayMs: 200 },
       until: "response",
     },
@@ -38,11 +41,11 @@ const POINTS: readonly (readonly PlanStep[])[] = [
   [
     restart,
     {
-      trigger: { api: "FindCoordinator", during: "startup" },
+      trigger: { operation: "FindCoordinator", during: "startup" },
       fault: error("COORDINATOR_NOT_AVAILABLE"),
     },
   ],
-  [{ trigger: { api: "Fetch" }, fault: error("NOT_LEADER_OR_FOLLOWER"), partial: true }],
+  [{ trigger: { operation: "Fetch" }, fault: error("NOT_LEADER_OR_FOLLOWER"), partial: true }],
 ];
 
 test("a plan hits the requests of a recovery, a shutdown and a startup", async () => {

@@ -26,21 +26,21 @@ describe.concurrent("holdfast run --plan", () => {
       version: 1,
       steps: [
         {
-          trigger: { api: "Produce", topic: "orders", occurrence: 3 },
+          trigger: { operation: "Produce", topic: "orders", occurrence: 3 },
           fault: { kind: "drop-response" },
         },
         // With acks=1, the isolated leader acknowledges a write that the next step destroys.
         {
-          trigger: { api: "Produce", occurrence: 2, at: "before" },
+          trigger: { operation: "Produce", occurrence: 2, at: "before" },
           fault: { kind: "isolate", node: "receiver" },
           keep: true,
         },
         {
-          trigger: { api: "Produce", occurrence: 2, at: "after" },
+          trigger: { operation: "Produce", occurrence: 2, at: "after" },
           fault: { kind: "kill", nodes: ["receiver"] },
           until: "failover",
         },
-        { trigger: { api: "EndTxn", timeoutMs: 1 }, fault: { kind: "drop-request" } },
+        { trigger: { operation: "EndTxn", timeoutMs: 1 }, fault: { kind: "drop-request" } },
       ],
     };
     const files = { "plan.json": JSON.stringify(plan) };

@@ -57,7 +57,7 @@ export interface Aim {
 
 interface Way {
   readonly before: readonly PlanStep[];
-  readonly trigger: Omit<Trigger, "api" | "at">;
+  readonly trigger: Omit<Trigger, "operation" | "at">;
 }
 
 /** An outcome, and whether it is the first of its group. */
@@ -83,7 +83,7 @@ export function pointOf(
     faultCount: 1,
     variants: ways.map(({ before, trigger }) => [
       ...before,
-      { trigger: { api: traits.api, ...trigger, at }, ...step, pauseMs },
+      { trigger: { operation: traits.api, ...trigger, at }, ...step, pauseMs },
     ]),
     traits,
     group: `${traits.api} ${outcome.group}`,

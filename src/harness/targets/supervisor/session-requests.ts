@@ -4,6 +4,7 @@ import { DEFAULT_TIMEOUT_MS, sleep, within } from "../../../client/wait.ts";
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
 import {
   type FailureOptions,
+  type HeldCall,
   type HeldRequest,
   type RequestQuery,
   TRIGGER_APIS,
@@ -64,7 +65,7 @@ export class SessionRequests {
   }
 
   /** Throws INVALID_ARGUMENT unless `next` has returned the request. */
-  get({ id }: HeldRequest): GatedRequest {
+  get({ id }: HeldCall): GatedRequest {
     const request = this.#requests[id];
     if (request !== undefined) return request;
     throw new ClusterError(
@@ -96,7 +97,7 @@ export class SessionRequests {
     }
   }
 
-  release(request: HeldRequest | "held"): void {
+  release(request: HeldCall | "held"): void {
     const { gate } = this.#dependencies;
     for (const each of request === "held" ? gate.held : [this.get(request)]) gate.release(each);
   }
@@ -120,7 +121,7 @@ export class SessionRequests {
     await unlessAborted(this.#cancelled, unlessTimeout(cluster.waitForHit({ id: fault.id })));
   }
 
-  async releaseAll(request: HeldRequest | null): Promise<void> {
+  async releaseAll(request: HeldCall | null): Promise<void> {
     this.#dependencies.gate.open();
     const repeated = this.#repeated;
     this.#repeated = null;
@@ -129,7 +130,7 @@ export class SessionRequests {
       await within(SERVED_TIMEOUT_MS, unlessAborted(this.#cancelled, this.get(request).served));
   }
 
-  async waitFor(request: HeldRequest, event: "response" | "disconnect"): Promise<boolean> {
+  async waitFor(request: HeldCall, event: "response" | "disconnect"): Promise<boolean> {
     const { node, served, sender } = this.get(request);
     const ended = AbortSignal.any([this.#cancelled, this.#dependencies.signal]);
     const deadlineMs = clock.nowMs() + REQUEST_EVENT_TIMEOUT_MS;

@@ -14,6 +14,7 @@ import {
   type ClientExpiry,
   type ClusterOverview,
   type FailureOptions,
+  type HeldCall,
   type HeldRequest,
   type LastingFault,
   type PartitionLeader,
@@ -108,7 +109,7 @@ export class ClusterSession implements TargetSession {
     return request;
   }
 
-  release(request: HeldRequest | "held"): Promise<void> {
+  release(request: HeldCall | "held"): Promise<void> {
     this.#requests.release(request);
     return Promise.resolve();
   }
@@ -122,11 +123,11 @@ export class ClusterSession implements TargetSession {
     return this.#requests.fail(request, action, options);
   }
 
-  releaseAll(request: HeldRequest | null): Promise<void> {
+  releaseAll(request: HeldCall | null): Promise<void> {
     return this.#requests.releaseAll(request);
   }
 
-  waitForRequest(request: HeldRequest, event: "response" | "disconnect"): Promise<boolean> {
+  waitForRequest(request: HeldCall, event: "response" | "disconnect"): Promise<boolean> {
     return this.#requests.waitFor(request, event);
   }
 

@@ -5,7 +5,7 @@ import { CLUSTER_FAULTS } from "../../../../src/harness/faults/faults.ts";
 import { parsePlan, parseScenarios } from "../../../../src/harness/faults/plan-schema.ts";
 
 const guide = readFileSync("docs/testing/plans.md", "utf8");
-const write = { api: "Produce" };
+const write = { operation: "Produce" };
 const heal = { kind: "heal" };
 const restart = { fault: { kind: "application-restart" } };
 const error = { kind: "error", error: "NOT_COORDINATOR" };
@@ -24,8 +24,8 @@ describe("parsePlan", () => {
     ],
     ['step 2: unknown option "pause"', [{ fault: heal }, { scenario: "lost-ack", pause: 1 }]],
     [
-      'trigger.api: unknown API "CreateTopics"',
-      [{ trigger: { api: "CreateTopics" }, fault: heal }],
+      'trigger.operation: unknown API "CreateTopics"',
+      [{ trigger: { operation: "CreateTopics" }, fault: heal }],
     ],
     ["drop-response acts on a request. Add a trigger.", [{ fault: { kind: "drop-response" } }]],
     ['Remove "at"', [{ trigger: { ...write, at: "after" }, fault: { kind: "blackhole" } }]],
@@ -52,22 +52,22 @@ describe("parsePlan", () => {
     ],
     [
       "EndTxn requests cannot fail for only",
-      [{ trigger: { api: "EndTxn" }, fault: error, partial: true }],
+      [{ trigger: { operation: "EndTxn" }, fault: error, partial: true }],
     ],
     [
       "AddPartitionsToTxn requests cannot fail for only",
-      [{ trigger: { api: "AddPartitionsToTxn" }, fault: error, partial: true }],
+      [{ trigger: { operation: "AddPartitionsToTxn" }, fault: error, partial: true }],
     ],
     [
       "expire-member always strikes before",
-      [{ trigger: { api: "Heartbeat", at: "after" }, fault: { kind: "expire-member" } }],
+      [{ trigger: { operation: "Heartbeat", at: "after" }, fault: { kind: "expire-member" } }],
     ],
     ['"rebalance" refers to a request', [{ fault: { kind: "rebalance" } }]],
     ['"disconnect" refers to a request', [{ fault: heal, until: "disconnect" }]],
     ['needs both "topic" and "partition"', [{ fault: { kind: "move-leader", topic: "t" } }]],
     [
       "Metadata requests have none",
-      [{ trigger: { api: "Metadata" }, fault: { kind: "move-leader" } }],
+      [{ trigger: { operation: "Metadata" }, fault: { kind: "move-leader" } }],
     ],
     ["no step precedes it", [during("recovery")]],
     ['Remove "pauseMs" from the previous', [{ fault: heal, pauseMs: 0 }, during("recovery")]],

@@ -27,7 +27,7 @@ describe("a fault step", () => {
   test("strikes the receiver after the chosen occurrence has taken effect", async () => {
     const { target, results, play } = setUp(["Produce", "Fetch", "Produce", "Produce"]);
     await play({
-      trigger: { api: "Produce", occurrence: 2, at: "after" },
+      trigger: { operation: "Produce", occurrence: 2, at: "after" },
       fault: { kind: "kill", nodes: ["receiver"] },
       until: "failover",
     });
@@ -55,14 +55,14 @@ describe("a fault step", () => {
 
   test("passes over a request whose sender has nothing to expire", async () => {
     const { target, results, play } = setUp(["JoinGroup", "JoinGroup"]);
-    await play({ trigger: { api: "JoinGroup" }, fault: { kind: "expire-member" } });
+    await play({ trigger: { operation: "JoinGroup" }, fault: { kind: "expire-member" } });
     expect(target.calls.slice(2, 5)).toEqual(["expire-member 0", "release 0", "expire-member 1"]);
     expect(results).toMatchObject([{ metTraffic: true }]);
   });
 
   test("does not count as injected if no sender has anything to expire", async () => {
     const { results, play } = setUp(["Produce"]);
-    await play({ trigger: { api: "Produce" }, fault: { kind: "expire-transaction" } });
+    await play({ trigger: { operation: "Produce" }, fault: { kind: "expire-transaction" } });
     expect(results).toMatchObject([
       { metTraffic: false, steps: [expect.stringMatching(/^Skipped/)] },
     ]);
@@ -71,7 +71,11 @@ describe("a fault step", () => {
   test("with keep shares its session and its held request with the next step", async () => {
     const { target, play } = setUp(["Produce"]);
     await play(
-      { trigger: { api: "Produce" }, fault: { kind: "stop", nodes: ["followers"] }, keep: true },
+      {
+        trigger: { operation: "Produce" },
+        fault: { kind: "stop", nodes: ["followers"] },
+        keep: true,
+      },
       { fault: { kind: "power-off", nodes: ["receiver"] } },
       { fault: { kind: "application-crash" } },
     );
@@ -104,14 +108,18 @@ describe("a fault step", () => {
 
   test("applies a request action to the trigger's request", async () => {
     const { target, play } = setUp(["Produce", "OffsetCommit"]);
-    await play({ trigger: { api: "OffsetCommit" }, fault: { kind: "drop-response" } });
+    await play({ trigger: { operation: "OffsetCommit" }, fault: { kind: "drop-response" } });
     expect(target.calls).toContain("drop-response 1");
   });
 
   test("injects nothing, also in its kept successors, if its request does not arrive", async () => {
     const { target, results, play } = setUp(["Produce"]);
     await play(
-      { trigger: { api: "EndTxn" }, fault: { kind: "isolate", node: "receiver" }, keep: true },
+      {
+        trigger: { operation: "EndTxn" },
+        fault: { kind: "isolate", node: "receiver" },
+        keep: true,
+      },
       { fault: { kind: "kill", nodes: ["all"] } },
     );
     expect(target.calls).toEqual(["open null", "armed", "close"]);
@@ -126,13 +134,13 @@ describe("a fault that is relative to its request", () => {
     ["Heartbeat", "rebalance", '{"kind":"rebalance","group":"billing"}'],
   ] as const)("at %s completes %s", async ([api, kind, injected]) => {
     const { target, play } = setUp([api]);
-    await play({ trigger: { api }, fault: { kind } });
+    await play({ trigger: { operation: api }, fault: { kind } });
     expect(target.calls).toContain(injected);
   });
 
   test("is skipped if the request names nothing to move", async () => {
     const { results, play } = setUp(["InitProducerId"]);
-    await play({ trigger: { api: "InitProducerId" }, fault: { kind: "move-coordinator" } });
+    await play({ trigger: { operation: "InitProducerId" }, fault: { kind: "move-coordinator" } });
     expect(results).toMatchObject([
       { metTraffic: false, steps: [expect.stringContaining("Skipped move-coordinator")] },
     ]);
@@ -145,7 +153,7 @@ describe("a fault that is relative to its request", () => {
   ] as const)("%s that fails with %s counts as injected: %s", async ([kind, code, metTraffic]) => {
     const { target, results, play } = setUp(["Heartbeat"]);
     target.injectError = new ClusterError(code, "It failed.");
-    await play({ trigger: { api: "Heartbeat" }, fault: { kind } });
+    await play({ trigger: { operation: "Heartbeat" }, fault: { kind } });
     expect(results).toMatchObject([
       { metTraffic, steps: [`Could not complete ${kind}: It failed.`] },
     ]);
@@ -163,8 +171,8 @@ describe("a step with during", () => {
   ] as const)("%s holds its requests just before %s", async ([during, call]) => {
     const { target, play } = setUp(["Fetch", "Metadata"]);
     await play(
-      { ...restart, trigger: { api: "Fetch" } },
-      { trigger: { api: "Metadata", during, timeoutMs: 0 }, fault: drop },
+      { ...restart, trigger: { operation: "Fetch" } },
+      { trigger: { operation: "Metadata", during, timeoutMs: 0 }, fault: drop },
     );
     const order = target.calls.filter((each) => /^(overlap|SIGTERM|resume)/.test(each));
     expect(order[order.indexOf(call) - 1]).toBe("overlap for Metadata");
@@ -173,8 +181,8 @@ describe("a step with during", () => {
   test("gets the request after its predecessor's, and reports its own result", async () => {
     const { target, results, player, play } = setUp(["Produce", "Produce"]);
     const steps = [
-      { trigger: { api: "Produce" }, fault: { kind: "drop-response" } },
-      { trigger: { api: "Produce", during: "recovery" }, fault: drop },
+      { trigger: { operation: "Produce" }, fault: { kind: "drop-response" } },
+      { trigger: { operation: "Produce", during: "recovery" }, fault: drop },
     ] as const;
     await play(...steps);
     expect(target.calls).toEqual(expect.arrayContaining(["drop-response 0", "drop-request 1"]));
@@ -189,7 +197,7 @@ describe("a step with during", () => {
     const { target, results, play } = setUp(["Metadata"]);
     await play(
       { scenario: "lost-ack" },
-      { trigger: { api: "Metadata", during: "recovery" }, fault: drop },
+      { trigger: { operation: "Metadata", during: "recovery" }, fault: drop },
     );
     expect(target.calls).not.toContain("overlap for Metadata");
     expect(results.map(({ metTraffic }) => metTraffic)).toEqual([false, false]);
@@ -210,7 +218,7 @@ describe("PlanPlayer", () => {
 
   test("rejects a fault on the application that overlaps with a scenario on the application", async () => {
     const { player } = setUp([]);
-    const trigger = { api: "JoinGroup", during: "recovery" } as const;
+    const trigger = { operation: "JoinGroup", during: "recovery" } as const;
     const fault = { kind: "application-crash" } as const;
     const freeze = { scenario: "application-freeze" };
     await player.check([{ scenario: "lost-ack" }, { trigger, fault }, freeze, { fault }]);

@@ -40,7 +40,7 @@ test("a running cluster gets only the scenarios that leave its brokers and group
 test.for(["application-freeze", "expire-member", "expire-transaction", "rebalance"] as const)(
   "%s is left out on a running cluster, but not on Apache Kafka",
   (kind) => {
-    const step = { trigger: { api: "Heartbeat" }, fault: { kind } };
+    const step = { trigger: { operation: "Heartbeat" }, fault: { kind } };
     const { steps } = parsePlan("plan", { version: 1, steps: [step] });
     expect(splitBySupport("external", steps, scenarios).leftOut).toEqual(steps);
     expect(splitBySupport("kafka", steps, scenarios).kept).toEqual(steps);
@@ -52,10 +52,14 @@ test("steps that depend on an unsupported one are left out with it, and their pa
     version: 1,
     steps: [
       { scenario: "lost-ack" },
-      { trigger: { api: "Produce" }, fault: { kind: "isolate", node: "receiver" }, keep: true },
+      {
+        trigger: { operation: "Produce" },
+        fault: { kind: "isolate", node: "receiver" },
+        keep: true,
+      },
       { fault: { kind: "power-off", nodes: ["receiver"] }, pauseMs: 700 },
       { scenario: "full-disk" },
-      { trigger: { api: "Metadata", during: "recovery" }, fault: { kind: "drop-request" } },
+      { trigger: { operation: "Metadata", during: "recovery" }, fault: { kind: "drop-request" } },
       { scenario: "leader-move" },
     ],
   });

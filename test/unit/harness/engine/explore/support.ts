@@ -44,7 +44,7 @@ export interface Model {
 /** For example "Produce drop-response", "OffsetCommit NOT_COORDINATOR" or "leader-crash". */
 export function nameOf(step: PlanStep): string {
   if ("scenario" in step) return step.scenario;
-  return `${step.trigger?.api} ${"error" in step.fault ? step.fault.error : step.fault.kind}`;
+  return `${step.trigger?.operation} ${"error" in step.fault ? step.fault.error : step.fault.kind}`;
 }
 
 export interface Explored {

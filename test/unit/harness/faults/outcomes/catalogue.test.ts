@@ -51,7 +51,7 @@ describe.each(APIS)("the outcomes of %s", (api) => {
 
   test("are valid plan steps with unique names", () => {
     for (const { all } of variants) {
-      const steps = all.map(({ step, at }) => ({ trigger: { api, at }, ...step }));
+      const steps = all.map(({ step, at }) => ({ trigger: { operation: api, at }, ...step }));
       expect(parsePlan(api, { version: 1, steps }).steps).toEqual(steps);
       expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
     }
