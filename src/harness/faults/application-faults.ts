@@ -2,9 +2,9 @@
 import { delay, SystemClock } from "../../base/clock.ts";
 import { within } from "../../client/wait.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type { ApplicationControl, InstanceControl } from "./application.ts";
-import type { Phase } from "./plan.ts";
-import type { HeldRequest, TargetSession } from "./target.ts";
+import type { InstanceControl } from "./application.ts";
+import type { StepContext } from "./step-context.ts";
+import type { HeldRequest } from "./target.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
 const BACKLOG_MS = 500;
@@ -19,24 +19,13 @@ const MEMBER_APIS = ["SyncGroup", "Heartbeat", "ConsumerGroupHeartbeat"] as cons
 
 const clock = new SystemClock();
 
-/** The session and application on which a scenario acts, and its log. */
-export interface Stage {
-  readonly session: TargetSession;
-  /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
-  readonly application: ApplicationControl | null;
-  /** `isSkipped` marks the sentence that says why a scenario cannot act. */
-  readonly log: (sentence: string, isSkipped?: boolean) => void;
-  /** Awaited just before a phase begins, with the name of the instance that stops or starts. */
-  readonly beforePhase?: ((phase: Phase, instance?: string) => Promise<void>) | undefined;
-}
-
 /** `ScenarioRun.crashApplication` documents it. */
 export async function crashApplication(
-  stage: Stage,
+  context: StepContext,
   request?: HeldRequest,
   action?: RequestAction,
 ): Promise<boolean> {
-  const { session, application, log } = stage;
+  const { session, application, log } = context;
   const failRequest = async (): Promise<void> => {
     if (request !== undefined && action !== undefined) await session.failRequest(request, action);
   };
@@ -45,29 +34,29 @@ export async function crashApplication(
     await session.beginApplicationFault("application-crash", null);
     return true;
   }
-  return withInstance(stage, request, async (instance) => {
+  return withInstance(context, request, async (instance) => {
     // While it is frozen, it can neither react to the request's fault nor open another connection.
     await instance.interrupt("SIGSTOP");
     const clientPorts = await instance.clientPorts();
     await failRequest();
     await session.beginApplicationFault("application-crash", instance.name);
-    await stage.beforePhase?.("recovery");
+    await context.beforePhase?.("recovery");
     await instance.interrupt("SIGKILL");
     log(`The process "${instance.name}" was killed with SIGKILL.`);
     await session.releaseAll(null);
     await session.expireClients({ clientPorts, abortsTransactions: true });
-    await stage.beforePhase?.("startup", instance.name);
+    await context.beforePhase?.("startup", instance.name);
   });
 }
 
 /** `ScenarioRun.restartApplication` documents it. */
-export function restartApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
-  const { session, log } = stage;
-  return withInstance(stage, request, async (instance) => {
+export function restartApplication(context: StepContext, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = context;
+  return withInstance(context, request, async (instance) => {
     const clientPorts = await instance.clientPorts();
     await session.beginApplicationFault("application-restart", instance.name);
-    await stage.beforePhase?.("recovery");
-    await stage.beforePhase?.("shutdown", instance.name);
+    await context.beforePhase?.("recovery");
+    await context.beforePhase?.("shutdown", instance.name);
     const stopping = instance.interrupt("SIGTERM");
     await within(FLUSH_DELAY_MS, stopping);
     await session.releaseAll(null);
@@ -75,30 +64,33 @@ export function restartApplication(stage: Stage, request?: HeldRequest): Promise
     log(`The process "${instance.name}" was stopped with SIGTERM.`);
     // Kafka Streams, static members and programs without a signal handler do not leave their groups.
     await session.expireClients({ clientPorts, abortsTransactions: true });
-    await stage.beforePhase?.("startup", instance.name);
+    await context.beforePhase?.("startup", instance.name);
   });
 }
 
 /** `ScenarioRun.scaleApplication` documents it. */
-export async function scaleApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
-  const { session, log } = stage;
+export async function scaleApplication(
+  context: StepContext,
+  request?: HeldRequest,
+): Promise<boolean> {
+  const { session, log } = context;
   const joins: (() => Promise<void>)[] = [];
-  const wasRunning = await withInstance(stage, request, async (instance) => {
+  const wasRunning = await withInstance(context, request, async (instance) => {
     const clientPorts = await instance.clientPorts();
     await session.releaseAll(null);
     await session.beginApplicationFault("application-restart", instance.name);
-    await stage.beforePhase?.("recovery");
-    await stage.beforePhase?.("shutdown", instance.name);
+    await context.beforePhase?.("recovery");
+    await context.beforePhase?.("shutdown", instance.name);
     await instance.interrupt("SIGTERM");
     await session.expireClients({ clientPorts, abortsTransactions: true });
     // After a coordinator move, the member's last request may have used a connection that is not among these.
     for (const group of await session.groupsAt(clientPorts)) {
       await session.waitForTakeover(group);
-      joins.push(() => waitForJoin(stage, instance, group));
+      joins.push(() => waitForJoin(context, instance, group));
     }
     await delay(clock, TAKEOVER_WORK_MS);
     log(`The process "${instance.name}" was stopped with SIGTERM, and traffic went on without it.`);
-    await stage.beforePhase?.("startup", instance.name);
+    await context.beforePhase?.("startup", instance.name);
   });
   for (const join of joins) await join();
   return wasRunning;
@@ -106,7 +98,7 @@ export async function scaleApplication(stage: Stage, request?: HeldRequest): Pro
 
 /** Waits until an instance is a member of a group, and the group is stable. */
 async function waitForJoin(
-  { session, log }: Stage,
+  { session, log }: StepContext,
   instance: InstanceControl,
   group: string,
 ): Promise<void> {
@@ -125,12 +117,12 @@ async function waitForJoin(
 }
 
 /** `ScenarioRun.freezeApplication` documents it. */
-export function freezeApplication(stage: Stage, request?: HeldRequest): Promise<boolean> {
-  const { session, log } = stage;
-  return withInstance(stage, request, async (instance) => {
+export function freezeApplication(context: StepContext, request?: HeldRequest): Promise<boolean> {
+  const { session, log } = context;
+  return withInstance(context, request, async (instance) => {
     await session.beginApplicationFault("application-freeze", instance.name);
     await instance.interrupt("SIGSTOP");
-    await stage.beforePhase?.("recovery");
+    await context.beforePhase?.("recovery");
     log(`The process "${instance.name}" was frozen with SIGSTOP.`);
     // Its transactions stay open, because the test is whether it can still commit them afterwards.
     const clientPorts = await instance.clientPorts();
@@ -148,7 +140,7 @@ export function freezeApplication(stage: Stage, request?: HeldRequest): Promise<
 
 /** Injects a fault into the sender of a request, and lets it run again even if that fails. */
 async function withInstance(
-  { session, application, log }: Stage,
+  { session, application, log }: StepContext,
   request: HeldRequest | undefined,
   inject: (instance: InstanceControl) => Promise<void>,
 ): Promise<boolean> {

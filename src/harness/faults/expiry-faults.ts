@@ -1,6 +1,6 @@
 // The faults that let a coordinator's timeout pass for the sender of a held request.
 import type { ExpiryFaultKind } from "./faults.ts";
-import type { Stage } from "./play.ts";
+import type { StepContext } from "./step-context.ts";
 import type { HeldRequest } from "./target.ts";
 
 /** The max number of requests to try. Some applications begin a transaction with each of them. */
@@ -16,7 +16,7 @@ const REQUIREMENTS: Readonly<Record<ExpiryFaultKind, string>> = {
  * which is still held. Resolves with null if there is none. `next` waits for another request.
  */
 export async function expireSender(
-  { session, log }: Stage,
+  { session, log }: StepContext,
   kind: ExpiryFaultKind,
   first: HeldRequest,
   next: () => Promise<HeldRequest | null>,

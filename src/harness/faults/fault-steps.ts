@@ -19,7 +19,8 @@ import type {
   RequestFault,
   Until,
 } from "./plan.ts";
-import { scenarioRunOf, type Stage } from "./play.ts";
+import { scenarioRunOf } from "./play.ts";
+import type { StepContext } from "./step-context.ts";
 import { DISCARD, partitionOf, WITHHOLD } from "./steps.ts";
 import { type HeldRequest, type TargetSession, TRIGGER_APIS } from "./target.ts";
 import type { ScenarioRun } from "./types.ts";
@@ -29,9 +30,9 @@ export const TRIGGER_TIMEOUT_MS = 60_000;
 /** How often a step that lasts for a time checks whether the run is ending. */
 const CANCEL_POLL_MS = 250;
 
-interface StepContext {
+interface FaultContext {
   readonly run: ScenarioRun;
-  readonly stage: Stage;
+  readonly session: TargetSession;
 }
 
 /** The reason why a fault on the cluster was not completed. */
@@ -92,43 +93,44 @@ export function nodesOf(fault: PlannedFault): readonly PlannedNode[] {
  */
 export async function playFaultSteps(
   steps: readonly FaultStep[],
-  stage: Stage,
+  context: StepContext,
   opening?: HeldRequest,
 ): Promise<boolean> {
-  const run = scenarioRunOf(stage, {});
+  const run = scenarioRunOf(context, {});
+  const { session } = context;
   let request: HeldRequest | null = null;
   for (const [index, step] of steps.entries()) {
     if (await run.isCancelled()) return false;
     if (step.trigger !== undefined) {
-      request = await holdTrigger(step, stage, index === 0 ? opening : undefined);
+      request = await holdTrigger(step, context, index === 0 ? opening : undefined);
       if (request === null) return false;
     }
-    if (!(await inject(step, request, { run, stage }))) return false;
-    // A fault that follows at once strikes while the same request is held.
+    if (!(await inject(step, request, { run, session }))) return false;
+    // A fault that follows at once is injected while the same request is held.
     if (step.until !== undefined)
-      await allowTrafficUntil([step.until].flat(), request, { run, stage });
+      await allowTrafficUntil([step.until].flat(), request, { run, session });
     else if (request !== null && steps[index + 1]?.trigger !== undefined)
       await run.release(request);
   }
   return true;
 }
 
-/** Resolves with the request of a step's trigger at the moment at which the fault is to strike. */
+/** Resolves with the request of a step's trigger at the moment at which the fault is to be injected. */
 async function holdTrigger(
   step: FaultStep,
-  stage: Stage,
+  context: StepContext,
   found?: HeldRequest,
 ): Promise<HeldRequest | null> {
-  const { session } = stage;
+  const { session } = context;
   const { trigger, fault } = step;
   let request = found ?? (await waitForTrigger(step, session));
   if (request === null || trigger === undefined) return null;
   // Unlike other faults, an expiry is injected during the wait, because it decides which request is suitable.
   if (isExpiryFault(fault)) {
     const next = () => waitForTrigger({ fault, trigger: { ...trigger, occurrence: 1 } }, session);
-    request = await expireSender(stage, fault.kind, request, next);
+    request = await expireSender(context, fault.kind, request, next);
     if (request === null) return null;
-    await stage.beforePhase?.("recovery");
+    await context.beforePhase?.("recovery");
   }
   if (trigger.at === "after") await session.failRequest(request, WITHHOLD);
   return request;
@@ -162,18 +164,18 @@ export async function waitForTrigger(
 async function allowTrafficUntil(
   waits: readonly Until[],
   request: HeldRequest | null,
-  { run, stage }: StepContext,
+  { run, session }: FaultContext,
 ): Promise<void> {
   await run.allowTraffic();
   for (const until of waits) {
     if (until === "failover") await run.waitForFailover(triggering(request));
     else if (typeof until === "string") {
-      const hasHappened = await stage.session.waitForRequest(triggering(request), until);
+      const hasHappened = await session.waitForRequest(triggering(request), until);
       if (!hasHappened) run.log(`The wait ended before the ${until}.`);
       else if (until === "disconnect") run.log("The connection closed.");
     } else if ("ms" in until) await allowTrafficFor(run, until.ms);
     else {
-      const reason = await stage.session.waitForTopics(until);
+      const reason = await session.waitForTopics(until);
       if (reason !== null) run.log(`The wait ended before its condition held. ${reason}`);
     }
   }
@@ -193,7 +195,7 @@ async function allowTrafficFor(run: ScenarioRun, durationMs: number): Promise<vo
 async function inject(
   step: FaultStep,
   request: HeldRequest | null,
-  context: StepContext,
+  context: FaultContext,
 ): Promise<boolean> {
   const { trigger, fault } = step;
   const { run } = context;
@@ -274,7 +276,7 @@ function aimedAt(request: HeldRequest, { kind, to }: RelativeFault): ClusterFaul
 async function failRequests(
   { trigger, fault, repeatMs, partial }: FaultStep & { readonly fault: RequestFault },
   first: HeldRequest,
-  { run, stage }: StepContext,
+  { run, session }: FaultContext,
 ): Promise<void> {
   const { kind, ...parameters } = fault;
   // RequestFault is RequestAction with one property renamed.
@@ -288,7 +290,7 @@ async function failRequests(
   const query = { apis: [first.api], topic: trigger?.topic, group: trigger?.group };
   const endMs = run.elapsedMs() + repeatMs;
   for (let leftMs = repeatMs; leftMs > 0; leftMs = Math.ceil(endMs - run.elapsedMs())) {
-    const request = await stage.session.next({ ...query, timeoutMs: leftMs });
+    const request = await session.next({ ...query, timeoutMs: leftMs });
     if (request === null) break;
     await run.failRequest(request, action, options);
   }

@@ -1,4 +1,4 @@
-// The fault vocabulary. A fault has the same name in plans, the control API, the CLI, the ledger and reports.
+// The fault vocabulary. A fault has the same name in plans, the control API, the CLI, the timeline and reports.
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { DiskFaultRule } from "./disk-faults.ts";
 

@@ -28,7 +28,7 @@ export interface OverlapDependencies {
  * Plays fault steps whose first trigger has `during`, in a session beside that of the previous step.
  *
  * Closing a session restores the whole cluster. So that neither step ends the other's fault early, a fault that
- * is not on a request never strikes while the previous session closes, and delays that if it has struck before.
+ * is not on a request is never injected while the previous session closes, and delays the close if it comes first.
  */
 export class Overlap {
   readonly #dependencies: OverlapDependencies;
@@ -50,7 +50,7 @@ export class Overlap {
     this.#trigger = must(this.#first.trigger, "an overlapping step has a trigger");
   }
 
-  /** The `Stage.beforePhase` of the previous step. Resolves when the requests are held, if this is their phase. */
+  /** The `StepContext.beforePhase` of the previous step. Resolves when the requests are held, if this is their phase. */
   readonly beforePhase = async (phase: Phase, instance?: string): Promise<void> => {
     const { operation, during } = this.#trigger;
     // The process that was shutting down has exited.

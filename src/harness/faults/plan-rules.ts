@@ -61,7 +61,7 @@ function expiryProblemOf({ trigger, fault }: FaultStep): string | null {
   if (!isExpiryFault(fault)) return null;
   if (trigger === undefined) return `${fault.kind} acts on the sender of a request. Add a trigger.`;
   return trigger.at === "after"
-    ? `${fault.kind} always strikes before the request takes effect. Remove "at".`
+    ? `${fault.kind} always comes before the request takes effect. Remove "at".`
     : null;
 }
 

@@ -35,7 +35,7 @@ export interface ScenarioStep extends ScenarioAim {
 
 /** A step that injects one fault. */
 export interface FaultStep {
-  /** The request at which the fault is aimed. Without one, the fault strikes at once. */
+  /** The request at which the fault is aimed. Without one, the fault is injected at once. */
   readonly trigger?: Trigger | undefined;
   readonly fault: PlannedFault;
   /** Repeats a fault on a request for every matching request of this many milliseconds, before `until` begins. */
@@ -70,7 +70,7 @@ export interface Trigger {
   /** Which of the matching requests, counted from the start of the step. Default: 1, the first. */
   readonly occurrence?: number | undefined;
   /**
-   * Whether the fault strikes before the request takes effect (the default), or after that and before
+   * Whether the fault comes before the request takes effect (the default), or after that and before
    * its response. A request action, such as `drop-response`, decides this itself.
    */
   readonly at?: "before" | "after" | undefined;

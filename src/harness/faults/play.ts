@@ -6,9 +6,9 @@ import {
   freezeApplication,
   restartApplication,
   scaleApplication,
-  type Stage,
 } from "./application-faults.ts";
-import type { HeldRequest } from "./target.ts";
+import type { StepContext } from "./step-context.ts";
+import type { HeldRequest, SessionSteps } from "./target.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 
 /** Beyond the 120 seconds of the Java producer's `delivery.timeout.ms`. */
@@ -16,65 +16,57 @@ export const DEFAULT_OUTAGE_MS = 130_000;
 /** How long a node stays down if the caller does not watch the application's requests. */
 const UNWATCHED_DOWNTIME_MS = 10_000;
 
-const clock = new SystemClock();
+/** For each step that the session carries out, whether it injects a fault from which the application must recover. */
+const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
+  failRequest: true,
+  failRequestsFor: true,
+  inject: true,
+  moveLeaders: true,
+  lagMetadata: false,
+  release: false,
+  absenceMs: false,
+  isCancelled: false,
+  nodeIds: false,
+  overview: false,
+  partitions: false,
+  waitUntilHealthy: false,
+};
 
-export type { Stage };
+const clock = new SystemClock();
 
 /** Waits for a request that triggers the scenario, and plays it. Resolves with whether it has logged a step. */
 export async function playScenario(
   scenario: Scenario,
   aim: ScenarioAim,
-  stage: Stage,
+  context: StepContext,
 ): Promise<boolean> {
   let hasLogged = false;
   const log = (sentence: string, isSkipped?: boolean): void => {
     hasLogged = true;
-    stage.log(sentence, isSkipped);
+    context.log(sentence, isSkipped);
   };
-  const run = scenarioRunOf({ ...stage, log }, aim);
+  const run = scenarioRunOf({ ...context, log }, aim);
   const request = await run.next(scenario.apis, aim.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   if (request !== null) await scenario.play(run, request);
   return hasLogged;
 }
 
 /** Builds the steps of a scenario from the operations of a session. */
-export function scenarioRunOf(stage: Stage, aim: ScenarioAim): ScenarioRun {
+export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioRun {
   const { topic, group, seed = 1, outageMs = DEFAULT_OUTAGE_MS } = aim;
-  const { session, log } = stage;
+  const { session, log } = context;
   const random = new SeededRandom(seed);
   const startMs = clock.nowMs();
   return {
+    ...sessionStepsOf(context),
     outageMs,
     log: (sentence) => log(sentence),
     skip: (sentence) => log(sentence, true),
-    feed: stage.application?.feed ?? null,
-    overview: () => session.overview(),
+    feed: context.application?.feed ?? null,
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
     wait: (durationMs) => delay(clock, durationMs),
-    isCancelled: () => session.isCancelled(),
-    nodeIds: () => session.nodeIds(),
     next: (apis, timeoutMs, only) => session.next({ apis, topic, group, timeoutMs, ...only }),
-    release: (request) => session.release(request),
-    async failRequest(request, action, options) {
-      await stage.beforePhase?.("recovery");
-      await session.failRequest(request, action, options);
-    },
-    async inject(fault) {
-      await stage.beforePhase?.("recovery");
-      await session.inject(fault);
-    },
-    async failRequestsFor(durationMs, faults) {
-      await stage.beforePhase?.("recovery");
-      await session.failRequestsFor(durationMs, faults);
-    },
-    async moveLeaders(leaders) {
-      await stage.beforePhase?.("recovery");
-      await session.moveLeaders(leaders);
-    },
-    partitions: () => session.partitions(),
-    lagMetadata: (nodeIds) => session.lagMetadata(nodeIds),
-    waitUntilHealthy: () => session.waitUntilHealthy(),
     allowTrafficUntilServed: (request) => session.releaseAll(request),
     async allowTraffic(durationMs = 0) {
       await session.releaseAll(null);
@@ -84,28 +76,42 @@ export function scenarioRunOf(stage: Stage, aim: ScenarioAim): ScenarioRun {
       await session.releaseAll(null);
       await session.waitForDiskFault();
     },
-    timeOutTransaction: (request) => timeOutTransaction(stage, request),
-    absenceMs: (apis) => session.absenceMs(apis),
-    crashApplication: (request, action) => crashApplication(stage, request, action),
-    restartApplication: (request) => restartApplication(stage, request),
-    scaleApplication: (request) => scaleApplication(stage, request),
-    freezeApplication: (request) => freezeApplication(stage, request),
+    timeOutTransaction: (request) => timeOutTransaction(context, request),
+    crashApplication: (request, action) => crashApplication(context, request, action),
+    restartApplication: (request) => restartApplication(context, request),
+    scaleApplication: (request) => scaleApplication(context, request),
+    freezeApplication: (request) => freezeApplication(context, request),
     async waitForFailover(request) {
-      await waitForFailover(stage, request);
+      await waitForFailover(context, request);
     },
-    waitForClientFailover: (request) => waitForClientFailover(stage, request),
+    waitForClientFailover: (request) => waitForClientFailover(context, request),
   };
 }
 
-async function timeOutTransaction(stage: Stage, request: HeldRequest): Promise<boolean> {
-  const isAborted = await stage.session.expire("expire-transaction", request);
+function sessionStepsOf({ session, beforePhase }: StepContext): SessionSteps {
+  const steps = Object.entries(BEGINS_RECOVERY).map(([name, beginsRecovery]) => [
+    name,
+    async (...args: readonly unknown[]): Promise<unknown> => {
+      if (beginsRecovery) await beforePhase?.("recovery");
+      // The keys of an object literal are the ones that its type lists.
+      return Reflect.apply(session[name as keyof SessionSteps], session, args);
+    },
+  ]);
+  return Object.fromEntries(steps) as SessionSteps;
+}
+
+async function timeOutTransaction(context: StepContext, request: HeldRequest): Promise<boolean> {
+  const isAborted = await context.session.expire("expire-transaction", request);
   // The request is still held, so its sender has not begun to recover.
-  if (isAborted) await stage.beforePhase?.("recovery");
+  if (isAborted) await context.beforePhase?.("recovery");
   return isAborted;
 }
 
 /** Resolves with whether the partition has got another leader. */
-async function waitForFailover({ session, log }: Stage, request: HeldRequest): Promise<boolean> {
+async function waitForFailover(
+  { session, log }: StepContext,
+  request: HeldRequest,
+): Promise<boolean> {
   if (request.replicas.length === 1) return false;
   const successor = await session.waitForFailover(request);
   const subject = successor === null ? "No other node" : `Node ${successor}`;
@@ -113,10 +119,10 @@ async function waitForFailover({ session, log }: Stage, request: HeldRequest): P
   return successor !== null;
 }
 
-async function waitForClientFailover(stage: Stage, request: HeldRequest): Promise<void> {
-  const { session, application, log } = stage;
+async function waitForClientFailover(context: StepContext, request: HeldRequest): Promise<void> {
+  const { session, application, log } = context;
   await session.releaseAll(null);
-  if (!(await waitForFailover(stage, request))) return;
+  if (!(await waitForFailover(context, request))) return;
   // An application that needs an offline partition is not to blame for waiting.
   if ((await session.partitions()).some(({ leader }) => leader === null)) return;
   if (application?.waitUntilServed === undefined)

@@ -7,13 +7,14 @@ import { capabilitiesFor, isApplicationFault, nodesOf, playFaultSteps } from "./
 import type { Capability } from "./faults.ts";
 import { Overlap } from "./overlap.ts";
 import type { FaultStep, PlannedFault, PlannedNode, PlanStep, ScenarioStep } from "./plan.ts";
-import { playScenario, type Stage } from "./play.ts";
+import { playScenario } from "./play.ts";
 import type { Scenarios } from "./rounds.ts";
+import type { StepContext } from "./step-context.ts";
 import type { Target, TargetSession, TriggerApi } from "./target.ts";
 import type { ScenarioResult } from "./types.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
-const PATIENCE_MS = 6_000;
+const REQUEST_WAIT_MS = 6_000;
 
 export interface PlayerDependencies {
   readonly target: Target;
@@ -27,7 +28,7 @@ export interface PlayerDependencies {
 }
 
 /** The steps that share a session: one scenario, or faults that stay in force together. */
-interface Act {
+interface StepGroup {
   readonly name: string;
   readonly scenario: string | null;
   readonly steps: readonly PlanStep[];
@@ -36,7 +37,7 @@ interface Act {
   /** The steps that follow it in the plan, and begin while it plays. */
   readonly overlapping?: readonly FaultStep[];
   /** Resolves with whether every request that it aims at has arrived. */
-  play(stage: Stage): Promise<boolean>;
+  play(context: StepContext): Promise<boolean>;
 }
 
 /** Plays the steps of a plan against a target. */
@@ -97,18 +98,18 @@ export class PlanPlayer {
       isArmed = true;
     };
     try {
-      for (const burst of burstsOf(steps)) {
+      for (const sequence of splitAtPauses(steps)) {
         if (signal.aborted) return;
-        const acts = this.#actsOf(burst);
+        const groups = this.#groupsOf(sequence);
         this.#dependencies.onNext(
-          acts.flatMap(({ name, overlapping }) =>
+          groups.flatMap(({ name, overlapping }) =>
             overlapping === undefined ? name : [name, nameOf(overlapping)],
           ),
         );
         // All sessions queue up now, so that each takes over the requests that its predecessor holds.
-        const outcomes = await Promise.allSettled(acts.map((act) => this.#play(act, arm)));
+        const outcomes = await Promise.allSettled(groups.map((group) => this.#play(group, arm)));
         for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
-        await sleep(burst.at(-1)?.pauseMs ?? 0, signal);
+        await sleep(sequence.at(-1)?.pauseMs ?? 0, signal);
       }
     } finally {
       arm();
@@ -121,20 +122,24 @@ export class PlanPlayer {
     return this.#dependencies.target.cancel();
   }
 
-  async #play(act: Act, onOpen: () => void): Promise<void> {
+  async #play(group: StepGroup, onOpen: () => void): Promise<void> {
     const { target, application } = this.#dependencies;
-    const session = await target.open({ scenario: act.scenario, apis: act.apis });
+    const session = await target.open({ scenario: group.scenario, apis: group.apis });
     onOpen();
-    if (!this.isStopped) this.played.push(...act.steps, ...(act.overlapping ?? []));
-    if (act.overlapping !== undefined) return this.#playBoth(act, act.overlapping, session);
+    if (!this.isStopped) this.played.push(...group.steps, ...(group.overlapping ?? []));
+    if (group.overlapping !== undefined) return this.#playBoth(group, group.overlapping, session);
     try {
-      await this.#report(act.name, [], (log) => act.play({ session, application, log }));
+      await this.#report(group.name, [], (log) => group.play({ session, application, log }));
     } finally {
       await session.close();
     }
   }
 
-  async #playBoth(act: Act, second: readonly FaultStep[], session: TargetSession): Promise<void> {
+  async #playBoth(
+    group: StepGroup,
+    second: readonly FaultStep[],
+    session: TargetSession,
+  ): Promise<void> {
     const { target, application } = this.#dependencies;
     const sentences: string[] = [];
     const overlap = new Overlap(
@@ -148,8 +153,8 @@ export class PlanPlayer {
     );
     const { beforePhase } = overlap;
     try {
-      await this.#report(act.name, [], async (log) => {
-        const metTraffic = await act.play({ session, application, log, beforePhase });
+      await this.#report(group.name, [], async (log) => {
+        const metTraffic = await group.play({ session, application, log, beforePhase });
         // A scenario may cause its fault by other means than the steps that announce a phase.
         if (metTraffic) await beforePhase("recovery");
         return metTraffic;
@@ -165,7 +170,7 @@ export class PlanPlayer {
   async #report(
     name: string,
     steps: string[],
-    play: (log: Stage["log"]) => Promise<boolean>,
+    play: (log: StepContext["log"]) => Promise<boolean>,
   ): Promise<void> {
     // If it fails, some of its faults may have been injected, so it does not count as unused.
     let metTraffic = true;
@@ -188,46 +193,48 @@ export class PlanPlayer {
     void this.stop().catch(ignore);
   }
 
-  #actsOf(burst: readonly PlanStep[]): Act[] {
-    const acts: Act[] = [];
+  #groupsOf(sequence: readonly PlanStep[]): StepGroup[] {
+    const groups: StepGroup[] = [];
     const kept: FaultStep[] = [];
-    for (const step of burst) {
-      if ("scenario" in step) acts.push(this.#scenarioAct(step));
+    for (const step of sequence) {
+      if ("scenario" in step) groups.push(this.#scenarioGroup(step));
       else if (step.keep === true) kept.push(step);
       else {
         const steps = [...kept.splice(0), step];
-        const previous = steps[0]?.trigger?.during === undefined ? undefined : acts.pop();
+        const previous = steps[0]?.trigger?.during === undefined ? undefined : groups.pop();
         assert(previous?.overlapping === undefined, "only two steps overlap");
-        acts.push(previous === undefined ? faultAct(steps) : { ...previous, overlapping: steps });
+        groups.push(
+          previous === undefined ? faultGroup(steps) : { ...previous, overlapping: steps },
+        );
       }
     }
-    return acts;
+    return groups;
   }
 
-  #scenarioAct(step: ScenarioStep): Act {
+  #scenarioGroup(step: ScenarioStep): StepGroup {
     const scenario = must(
       this.#dependencies.scenarios.get(step.scenario),
       "the scenario must exist",
     );
-    const timeoutMs = step.timeoutMs ?? PATIENCE_MS;
+    const timeoutMs = step.timeoutMs ?? REQUEST_WAIT_MS;
     return {
       name: step.scenario,
       scenario: step.scenario,
       steps: [step],
       apis: scenario.apis,
-      play: (stage) => playScenario(scenario, { ...step, timeoutMs }, stage),
+      play: (context) => playScenario(scenario, { ...step, timeoutMs }, context),
     };
   }
 }
 
-function faultAct(steps: readonly FaultStep[]): Act {
-  const api = steps[0]?.trigger?.operation;
+function faultGroup(steps: readonly FaultStep[]): StepGroup {
+  const operation = steps[0]?.trigger?.operation;
   return {
     name: nameOf(steps),
     scenario: null,
     steps,
-    apis: api === undefined ? [] : [api],
-    play: (stage) => playFaultSteps(steps, stage),
+    apis: operation === undefined ? [] : [operation],
+    play: (context) => playFaultSteps(steps, context),
   };
 }
 
@@ -259,7 +266,7 @@ function checkOverlaps(steps: readonly PlanStep[], scenarios: Scenarios): void {
   }
 }
 
-/** Returns the nodes that a fault strikes, and those to which it moves something. */
+/** Returns the nodes that a fault hits, and those to which it moves something. */
 function allNodesOf(fault: PlannedFault): readonly PlannedNode[] {
   if ("replicas" in fault) return fault.replicas;
   return "to" in fault && fault.to !== undefined ? [...nodesOf(fault), fault.to] : nodesOf(fault);
@@ -282,11 +289,11 @@ async function checkNodeIds(target: Target, steps: readonly PlanStep[]): Promise
 }
 
 /** Splits the steps after each one that has a pause. */
-export function* burstsOf(steps: Iterable<PlanStep>): Generator<readonly PlanStep[]> {
-  const burst: PlanStep[] = [];
+export function* splitAtPauses(steps: Iterable<PlanStep>): Generator<readonly PlanStep[]> {
+  const sequence: PlanStep[] = [];
   for (const step of steps) {
-    burst.push(step);
-    if (step.pauseMs !== undefined) yield burst.splice(0);
+    sequence.push(step);
+    if (step.pauseMs !== undefined) yield sequence.splice(0);
   }
-  if (burst.length > 0) yield burst;
+  if (sequence.length > 0) yield sequence;
 }

@@ -104,7 +104,7 @@ export async function stopFollowers(
   return followers;
 }
 
-/** Injects a fault into the leader's writes to the partition, and lets requests proceed until it strikes. */
+/** Injects a fault into the leader's writes to the partition, and lets requests proceed until it has hit. */
 export async function failDisk(
   run: ScenarioRun,
   write: HeldRequest,

@@ -194,16 +194,8 @@ export interface Target {
   expireClients(expiry: ClientExpiry): Promise<readonly string[]>;
 }
 
-/**
- * The exclusive use of a target. All arguments and results are JSON, so that a scenario can run in
- * another process than its target.
- */
-export interface TargetSession {
-  /**
-   * Waits for a request that has reached a node that serves it. That request and all later ones
-   * of these APIs stay held. Resolves with null if none arrives in time, or the session is cancelled.
-   */
-  next(query: RequestQuery): Promise<HeldRequest | null>;
+/** The steps of a scenario that its target carries out. */
+export interface SessionSteps {
   /** Lets one request proceed or, with "held", all that are held now. Later ones stay held. */
   release(request: HeldCall | "held"): Promise<void>;
   /**
@@ -211,16 +203,9 @@ export interface TargetSession {
    * applied. A JoinGroup or SyncGroup request needs those of the other members, so all requests proceed with it.
    */
   failRequest(request: HeldRequest, action: RequestAction, options?: FailureOptions): Promise<void>;
-  /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
-  releaseAll(request: HeldCall | null): Promise<void>;
-  /**
-   * Resolves with true when the broker has finished a released request, or when its connection has closed.
-   * Resolves with false after 320 seconds or a cancellation.
-   */
-  waitForRequest(request: HeldCall, event: "response" | "disconnect"): Promise<boolean>;
-  /** Resolves when the fault is in force. It lasts until the session closes. A rebalance lets all requests proceed. */
+  /** Resolves when the fault is in force. It lasts until the scenario ends. A rebalance lets all requests proceed. */
   inject(fault: ClusterFault): Promise<void>;
-  /** Lets all requests proceed, with these faults for `durationMs` or until the session is cancelled. */
+  /** Lets all requests proceed, with these faults for `durationMs` or until the run is ending. */
   failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void>;
   /** Returns the partitions of all topics that are not internal. */
   partitions(): Promise<readonly PartitionReplicas[]>;
@@ -228,18 +213,38 @@ export interface TargetSession {
   moveLeaders(leaders: readonly PartitionLeader[]): Promise<void>;
   /** Makes these brokers keep reporting the metadata that they report now. All others catch up. */
   lagMetadata(nodeIds: readonly number[]): Promise<void>;
-  /** Resolves when the last disk fault has struck, or when it is clear that no call will meet it. */
+  waitUntilHealthy(): Promise<void>;
+  nodeIds(): Promise<readonly number[]>;
+  overview(): Promise<ClusterOverview>;
+  /** Whether the run is ending, so that a long scenario should stop. */
+  isCancelled(): Promise<boolean>;
+  /** Returns for how long clients have been writing without any request of these APIs, or 0 if there was one. */
+  absenceMs(apis: readonly TriggerApi[]): Promise<number>;
+}
+
+/**
+ * The exclusive use of a target. All arguments and results are JSON, so that a scenario can run in
+ * another process than its target.
+ */
+export interface TargetSession extends SessionSteps {
+  /**
+   * Waits for a request that has reached a node that serves it. That request and all later ones
+   * of these APIs stay held. Resolves with null if none arrives in time, or the session is cancelled.
+   */
+  next(query: RequestQuery): Promise<HeldRequest | null>;
+  /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
+  releaseAll(request: HeldCall | null): Promise<void>;
+  /**
+   * Resolves with true when the broker has finished a released request, or when its connection has closed.
+   * Resolves with false after 320 seconds or a cancellation.
+   */
+  waitForRequest(request: HeldCall, event: "response" | "disconnect"): Promise<boolean>;
+  /** Resolves when the last disk fault has hit, or when it is clear that no call will meet it. */
   waitForDiskFault(): Promise<void>;
   /** Resolves with the next leader of the request's partition, or with null once it is clear that it will get none. */
   waitForFailover(request: HeldRequest): Promise<number | null>;
   /** Resolves with null when the condition holds, or with the reason why it does not after its timeout or a cancellation. */
   waitForTopics(condition: TopicCondition): Promise<string | null>;
-  waitUntilHealthy(): Promise<void>;
-  nodeIds(): Promise<readonly number[]>;
-  overview(): Promise<ClusterOverview>;
-  isCancelled(): Promise<boolean>;
-  /** Returns for how long clients have been writing without any request of these APIs, or 0 if there was one. */
-  absenceMs(apis: readonly TriggerApi[]): Promise<number>;
   /** Adds a fault on the application, which the caller is about to cause, to the audit's timeline. */
   beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void>;
   endApplicationFault(): Promise<void>;

@@ -1,15 +1,7 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { FeedControl } from "./application.ts";
-import type { Capability, ClusterFault } from "./faults.ts";
-import type {
-  ClusterOverview,
-  FailureOptions,
-  HeldRequest,
-  LastingFault,
-  PartitionLeader,
-  PartitionReplicas,
-  TriggerApi,
-} from "./target.ts";
+import type { Capability } from "./faults.ts";
+import type { HeldCall, HeldRequest, SessionSteps, TriggerApi } from "./target.ts";
 
 /** A sequence of faults that is aimed at one request of the application. */
 export interface Scenario {
@@ -73,7 +65,7 @@ export interface Situation {
 }
 
 /** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */
-export interface ScenarioRun {
+export interface ScenarioRun extends SessionSteps {
   /** Null unless the run writes the application's input to a topic. */
   readonly feed: FeedControl | null;
   /** How long a long outage lasts, in milliseconds. */
@@ -88,40 +80,20 @@ export interface ScenarioRun {
   elapsedMs(): number;
   /** Resolves after `durationMs`. The requests that are held stay so. */
   wait(durationMs: number): Promise<void>;
-  /** Whether the run is ending, so that a long scenario should stop. */
-  isCancelled(): Promise<boolean>;
-  nodeIds(): Promise<readonly number[]>;
-  overview(): Promise<ClusterOverview>;
   /** Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time. */
   next(
     apis: readonly TriggerApi[],
     timeoutMs: number,
     only?: { readonly topic: string; readonly partition?: number },
   ): Promise<HeldRequest | null>;
-  /** Lets one request proceed or, with "held", all that are held now. Later ones stay held. */
-  release(request: HeldRequest | "held"): Promise<void>;
-  /** Lets one request proceed with a fault, and resolves when the fault has been applied. */
-  failRequest(request: HeldRequest, action: RequestAction, options?: FailureOptions): Promise<void>;
   /** Lets all requests proceed, and resolves after `durationMs`. */
   allowTraffic(durationMs?: number): Promise<void>;
   /** Lets all requests proceed, and resolves when this one has succeeded or failed. */
-  allowTrafficUntilServed(request: HeldRequest): Promise<void>;
-  /** Lets all requests proceed, and resolves when the last disk fault has struck. */
+  allowTrafficUntilServed(request: HeldCall): Promise<void>;
+  /** Lets all requests proceed, and resolves when the last disk fault has hit. */
   allowTrafficUntilDiskFails(): Promise<void>;
-  /** Resolves when the fault is in force. */
-  inject(fault: ClusterFault): Promise<void>;
   /** Aborts the open transaction of a held request as its timeout would. Resolves with false if there is none. */
   timeOutTransaction(request: HeldRequest): Promise<boolean>;
-  /** Lets all requests proceed, with these faults for `durationMs` or until the run is ending. */
-  failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void>;
-  /** Returns the partitions of all topics that are not internal. */
-  partitions(): Promise<readonly PartitionReplicas[]>;
-  /** Elects these in-sync replicas at once, and resolves when all brokers know. */
-  moveLeaders(leaders: readonly PartitionLeader[]): Promise<void>;
-  /** Makes these brokers keep reporting the metadata that they report now. All others catch up. */
-  lagMetadata(nodeIds: readonly number[]): Promise<void>;
-  /** Returns for how long clients have been writing without any request of these APIs, or 0 if there was one. */
-  absenceMs(apis: readonly TriggerApi[]): Promise<number>;
   /**
    * Kills the instance that has sent the request, or else any instance, and starts it again. The request, which
    * must then still be held, gets `action` first. Like the next two steps, this lets all requests proceed,
@@ -141,7 +113,6 @@ export interface ScenarioRun {
    * If that takes longer than the recovery timeout while work is pending, the run reports a stall.
    */
   waitForClientFailover(request: HeldRequest): Promise<void>;
-  waitUntilHealthy(): Promise<void>;
 }
 
 /** The requests at which a scenario aims, and how long it waits for one. */

@@ -4,7 +4,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import { type PlanStep, withoutSteps } from "../../faults/plan.ts";
-import { burstsOf, PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
+import { splitAtPauses, PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { Rounds, selectScenarios } from "../../faults/rounds.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
@@ -87,7 +87,7 @@ export class FaultPhase {
       onResult: (result) => this.#onResult(result),
     });
     if (schedule.kind === "plan") {
-      this.#bursts.push(...burstsOf(withPatience(schedule.plan.steps, startTimeoutMs)));
+      this.#bursts.push(...splitAtPauses(withPatience(schedule.plan.steps, startTimeoutMs)));
       this.names = schedule.plan.steps.map(stepNameOf);
     } else {
       const selected = selectScenarios(schedule.names, scenarios, situation).filter(

@@ -28,6 +28,8 @@ export const LOST_ACK: Scenario = {
   needs: ["requests"],
   isBrief: true,
   isDefault: true,
+  // An exploration has this as the outcome lost-response of each write.
+  isExplored: false,
   async play(run, write) {
     await run.failRequest(write, { action: "drop-response" });
     run.log(

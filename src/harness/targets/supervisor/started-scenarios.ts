@@ -45,8 +45,8 @@ async function play(
     if (isSkipped === true) skip.isSkipped = true;
   };
   try {
-    const stage = { session, application: null, log };
-    const metTraffic = await playScenario(SCENARIOS[name], aim, stage);
+    const context = { session, application: null, log };
+    const metTraffic = await playScenario(SCENARIOS[name], aim, context);
     return { name, metTraffic, steps, ...skip };
   } finally {
     await session.close();

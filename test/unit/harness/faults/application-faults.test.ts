@@ -13,8 +13,8 @@ afterEach(() => void vi.useRealTimers());
 
 async function play(name: ScenarioName, target: FakeTarget): Promise<boolean> {
   const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
-  const stage = { session, application: target.application, log: () => undefined };
-  const playing = playScenario(SCENARIOS[name], {}, stage);
+  const context = { session, application: target.application, log: () => undefined };
+  const playing = playScenario(SCENARIOS[name], {}, context);
   await vi.runAllTimersAsync();
   return playing;
 }
@@ -57,8 +57,8 @@ test("application-scale announces its phases, and waits for a member that it did
     expireClients: () => Promise.resolve([]),
   };
   const beforePhase = (phase: string) => Promise.resolve(void target.calls.push(phase));
-  const stage = { session, application: target.application, log: () => undefined, beforePhase };
-  const playing = playScenario(SCENARIOS["application-scale"], {}, stage);
+  const context = { session, application: target.application, log: () => undefined, beforePhase };
+  const playing = playScenario(SCENARIOS["application-scale"], {}, context);
   await vi.runAllTimersAsync();
   await playing;
   expect(target.calls.slice(3).join(" | ")).toBe(

@@ -18,8 +18,8 @@ async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
     whileDrained: (action) => action(),
   };
   const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
-  const stage = { session, application: { ...target.application, feed }, log: () => undefined };
-  const playing = playScenario(SCENARIOS[name], {}, stage);
+  const context = { session, application: { ...target.application, feed }, log: () => undefined };
+  const playing = playScenario(SCENARIOS[name], {}, context);
   await vi.runAllTimersAsync();
   await playing;
   return target.calls.join(" | ");

@@ -24,7 +24,7 @@ function setUp(requests: readonly TriggerApi[], own: Readonly<Record<string, Sce
 }
 
 describe("a fault step", () => {
-  test("strikes the receiver after the chosen occurrence has taken effect", async () => {
+  test("hits the receiver after the chosen occurrence has taken effect", async () => {
     const { target, results, play } = setUp(["Produce", "Fetch", "Produce", "Produce"]);
     await play({
       trigger: { operation: "Produce", occurrence: 2, at: "after" },
@@ -269,7 +269,7 @@ test.for(Object.entries(SCENARIOS))(
     const used = new Set<string>();
     const use = (capability: string): Promise<void> => Promise.resolve(void used.add(capability));
     const hit = (): Promise<boolean> => use("application").then(() => true);
-    const stage = { session, application: null, log: () => undefined };
+    const context = { session, application: null, log: () => undefined };
     const observed: Scenario = {
       ...scenario,
       play: (run, request) =>
@@ -295,7 +295,7 @@ test.for(Object.entries(SCENARIOS))(
           request,
         ),
     };
-    expect((await playScenario(observed, {}, stage)) || used.has("application")).toBe(true);
+    expect((await playScenario(observed, {}, context)) || used.has("application")).toBe(true);
     expect(scenario.needs).toEqual(expect.arrayContaining([...used]));
   },
 );

@@ -16,7 +16,7 @@ import type { GuidedRun } from "../../../../../src/harness/engine/run.ts";
 import { TARGET_CAPABILITIES } from "../../../../../src/harness/faults/faults.ts";
 import { parsePlan } from "../../../../../src/harness/faults/plan-schema.ts";
 import type { PlanStep } from "../../../../../src/harness/faults/plan.ts";
-import { burstsOf } from "../../../../../src/harness/faults/player.ts";
+import { splitAtPauses } from "../../../../../src/harness/faults/player.ts";
 
 const STEADY = ["Produce", "Fetch", "OffsetCommit", "Heartbeat"];
 const AT_START = ["Metadata", "FindCoordinator", "JoinGroup", "InitProducerId"];
@@ -110,7 +110,7 @@ class World {
     const [history, traffic, findings] = [[] as string[], new Traffic(), [] as Finding[]];
     const emit = (notify: (reporter: Reporter) => void): void => reporters.forEach(notify);
     const send = (apis: readonly string[]): void => this.#send(apis, traffic, guide);
-    const bursts = [...burstsOf(parsePlan("plan", plan).steps)];
+    const bursts = [...splitAtPauses(parsePlan("plan", plan).steps)];
     const next = () => bursts.shift() ?? guide?.nextSteps() ?? null;
     let burst = next();
     this.runs.push(history);

@@ -1,0 +1,14 @@
+import type { ApplicationControl } from "./application.ts";
+import type { Phase } from "./plan.ts";
+import type { TargetSession } from "./target.ts";
+
+/** The session and the application into which a step of a plan injects its faults, and its log. */
+export interface StepContext {
+  readonly session: TargetSession;
+  /** Null if the caller crashes the application itself, as soon as the scenario has ended. */
+  readonly application: ApplicationControl | null;
+  /** `isSkipped` is true for the sentence that says why a scenario has nothing to test. */
+  readonly log: (sentence: string, isSkipped?: boolean) => void;
+  /** Awaited just before a phase begins, with the name of the instance that stops or starts. */
+  readonly beforePhase?: ((phase: Phase, instance?: string) => Promise<void>) | undefined;
+}
