@@ -1,15 +1,11 @@
 // The faults that let a coordinator's timeout pass for the sender of a held request.
 import type { ExpiryFaultKind } from "./faults.ts";
 import type { StepContext } from "./step-context.ts";
+import { EXPIRY_FAULTS } from "./table.ts";
 import type { HeldRequest } from "./target.ts";
 
 /** The max number of requests to try. Some applications begin a transaction with each of them. */
 const MAX_REQUESTS = 20;
-
-const REQUIREMENTS: Readonly<Record<ExpiryFaultKind, string>> = {
-  "expire-member": "came from a member of its group",
-  "expire-transaction": "belonged to an open transaction with a timeout of at most a minute",
-};
 
 /**
  * Injects the fault at the first request whose sender has something to expire, and resolves with that request,
@@ -27,6 +23,6 @@ export async function expireSender(
     await session.release(request);
     request = count < MAX_REQUESTS ? await next() : null;
   }
-  log(`Skipped ${kind}, because no ${first.api} request ${REQUIREMENTS[kind]}.`);
+  log(`Skipped ${kind}, because no ${first.api} request ${EXPIRY_FAULTS[kind].requirement}.`);
   return null;
 }

@@ -1,4 +1,4 @@
-// The runtime form of faults.ts, for the inputs of the control API and for plans.
+// The schemas that the table of faults, plans and the control API share.
 import * as z from "zod";
 import { DISK_OPERATIONS } from "../../base/disk-operations.ts";
 import { groupBy } from "../../base/group-by.ts";
@@ -12,16 +12,10 @@ import {
   PARAMETERS,
 } from "../../intercept/faults/actions.ts";
 import { errorNames } from "../../protocol/errors/kafka-error.ts";
-import { CLUSTER_FAULTS, type ClusterFault, OTHER_FAULT_KINDS } from "./faults.ts";
-
-/** A century. Without a limit, a node's timestamps could exceed the safe integers. */
-const MAX_SKEW_MS = 100 * 365 * 86_400_000;
 
 const count = z.int32().min(0);
 const positive = z.int32().min(1);
 const name = z.string().min(1);
-
-const skewMs = z.int().min(-MAX_SKEW_MS).max(MAX_SKEW_MS);
 
 export const selector = z
   .union(
@@ -95,12 +89,6 @@ export function requestActionWith<Shape extends z.ZodRawShape>(
 
 type WithAction<Shape extends z.ZodRawShape> = RequestAction & z.output<z.ZodObject<Shape>>;
 
-// The keys of an object literal are the ones that its type lists.
-export const CLUSTER_FAULT_KINDS = Object.keys(CLUSTER_FAULTS) as readonly ClusterFault["kind"][];
-export const faultKind = z.enum([
-  ...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES, ...OTHER_FAULT_KINDS]),
-]);
-
 const diskOperation = z.enum(DISK_OPERATIONS);
 const errno = z.string().regex(/^E[A-Z0-9]+$/, "must be an errno name such as EIO or ENOSPC");
 const code = errno.optional().describe("For error and shortWrite: the errno, such as ENOSPC");
@@ -139,77 +127,3 @@ export const diskRule = {
     .optional()
     .describe("Whether the broker's calls fail (the default), or the device below its page cache"),
 };
-
-const topic = name.describe("The topic");
-const partition = { topic, partition: count.describe("The partition") };
-const successorId = count.optional().describe("The id of the node to move to; default any other");
-
-const TOPIC_FAULT_SHAPES = {
-  "move-leader": { ...partition, to: successorId },
-  "add-partitions": {
-    topic,
-    count: positive.optional().describe("The number of partitions to add; default 1"),
-  },
-  "configure-topic": {
-    topic,
-    config: z.record(name, z.string().nullable()).describe("Topic configs; null removes one"),
-  },
-  reassign: {
-    ...partition,
-    replicas: z.array(count).min(1).describe("The ids of the new replicas"),
-  },
-  "elect-unclean": partition,
-  "expire-producers": partition,
-};
-
-/**
- * The properties of each `ClusterFault` other than `kind`. They are also the input of its control operation.
- * The caller supplies the schemas of one node and of several, because a plan has more names for nodes.
- */
-export function clusterFaultShapes<Node extends z.ZodType, Nodes extends z.ZodType>(
-  node: Node,
-  nodes: Nodes,
-) {
-  return {
-    kill: { nodes },
-    "power-off": { nodes },
-    pause: { nodes },
-    resume: { nodes },
-    stop: { nodes },
-    start: {
-      nodes,
-      wait: z.boolean().optional().meta({
-        default: true,
-        description: "Wait until the nodes serve clients, which needs a controller quorum",
-      }),
-    },
-    restart: { nodes },
-    "wipe-disk": { nodes },
-    "disk-fault": { node, ...diskRule },
-    "skew-clock": { nodes, ms: skewMs.describe("The offset; negative for a clock that is behind") },
-    isolate: { node },
-    "partition-network": {
-      groups: z.array(nodes).min(2).describe("Two or more groups of nodes"),
-      oneWay: z
-        .boolean()
-        .optional()
-        .describe("Block only the traffic from each group to later groups"),
-    },
-    degrade: {
-      from: node.describe("The sending node"),
-      to: node.describe("The receiving node"),
-      latencyMs: count.describe("The delay of each message"),
-    },
-    heal: {},
-    "change-address": { node },
-    ...TOPIC_FAULT_SHAPES,
-    "expire-sessions": {},
-    "expire-transactional-id": { transactionalId: name.describe("The transactional id") },
-    "move-coordinator": {
-      group: name.optional().describe("The consumer group"),
-      transactionalId: name.optional().describe("The transactional id, instead of a group"),
-      to: successorId,
-    },
-    rebalance: { group: name.describe("The consumer group") },
-  } satisfies Record<ClusterFault["kind"], z.ZodRawShape>;
-}

@@ -2,15 +2,7 @@ import { must } from "../../base/assert.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import { expireSender } from "./expiry-faults.ts";
-import {
-  APPLICATION_FAULT_KINDS,
-  type Capability,
-  CLUSTER_FAULTS,
-  type ClusterFault,
-  EXPIRY_FAULT_KINDS,
-  type ExpiryFaultKind,
-  type NodeSelector,
-} from "./faults.ts";
+import type { ClusterFault, NodeSelector } from "./faults.ts";
 import type {
   FaultStep,
   PlannedFault,
@@ -21,8 +13,17 @@ import type {
 } from "./plan.ts";
 import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
-import { DISCARD, partitionOf, WITHHOLD } from "./steps.ts";
-import { type HeldRequest, type TargetSession, TRIGGER_APIS } from "./target.ts";
+import { partitionOf, WITHHOLD } from "./steps.ts";
+import {
+  APPLICATION_FAULTS,
+  CLUSTER_FAULTS,
+  isApplicationFault,
+  isClusterFault,
+  isExpiryFault,
+  isRelativeFault,
+  isRequestFault,
+} from "./table.ts";
+import type { HeldRequest, TargetSession } from "./target.ts";
 import type { ScenarioRun } from "./types.ts";
 
 /** Long enough for a JVM to start on a busy machine. */
@@ -40,42 +41,6 @@ interface Problem {
   readonly sentence: string;
   /** Whether the step counts as not injected. */
   readonly isMiss: boolean;
-}
-
-export function isClusterFault(
-  fault: PlannedFault,
-): fault is ClusterFault<PlannedNode> | RelativeFault {
-  return fault.kind in CLUSTER_FAULTS;
-}
-
-/** Whether a fault leaves it to the trigger's request to name its partition, group or transactional id. */
-export function isRelativeFault(fault: PlannedFault): boolean {
-  const { kind, ...names } = fault;
-  return (
-    (kind === "move-leader" || kind === "move-coordinator" || kind === "rebalance") &&
-    Object.entries(names).every(([key, name]) => key === "to" || name === undefined)
-  );
-}
-
-export function isApplicationFault({ kind }: PlannedFault): boolean {
-  return APPLICATION_FAULT_KINDS.some((each) => each === kind);
-}
-
-export function isExpiryFault(fault: PlannedFault): fault is { readonly kind: ExpiryFaultKind } {
-  return EXPIRY_FAULT_KINDS.some((kind) => kind === fault.kind);
-}
-
-export function isRequestFault(fault: PlannedFault): fault is RequestFault {
-  return !isClusterFault(fault) && !isApplicationFault(fault) && !isExpiryFault(fault);
-}
-
-/** Returns what a target must be able to do for a fault. */
-export function capabilitiesFor(fault: PlannedFault): readonly Capability[] {
-  if (isClusterFault(fault)) return [CLUSTER_FAULTS[fault.kind]];
-  if (isExpiryFault(fault)) return ["admin"];
-  // A freeze lasts for seconds, so it tests nothing unless the member is removed from its group.
-  if (fault.kind === "application-freeze") return ["admin", "application"];
-  return [isRequestFault(fault) ? "requests" : "application"];
 }
 
 /** Returns the nodes that a fault names. */
@@ -209,7 +174,7 @@ async function inject(
     await failRequests({ ...step, fault }, triggering(request), context);
   else if (
     isApplicationFault(fault) &&
-    !(await injectIntoApplication(run, step, request ?? undefined))
+    !(await APPLICATION_FAULTS[fault.kind].apply(run, request ?? undefined, trigger))
   )
     return false;
   const nodes = nodesOf(fault).flatMap((node) => idsOf(node, request));
@@ -226,7 +191,7 @@ async function injectIntoCluster(
   const isRelative = isRelativeFault(fault);
   // Only the values of its properties tell a relative fault from one that names its partition or group.
   const aimed = isRelative
-    ? aimedAt(triggering(request), fault as RelativeFault)
+    ? (CLUSTER_FAULTS[fault.kind].aimAt?.(triggering(request), (fault as RelativeFault).to) ?? null)
     : resolved(fault as ClusterFault<PlannedNode>, request);
   if (aimed === null) {
     const sentence = `Skipped ${fault.kind}, because the request names no group or transactional id for it.`;
@@ -258,21 +223,6 @@ function isMissed(
   return code !== "INVALID_ARGUMENT" || triggering(request).replicas.length > 1;
 }
 
-/** Completes a relative fault. Returns null if the request does not name what the fault needs. */
-function aimedAt(request: HeldRequest, { kind, to }: RelativeFault): ClusterFault | null {
-  const {
-    api,
-    topic,
-    partition,
-    groups: [group],
-    transactionalIds: [transactionalId],
-  } = request;
-  if (kind === "move-leader") return partition < 0 ? null : { kind, topic, partition, to };
-  if (kind === "rebalance") return group === undefined ? null : { kind, group };
-  if (group !== undefined && TRIGGER_APIS[api] !== "transaction") return { kind, group, to };
-  return transactionalId === undefined ? null : { kind, transactionalId, to };
-}
-
 async function failRequests(
   { trigger, fault, repeatMs, partial }: FaultStep & { readonly fault: RequestFault },
   first: HeldRequest,
@@ -295,17 +245,6 @@ async function failRequests(
     await run.failRequest(request, action, options);
   }
   await run.allowTraffic();
-}
-
-function injectIntoApplication(
-  run: ScenarioRun,
-  { trigger, fault }: FaultStep,
-  request?: HeldRequest,
-): Promise<boolean> {
-  if (fault.kind === "application-restart") return run.restartApplication(request);
-  if (fault.kind === "application-freeze") return run.freezeApplication(request);
-  const isBefore = trigger !== undefined && trigger.at !== "after";
-  return run.crashApplication(request, isBefore ? DISCARD : undefined);
 }
 
 /** Replaces the nodes that are named relative to the request by their ids. */

@@ -1,4 +1,5 @@
-// The fault vocabulary. A fault has the same name in plans, the control API, the CLI, the timeline and reports.
+// The public types of the faults that table.ts defines. They cannot derive from its schemas, because users do not
+// have zod. A fault has the same name in plans, the control API, the CLI, the timeline and reports.
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { DiskFaultRule } from "./disk-faults.ts";
 
@@ -126,54 +127,20 @@ export const TARGET_CAPABILITIES: Readonly<Record<TargetKind, readonly Capabilit
 /** `"kafka"` is an Apache Kafka cluster that Holdfast has started, and `"external"` one that was already running. */
 export type TargetKind = "holdfast" | "kafka" | "external";
 
-/** The capability that each fault on the cluster needs. */
-export const CLUSTER_FAULTS: Readonly<Record<ClusterFault["kind"], Capability>> = {
-  kill: "processes",
-  "power-off": "power",
-  pause: "processes",
-  resume: "processes",
-  stop: "processes",
-  start: "processes",
-  restart: "processes",
-  "wipe-disk": "processes",
-  "disk-fault": "disks",
-  "skew-clock": "clocks",
-  isolate: "network",
-  "partition-network": "network",
-  degrade: "network",
-  heal: "network",
-  "move-leader": "admin",
-  "move-coordinator": "admin",
-  rebalance: "admin",
-  "add-partitions": "admin",
-  "configure-topic": "admin",
-  reassign: "admin",
-  "elect-unclean": "admin",
-  "expire-producers": "internals",
-  "expire-transactional-id": "internals",
-  "expire-sessions": "internals",
-  "change-address": "processes",
-};
-
 /** A fault on one instance of the application: SIGKILL, SIGTERM or SIGSTOP, after which it runs again. */
-export type ApplicationFaultKind = (typeof APPLICATION_FAULT_KINDS)[number];
-export const APPLICATION_FAULT_KINDS = [
-  "application-crash",
-  "application-restart",
-  "application-freeze",
-] as const;
+export type ApplicationFaultKind =
+  | "application-crash"
+  | "application-restart"
+  | "application-freeze";
 
 /**
  * A timeout at a coordinator, for the sender of a request: of its session as a member of a group, or of its
  * open transaction.
  */
-export type ExpiryFaultKind = (typeof EXPIRY_FAULT_KINDS)[number];
-export const EXPIRY_FAULT_KINDS = ["expire-member", "expire-transaction"] as const;
+export type ExpiryFaultKind = "expire-member" | "expire-transaction";
 
-/** The faults that are neither a `ClusterFault` nor a request action. */
-export const OTHER_FAULT_KINDS = [
-  ...APPLICATION_FAULT_KINDS,
-  ...EXPIRY_FAULT_KINDS,
+/** The faults that a report can show, but that are no step of a plan. */
+export const UNPLANNED_FAULT_KINDS = [
   "crash",
   "lag-metadata",
   "rotate-certificate",
@@ -189,4 +156,6 @@ export const OTHER_FAULT_KINDS = [
 export type FaultKind =
   | ClusterFault["kind"]
   | RequestAction["action"]
-  | (typeof OTHER_FAULT_KINDS)[number];
+  | ApplicationFaultKind
+  | ExpiryFaultKind
+  | (typeof UNPLANNED_FAULT_KINDS)[number];

@@ -2,13 +2,9 @@ import { must } from "../../base/assert.ts";
 import { SystemClock } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { ApplicationControl } from "./application.ts";
-import {
-  isRequestFault,
-  playFaultSteps,
-  TRIGGER_TIMEOUT_MS,
-  waitForTrigger,
-} from "./fault-steps.ts";
+import { playFaultSteps, TRIGGER_TIMEOUT_MS, waitForTrigger } from "./fault-steps.ts";
 import type { FaultStep, Phase, Trigger } from "./plan.ts";
+import { isRequestFault } from "./table.ts";
 import type { HeldCall, HeldRequest, RequestQuery, Target, TargetSession } from "./target.ts";
 
 /** How often the wait for a request checks whether its time is up, which the previous step decides. */

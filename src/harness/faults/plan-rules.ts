@@ -1,12 +1,7 @@
 // The rules of a plan that relate several properties or steps, and that its schema therefore cannot state.
-import {
-  isApplicationFault,
-  isExpiryFault,
-  isRelativeFault,
-  isRequestFault,
-  nodesOf,
-} from "./fault-steps.ts";
+import { nodesOf } from "./fault-steps.ts";
 import type { FaultStep, PlanStep, Trigger } from "./plan.ts";
+import { isApplicationFault, isExpiryFault, isRelativeFault, isRequestFault } from "./table.ts";
 import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
 
 /** The APIs whose requests can fail for one partition and succeed for the others. */

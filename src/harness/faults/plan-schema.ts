@@ -3,28 +3,26 @@ import { input, oneOf, variants } from "../../base/schema-builders.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
-import {
-  actionVariants,
-  CLUSTER_FAULT_KINDS,
-  clusterFaultShapes,
-  selector,
-} from "./fault-schemas.ts";
-import {
-  APPLICATION_FAULT_KINDS,
-  CAPABILITIES,
-  CLUSTER_FAULTS,
-  EXPIRY_FAULT_KINDS,
-} from "./faults.ts";
+import { actionVariants, selector } from "./fault-schemas.ts";
+import { CAPABILITIES } from "./faults.ts";
 import {
   ENDPOINTS,
   type FaultStep,
   type Plan,
   PLAN_VERSION,
+  type PlannedFault,
   type PlanStep,
   type RequestFault,
   type ScenarioStep,
 } from "./plan.ts";
 import { problemOf } from "./plan-rules.ts";
+import {
+  APPLICATION_FAULTS,
+  CLUSTER_FAULTS,
+  type ClusterFaultKind,
+  EXPIRY_FAULTS,
+  kindsOf,
+} from "./table.ts";
 import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
 import type { Scenario } from "./types.ts";
 
@@ -44,32 +42,29 @@ const nodes = z
   )
   .min(1);
 
-const shapes = {
-  ...clusterFaultShapes(node, nodes),
-  // Without these properties, the fault is aimed at the partition or group of the trigger's request.
-  "move-leader": { topic: name.optional(), partition: count.optional(), to: count.optional() },
-  rebalance: { group: name.optional() },
-};
-type Shapes = typeof shapes;
-type FaultOf<Kind extends keyof Shapes> = Kind extends unknown
-  ? { kind: Kind } & z.infer<z.ZodObject<Shapes[Kind]>>
-  : never;
-// TypeScript cannot relate each kind to its own shape in a call of `map`.
-const clusterFaults = CLUSTER_FAULT_KINDS.map((kind): z.ZodObject =>
-  input({ kind: z.literal(kind), ...shapes[kind] }),
-) as (z.ZodObject & z.ZodType<FaultOf<keyof Shapes>>)[];
+/** Returns the schema of a fault on the cluster as a plan states it, where it can refer to the trigger's request. */
+function plannedSchemaOf(kind: ClusterFaultKind): z.ZodObject & z.ZodType<PlannedFault> {
+  const shape: Record<string, z.ZodType> = { ...CLUSTER_FAULTS[kind].schema };
+  const ofNodes = {
+    node,
+    nodes,
+    groups: z.array(nodes).min(2),
+    ...("from" in shape && { from: node, to: node }),
+  };
+  for (const [key, schema] of Object.entries(ofNodes)) if (key in shape) shape[key] = schema;
+  const properties = "aimAt" in CLUSTER_FAULTS[kind] ? z.object(shape).partial().shape : shape;
+  // The table's schemas have the types of ClusterFault, which the compiler cannot follow through the loop.
+  return input({ kind: z.literal(kind), ...properties }) as unknown as z.ZodObject &
+    z.ZodType<PlannedFault>;
+}
 
+const senderFaultKinds = [...kindsOf(EXPIRY_FAULTS), ...kindsOf(APPLICATION_FAULTS)];
 const fault = variants(
   "kind",
+  [...new Set([...kindsOf(CLUSTER_FAULTS), ...ACTION_NAMES]), ...senderFaultKinds],
   [
-    ...new Set([...CLUSTER_FAULT_KINDS, ...ACTION_NAMES]),
-    ...EXPIRY_FAULT_KINDS,
-    ...APPLICATION_FAULT_KINDS,
-  ],
-  [
-    input({ kind: z.enum(APPLICATION_FAULT_KINDS) }),
-    input({ kind: z.enum(EXPIRY_FAULT_KINDS) }),
-    ...clusterFaults,
+    input({ kind: z.enum(senderFaultKinds) }),
+    ...kindsOf(CLUSTER_FAULTS).map(plannedSchemaOf),
     ...actionVariants<RequestFault>(
       "kind",
       ACTION_NAMES.filter((action) => !(action in CLUSTER_FAULTS)),

@@ -3,13 +3,14 @@ import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { sleep } from "../../client/wait.ts";
 import type { ApplicationControl } from "./application.ts";
-import { capabilitiesFor, isApplicationFault, nodesOf, playFaultSteps } from "./fault-steps.ts";
+import { nodesOf, playFaultSteps } from "./fault-steps.ts";
 import type { Capability } from "./faults.ts";
 import { Overlap } from "./overlap.ts";
 import type { FaultStep, PlannedFault, PlannedNode, PlanStep, ScenarioStep } from "./plan.ts";
 import { playScenario } from "./play.ts";
 import type { Scenarios } from "./rounds.ts";
 import type { StepContext } from "./step-context.ts";
+import { capabilitiesFor, isApplicationFault } from "./table.ts";
 import type { Target, TargetSession, TriggerApi } from "./target.ts";
 import type { ScenarioResult } from "./types.ts";
 

@@ -1,8 +1,8 @@
 // Decides which scenarios and steps a kind of target can do, before any cluster has started.
-import { capabilitiesFor } from "./fault-steps.ts";
 import { type Capability, TARGET_CAPABILITIES, type TargetKind } from "./faults.ts";
 import type { PlanStep } from "./plan.ts";
 import type { Scenarios } from "./rounds.ts";
+import { capabilitiesFor } from "./table.ts";
 
 /** The end of the sentence "Holdfast cannot ... there". */
 const LIMITS: Readonly<Record<Capability, string>> = {

@@ -6,7 +6,7 @@ import {
   type Finding,
   TRACE_STEP_KINDS,
 } from "../../report/types.ts";
-import { faultKind } from "../../faults/fault-schemas.ts";
+import { faultKind } from "../../faults/table.ts";
 
 // The runtime form of the audit's report (src/harness/report/types.ts), for the OpenAPI document.
 

@@ -8,7 +8,8 @@ import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
 import { input, oneOf } from "../../../base/schema-builders.ts";
 import { parse } from "../../../client/validate.ts";
 import { SCENARIO_NAMES } from "../../faults/scenarios/table.ts";
-import { clusterFaultShapes, selector } from "../../faults/fault-schemas.ts";
+import { selector } from "../../faults/fault-schemas.ts";
+import { schemaOf } from "../../faults/table.ts";
 import { auditReport } from "./audit-schemas.ts";
 import {
   addresses,
@@ -57,13 +58,12 @@ export interface Operation {
   readonly example?: object;
 }
 
-const nodes = z.array(selector).min(1).describe("The nodes");
-const FAULTS = clusterFaultShapes(selector, nodes);
+const { nodes } = schemaOf("kill");
 const nothing = input({});
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
 const successor = selector.optional().describe("The node to move to; default any other");
-const startInput = input({ ...FAULTS.start, config: config.optional(), ...wait });
+const startInput = input({ ...schemaOf("start"), config: config.optional(), ...wait });
 const scenarioInput = input({
   name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
   topic: name.optional().describe("Aim only at this topic"),
@@ -152,14 +152,17 @@ const TABLE = {
     output: auditReport,
     example: { failOn: ["duplicated"] },
   },
-  kill: onNodes("Crash nodes with SIGKILL; written data survives, fsynced or not", FAULTS.kill),
+  kill: onNodes(
+    "Crash nodes with SIGKILL; written data survives, fsynced or not",
+    schemaOf("kill"),
+  ),
   powerOff: onNodes(
     "Simulate a power loss; data that was not fsynced is lost",
-    FAULTS["power-off"],
+    schemaOf("power-off"),
   ),
-  pause: onNodes("Freeze nodes with SIGSTOP, like a long GC pause", FAULTS.pause),
-  resume: onNodes("Resume paused nodes", FAULTS.resume),
-  stop: onNodes("Shut nodes down cleanly", FAULTS.stop),
+  pause: onNodes("Freeze nodes with SIGSTOP, like a long GC pause", schemaOf("pause")),
+  resume: onNodes("Resume paused nodes", schemaOf("resume")),
+  stop: onNodes("Shut nodes down cleanly", schemaOf("stop")),
   start: {
     group: "Nodes",
     kind: "waiting-mutation",
@@ -180,13 +183,13 @@ const TABLE = {
   },
   wipeDisk: onNodes(
     "Kill nodes and delete their data, as if their disks were replaced",
-    FAULTS["wipe-disk"],
+    schemaOf("wipe-disk"),
   ),
   skewClock: {
     group: "Nodes",
     kind: "mutation",
     summary: "Set the nodes' wall clocks ahead of the real time, or behind it",
-    input: input(FAULTS["skew-clock"]),
+    input: input(schemaOf("skew-clock")),
     output: affectedNodes,
     arguments: ["nodes"],
     example: { nodes: [1], ms: 60_000 },
@@ -204,7 +207,7 @@ const TABLE = {
     group: "Nodes",
     kind: "waiting-mutation",
     summary: "Restart a broker with another client port; a second call moves it back",
-    input: input({ ...FAULTS["change-address"], ...wait }),
+    input: input({ ...schemaOf("change-address"), ...wait }),
     output: affectedNodes,
     arguments: ["node"],
     example: { node: 3 },
@@ -213,7 +216,7 @@ const TABLE = {
     group: "Network between nodes",
     kind: "mutation",
     summary: "Block traffic between groups of nodes; clients still reach every node",
-    input: input(FAULTS["partition-network"]),
+    input: input(schemaOf("partition-network")),
     output: links,
     arguments: ["groups"],
     example: { groups: [[1], [2, 3]] },
@@ -222,7 +225,7 @@ const TABLE = {
     group: "Network between nodes",
     kind: "mutation",
     summary: "Block traffic between one node and all others; clients still reach it",
-    input: input(FAULTS.isolate),
+    input: input(schemaOf("isolate")),
     output: links,
     arguments: ["node"],
     example: { node: "controller" },
@@ -231,7 +234,7 @@ const TABLE = {
     group: "Network between nodes",
     kind: "mutation",
     summary: "Delay the traffic from one node to another",
-    input: input(FAULTS.degrade),
+    input: input(schemaOf("degrade")),
     output: links,
     arguments: ["from", "to"],
     example: { from: 1, to: "all", latencyMs: 200 },
@@ -240,7 +243,7 @@ const TABLE = {
     group: "Network between nodes",
     kind: "mutation",
     summary: "Remove all network partitions and delays between nodes",
-    input: input(FAULTS.heal),
+    input: input(schemaOf("heal")),
     output: links,
   },
   injectRequestFault: {
@@ -256,7 +259,7 @@ const TABLE = {
     group: "Request and disk faults",
     kind: "mutation",
     summary: "Fail, delay or corrupt a node's file system calls that match a rule",
-    input: input(FAULTS["disk-fault"]),
+    input: input(schemaOf("disk-fault")),
     output: faultInfo,
     arguments: ["node", "kind"],
     example: { node: 1, operation: "datasync", fault: { kind: "error" } },
@@ -360,7 +363,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Move a partition's leadership to another in-sync replica",
-    input: input({ ...FAULTS["move-leader"], to: successor, ...wait }),
+    input: input({ ...schemaOf("move-leader"), to: successor, ...wait }),
     output: nodeInfo,
     arguments: ["topic", "partition"],
     commandDefaults: { partition: 0 },
@@ -370,7 +373,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Move the coordinator of either a group or a transactional id to another broker",
-    input: input({ ...FAULTS["move-coordinator"], to: successor, ...wait }),
+    input: input({ ...schemaOf("move-coordinator"), to: successor, ...wait }),
     output: nodeInfo,
     arguments: ["group"],
     example: { group: "billing" },
@@ -379,7 +382,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Make a consumer group rebalance",
-    input: input({ ...FAULTS.rebalance, ...wait }),
+    input: input({ ...schemaOf("rebalance"), ...wait }),
     output: nothing,
     arguments: ["group"],
     example: { group: "billing" },
@@ -388,7 +391,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Add partitions to a topic",
-    input: input({ ...FAULTS["add-partitions"], ...wait }),
+    input: input({ ...schemaOf("add-partitions"), ...wait }),
     output: z.object({ partitionCount: count }),
     arguments: ["topic"],
     example: { topic: "orders", count: 2 },
@@ -397,8 +400,8 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Set or remove configs of a topic",
-    input: input({ ...FAULTS["configure-topic"], ...wait }),
-    output: z.object({ previous: FAULTS["configure-topic"].config }),
+    input: input({ ...schemaOf("configure-topic"), ...wait }),
+    output: z.object({ previous: schemaOf("configure-topic").config }),
     arguments: ["topic"],
     example: { topic: "orders", config: { "min.insync.replicas": "1" } },
   },
@@ -406,7 +409,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Move a partition to other replicas and wait until that is complete",
-    input: input({ ...FAULTS.reassign, ...wait }),
+    input: input({ ...schemaOf("reassign"), ...wait }),
     output: z.object({ previous: z.array(count) }),
     arguments: ["topic", "partition", "replicas"],
     example: { topic: "orders", partition: 0, replicas: [2, 3] },
@@ -415,7 +418,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Elect any running replica of an offline partition, even if that loses records",
-    input: input({ ...FAULTS["elect-unclean"], ...wait }),
+    input: input({ ...schemaOf("elect-unclean"), ...wait }),
     output: nodeInfo,
     arguments: ["topic", "partition"],
     example: { topic: "orders", partition: 0 },
@@ -424,7 +427,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Make a partition forget its producers, as after producer.id.expiration.ms",
-    input: input({ ...FAULTS["expire-producers"], ...wait }),
+    input: input({ ...schemaOf("expire-producers"), ...wait }),
     output: nothing,
     arguments: ["topic", "partition"],
     example: { topic: "orders", partition: 0 },
@@ -433,7 +436,7 @@ const TABLE = {
     group: "Topics and groups",
     kind: "waiting-mutation",
     summary: "Make the coordinator forget a transactional id once it has no open transaction",
-    input: input({ ...FAULTS["expire-transactional-id"], ...wait }),
+    input: input({ ...schemaOf("expire-transactional-id"), ...wait }),
     output: nothing,
     arguments: ["transactionalId"],
     example: { transactionalId: "billing-1" },

@@ -2,7 +2,7 @@
 // give it. The list is a function of the state, and grows as results reveal the requests of recoveries.
 // Enumeration with reduction follows Filibuster (Meiklejohn et al., SoCC 2021).
 import { groupBy } from "../../../base/group-by.ts";
-import { capabilitiesFor, isApplicationFault } from "../../faults/fault-steps.ts";
+import { capabilitiesFor, isApplicationFault } from "../../faults/table.ts";
 import { outcomesOf } from "../../faults/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import type { TriggerApi } from "../../faults/target.ts";

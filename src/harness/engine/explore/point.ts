@@ -1,7 +1,7 @@
 // A fault point: a few plan steps, with the properties by which an exploration orders and shards them.
 import { createHash } from "node:crypto";
 import type { FaultPoint } from "../../report/exploration/types.ts";
-import { isApplicationFault } from "../../faults/fault-steps.ts";
+import { isApplicationFault } from "../../faults/table.ts";
 import type { Outcome, RequestTraits } from "../../faults/outcomes/types.ts";
 import type { PlanStep, Trigger } from "../../faults/plan.ts";
 import type { Settings, State } from "./state.ts";

@@ -1,10 +1,6 @@
 import { ClusterError } from "../../../client/errors.ts";
-import {
-  type Capability,
-  CLUSTER_FAULTS,
-  type ClusterFault,
-  TARGET_CAPABILITIES,
-} from "../../faults/faults.ts";
+import { type Capability, TARGET_CAPABILITIES } from "../../faults/faults.ts";
+import { CLUSTER_FAULTS, type ClusterFaultKind } from "../../faults/table.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
 import { HoldfastNode } from "./holdfast-node.ts";
@@ -39,8 +35,8 @@ export class Capabilities {
     );
   }
 
-  checkFault(kind: ClusterFault["kind"]): void {
-    this.check(kind, CLUSTER_FAULTS[kind]);
+  checkFault(kind: ClusterFaultKind): void {
+    this.check(kind, CLUSTER_FAULTS[kind].needs);
   }
 
   /** Checks a rule for the nodes that are to get it. Throws INVALID_ARGUMENT if no request can match it. */

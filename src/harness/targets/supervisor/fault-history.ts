@@ -1,6 +1,7 @@
 import type { LedgerFault } from "../../timeline/source.ts";
 import { ACTIONS } from "../../../intercept/faults/actions.ts";
 import type { FaultKind } from "../../faults/faults.ts";
+import { sentenceOf } from "../../faults/table.ts";
 import type { FaultInfo, NodeState } from "../../control/api/types.ts";
 
 type Nodes = readonly { readonly id: number }[];
@@ -8,13 +9,13 @@ type FaultSummary = Pick<LedgerFault, "kind" | "description" | "nodeIds">;
 
 type Entry = { -readonly [Key in keyof LedgerFault]: LedgerFault[Key] };
 
-/** The fault that each state of a node stands for, and the rest of the sentence "Node 2 …". */
-const NODE_FAULTS: Partial<Record<NodeState, readonly [kind: FaultKind, predicate: string]>> = {
-  paused: ["pause", "was paused"],
-  stopped: ["stop", "was shut down"],
-  killed: ["kill", "was killed"],
-  "powered-off": ["power-off", "lost power"],
-  crashed: ["crash", "crashed"],
+/** The fault that each state of a node stands for. */
+const NODE_FAULTS: Partial<Record<NodeState, "pause" | "stop" | "kill" | "power-off" | "crash">> = {
+  paused: "pause",
+  stopped: "stop",
+  killed: "kill",
+  "powered-off": "power-off",
+  crashed: "crash",
 };
 
 export interface FaultHistoryDependencies {
@@ -80,7 +81,7 @@ export class FaultHistory {
   onClockSkew(id: number, skewMs: number): void {
     this.#end(`clock ${id}`);
     if (skewMs === 0) return;
-    const description = `The clock of node ${id} was skewed by ${skewMs} ms`;
+    const description = sentenceOf("skew-clock", { nodes: [id], ms: skewMs });
     this.#begin(`clock ${id}`, { kind: "skew-clock", description, nodeIds: [id] });
   }
 
@@ -98,12 +99,13 @@ export class FaultHistory {
     this.#endingSinceMs.delete(id);
     if (state === "starting") return;
     const key = `node ${id}`;
-    const [kind, predicate] = NODE_FAULTS[state] ?? [];
+    const kind = NODE_FAULTS[state];
     if (kind === undefined) {
       this.#end(key);
       return;
     }
-    const summary = { kind, description: `Node ${id} ${predicate}`, nodeIds: [id] };
+    const description = kind === "crash" ? `Node ${id} crashed` : sentenceOf(kind, { nodes: [id] });
+    const summary = { kind, description, nodeIds: [id] };
     const [open] = this.#open.get(key) ?? [];
     // A power loss is a kill followed by the loss of the page cache.
     if (open !== undefined && previous === "killed") Object.assign(open, summary);
@@ -146,14 +148,7 @@ export class FaultHistory {
 
 function summaryOf(info: FaultInfo): FaultSummary {
   if (info.kind === "disk") {
-    const { fault } = info.rule;
-    const predicate =
-      fault.kind === "delay"
-        ? `took ${fault.ms} ms per call`
-        : fault.kind === "flipBit"
-          ? "corrupted data"
-          : `failed${fault.code === undefined ? "" : ` with ${fault.code}`}`;
-    const description = `The disk of node ${info.node} ${predicate}`;
+    const description = sentenceOf("disk-fault", { node: info.node, ...info.rule });
     return { kind: "disk-fault", description, nodeIds: [] };
   }
   const { rule } = info;

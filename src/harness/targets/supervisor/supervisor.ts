@@ -5,7 +5,8 @@ import type { Observations } from "../../timeline/observations.ts";
 import type { EvidenceDestination } from "../../checks/types.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";
-import type { ClusterFault, NodeSelector } from "../../faults/faults.ts";
+import type { NodeSelector } from "../../faults/faults.ts";
+import { type ClusterFaultKind, type Injected, sentenceOf } from "../../faults/table.ts";
 import { clientConfigOf } from "../../control/api/client-config.ts";
 import { coordinatorKeyOf } from "../../control/api/coordinator-key.ts";
 import { ClusterError } from "../../../client/errors.ts";
@@ -42,7 +43,7 @@ import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "./request-gate.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, invalidState, nodeWithId, Selection, withProcesses } from "./selectors.ts";
-import { nameOf, Snapshot } from "./snapshot.ts";
+import { Snapshot } from "./snapshot.ts";
 import { StartedScenarios } from "./started-scenarios.ts";
 import { Deadline, Pending, within } from "../../../client/wait.ts";
 import { ClusterTarget } from "./target.ts";
@@ -358,7 +359,7 @@ export class Supervisor implements Operations {
       await node.kill();
       await node.wipe();
       this.#securityOperations.onWipe();
-      this.#history.add("wipe-disk", `The disk of node ${node.id} was wiped`, [node]);
+      this.#record("wipe-disk", { nodes: [node.id] }, [node]);
     });
   }
 
@@ -396,42 +397,32 @@ export class Supervisor implements Operations {
     return this.#launch([node], options, async (selection) => {
       const broker = asProcessNode(this.#brokerWithId(selection.one(node).id));
       await broker.changePort(this.#host.reservePort);
-      this.#history.add("change-address", `Node ${broker.id} got another address`, [broker]);
+      this.#record("change-address", { node: broker.id }, [broker]);
       return { nodes: [broker], toSpawn: [broker] };
     });
   }
 
-  async addPartitions(input: InputOf<"addPartitions">): Promise<OutputOf<"addPartitions">> {
-    this.#capabilities.checkFault("add-partitions");
-    const { topic, count = 1 } = input;
-    return this.#administer(input, async (admin) => {
-      this.#history.add("add-partitions", `Topic ${topic} got more partitions`);
-      return { partitionCount: await topicChanges.addPartitions(admin, topic, count) };
-    });
+  addPartitions(input: InputOf<"addPartitions">): Promise<OutputOf<"addPartitions">> {
+    return this.#injectByAdmin("add-partitions", input, async (admin) => ({
+      partitionCount: await topicChanges.addPartitions(admin, input.topic, input.count ?? 1),
+    }));
   }
 
-  async configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
-    this.#capabilities.checkFault("configure-topic");
-    return this.#administer(input, async (admin) => {
-      this.#history.add("configure-topic", `The configs of topic ${input.topic} were changed`);
-      return { previous: await topicChanges.configureTopic(admin, input.topic, input.config) };
-    });
+  configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
+    return this.#injectByAdmin("configure-topic", input, async (admin) => ({
+      previous: await topicChanges.configureTopic(admin, input.topic, input.config),
+    }));
   }
 
-  async reassign(input: InputOf<"reassign">): Promise<OutputOf<"reassign">> {
-    this.#capabilities.checkFault("reassign");
-    return this.#administer(input, async (admin) => {
-      this.#history.add("reassign", `${nameOf(input)} was reassigned to ${input.replicas.join()}`);
-      return { previous: await topicChanges.reassign(admin, input, input.replicas) };
-    });
+  reassign(input: InputOf<"reassign">): Promise<OutputOf<"reassign">> {
+    return this.#injectByAdmin("reassign", input, async (admin) => ({
+      previous: await topicChanges.reassign(admin, input, input.replicas),
+    }));
   }
 
   async electUnclean(input: InputOf<"electUnclean">): Promise<NodeInfo> {
-    this.#capabilities.checkFault("elect-unclean");
-    return this.#administer(input, async (admin) => {
-      this.#history.add("elect-unclean", `${nameOf(input)} had an unclean election`);
-      return (await topicChanges.electUnclean(admin, input)).info;
-    });
+    const elect = (admin: Admin) => topicChanges.electUnclean(admin, input);
+    return (await this.#injectByAdmin("elect-unclean", input, elect)).info;
   }
 
   async expireProducers(input: InputOf<"expireProducers">): Promise<OutputOf<"expireProducers">> {
@@ -439,7 +430,7 @@ export class Supervisor implements Operations {
     await this.#administer(input, (admin) =>
       topicChanges.expireProducers(admin, input, this.nodes),
     );
-    this.#history.add("expire-producers", `${nameOf(input)} forgot its producers`);
+    this.#record("expire-producers", input);
     return {};
   }
 
@@ -447,9 +438,8 @@ export class Supervisor implements Operations {
     input: InputOf<"expireTransactionalId">,
   ): Promise<OutputOf<"expireTransactionalId">> {
     this.#capabilities.checkFault("expire-transactional-id");
-    const { transactionalId: id } = input;
-    await this.#administer(input, (admin) => expireTransactionalId(admin, id));
-    this.#history.add("expire-transactional-id", `The transactional id ${id} expired`);
+    await this.#administer(input, (admin) => expireTransactionalId(admin, input.transactionalId));
+    this.#record("expire-transactional-id", input);
     return {};
   }
 
@@ -459,32 +449,19 @@ export class Supervisor implements Operations {
     return {};
   }
 
-  async moveLeader(input: InputOf<"moveLeader">): Promise<NodeInfo> {
-    this.#capabilities.checkFault("move-leader");
-    const { info } = await this.#administer(input, (admin, to) => {
-      this.#history.add("move-leader", `The leader of ${input.topic}-${input.partition} was moved`);
-      return admin.moveLeader(input, to);
-    });
-    return info;
+  async moveLeader({ to, ...input }: InputOf<"moveLeader">): Promise<NodeInfo> {
+    const move = (admin: Admin, node?: SupervisedNode) => admin.moveLeader(input, node);
+    return (await this.#injectByAdmin("move-leader", input, move, to)).info;
   }
 
-  async moveCoordinator(input: InputOf<"moveCoordinator">): Promise<NodeInfo> {
-    this.#capabilities.checkFault("move-coordinator");
+  async moveCoordinator({ to, ...input }: InputOf<"moveCoordinator">): Promise<NodeInfo> {
     const key = coordinatorKeyOf("moveCoordinator", input);
-    const { info } = await this.#administer(input, (admin, to) => {
-      const name = "group" in key ? key.group : key.transactionalId;
-      this.#history.add("move-coordinator", `The coordinator of ${name} was moved`);
-      return admin.moveCoordinator(key, to);
-    });
-    return info;
+    const move = (admin: Admin, node?: SupervisedNode) => admin.moveCoordinator(key, node);
+    return (await this.#injectByAdmin("move-coordinator", input, move, to)).info;
   }
 
-  async rebalance({ group, ...options }: InputOf<"rebalance">): Promise<OutputOf<"rebalance">> {
-    this.#capabilities.checkFault("rebalance");
-    await this.#administer(options, (admin) => {
-      this.#history.add("rebalance", `Group ${group} was made to rebalance`);
-      return rebalanceGroup(admin, group);
-    });
+  async rebalance(input: InputOf<"rebalance">): Promise<OutputOf<"rebalance">> {
+    await this.#injectByAdmin("rebalance", input, (admin) => rebalanceGroup(admin, input.group));
     return {};
   }
 
@@ -537,12 +514,8 @@ export class Supervisor implements Operations {
         this.#links.update(group, later, { isBlocked: true });
         if (input.oneWay !== true) this.#links.update(later, group, { isBlocked: true });
       }
-      const sides = groups
-        .map((group) => `[${idsOf(group)}]`)
-        .join(input.oneWay === true ? " to " : " and ");
-      const description = `Traffic was blocked ${input.oneWay === true ? "from" : "between"} nodes ${sides}`;
-      this.#history.onLinkFault("partition-network", description, groups.flat());
-      return this.#links.publish();
+      const fault = { ...input, groups: groups.map((group) => group.map(({ id }) => id)) };
+      return this.#publishLinks("partition-network", fault, groups.flat());
     });
   }
 
@@ -552,8 +525,7 @@ export class Supervisor implements Operations {
       const isolated = selection.many([node]);
       this.#links.update(isolated, this.nodes, { isBlocked: true });
       this.#links.update(this.nodes, isolated, { isBlocked: true });
-      this.#history.onLinkFault("isolate", `Node ${idsOf(isolated)} was isolated`, isolated);
-      return this.#links.publish();
+      return this.#publishLinks("isolate", { node: idsOf(isolated) }, isolated);
     });
   }
 
@@ -568,9 +540,8 @@ export class Supervisor implements Operations {
         );
       }
       this.#links.update(senders, receivers, { latencyMs });
-      const description = `Traffic from node ${idsOf(senders)} to node ${idsOf(receivers)} was delayed by ${latencyMs} ms`;
-      this.#history.onLinkFault("degrade", description, [...new Set([...senders, ...receivers])]);
-      return this.#links.publish();
+      const fault = { from: idsOf(senders), to: idsOf(receivers), latencyMs };
+      return this.#publishLinks("degrade", fault, [...new Set([...senders, ...receivers])]);
     });
   }
 
@@ -649,7 +620,7 @@ export class Supervisor implements Operations {
 
   /** A mutation that does the same to each selected node, concurrently. */
   async #forEach(
-    kind: ClusterFault["kind"],
+    kind: ClusterFaultKind,
     selectors: readonly NodeSelector[],
     action: (node: ProcessNode) => Promise<void>,
   ): Promise<AffectedNodes> {
@@ -692,6 +663,39 @@ export class Supervisor implements Operations {
     await Promise.all(nodes.map((node) => node.stop()));
     this.#host.signal.throwIfAborted();
     for (const node of nodes) node.spawn(program);
+  }
+
+  /** Injects a fault with Kafka requests. */
+  async #injectByAdmin<Kind extends ClusterFaultKind, T>(
+    kind: Kind,
+    input: Injected<Kind> & WaitOptions,
+    apply: (admin: Admin, to: SupervisedNode | undefined) => Promise<T>,
+    to?: NodeSelector,
+  ): Promise<T> {
+    this.#capabilities.checkFault(kind);
+    return this.#administer({ timeoutMs: input.timeoutMs, to }, (admin, successor) => {
+      this.#record(kind, input);
+      return apply(admin, successor);
+    });
+  }
+
+  /** Records a fault without duration. */
+  #record<Kind extends ClusterFaultKind>(
+    kind: Kind,
+    fault: Injected<Kind>,
+    nodes?: NodeList,
+  ): void {
+    this.#history.add(kind, sentenceOf(kind, fault), nodes);
+  }
+
+  /** Records a fault that has changed the links, and puts them into force. */
+  #publishLinks<Kind extends ClusterFaultKind>(
+    kind: Kind,
+    fault: Injected<Kind>,
+    nodes: NodeList,
+  ): Promise<OutputOf<"heal">> {
+    this.#history.onLinkFault(kind, sentenceOf(kind, fault), nodes);
+    return this.#links.publish();
   }
 
   /** A mutation that sends Kafka requests. It keeps its place in the order unless it has to wait. */

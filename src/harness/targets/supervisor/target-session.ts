@@ -3,13 +3,19 @@ import { ClusterError } from "../../../client/errors.ts";
 import { Deadline, DEFAULT_TIMEOUT_MS, Pending, sleep } from "../../../client/wait.ts";
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
-import {
-  type ApplicationFaultKind,
-  type Capability,
-  CLUSTER_FAULTS,
-  type ClusterFault,
-  type ExpiryFaultKind,
+import type {
+  ApplicationFaultKind,
+  Capability,
+  ClusterFault,
+  ExpiryFaultKind,
 } from "../../faults/faults.ts";
+import {
+  APPLICATION_FAULTS,
+  CLUSTER_FAULTS,
+  EXPIRY_FAULTS,
+  sentenceOf,
+  undoOf,
+} from "../../faults/table.ts";
 import {
   type ClientExpiry,
   type ClusterOverview,
@@ -55,12 +61,6 @@ const OFFLINE_MS = 2_000;
 const CONDITION_TIMEOUT_MS = 60_000;
 const EXPIRY_TIMEOUT_MS = 10_000;
 
-const APPLICATION_FAULT_PREDICATES: Readonly<Record<ApplicationFaultKind, string>> = {
-  "application-crash": "was killed",
-  "application-restart": "was stopped with SIGTERM and restarted",
-  "application-freeze": "was frozen beyond its session timeout",
-};
-
 const clock = new SystemClock();
 
 export interface SessionDependencies extends SessionRequestsDependencies {
@@ -82,13 +82,12 @@ export class ClusterSession implements TargetSession {
   readonly #requests: SessionRequests;
   /** The request faults and disk faults that may still be in force, oldest first. */
   readonly #faultIds: number[] = [];
-  /** The calls that undo the changes to topics, oldest change first. */
-  readonly #undos: (() => Promise<unknown>)[] = [];
+  /** The faults that revert the session's, newest first. */
+  readonly #undos: ClusterFault[] = [];
   /** The brokers that report stale metadata. */
   readonly #lagging = new Set<SupervisedNode>();
   #diskFaultId: number | null = null;
   #needsRecovery = false;
-  #hasSkewedClocks = false;
 
   constructor(dependencies: SessionDependencies, cancelled: AbortSignal, onClosed: () => void) {
     this.#dependencies = dependencies;
@@ -132,7 +131,8 @@ export class ClusterSession implements TargetSession {
   }
 
   /** A user's scenario supplies the fault, so it is validated like the input of the control API. */
-  async inject({ kind, ...input }: ClusterFault): Promise<void> {
+  async inject(fault: ClusterFault): Promise<void> {
+    const { kind, ...input } = fault;
     if (!Object.hasOwn(CLUSTER_FAULTS, kind)) {
       const choices = Object.keys(CLUSTER_FAULTS).join(", ");
       throw new ClusterError(
@@ -140,29 +140,20 @@ export class ClusterSession implements TargetSession {
         `inject: unknown kind ${JSON.stringify(kind)}; the choices are ${choices}`,
       );
     }
-    this.#needsRecovery ||= !["admin", "internals"].includes(CLUSTER_FAULTS[kind]);
-    this.#hasSkewedClocks ||= kind === "skew-clock";
-    if (kind === "rebalance") await this.#rebalance(parseInput("rebalance", input).group);
-    else if (kind === "disk-fault") {
+    this.#needsRecovery ||= disturbsNodes(fault);
+    if (kind === "rebalance") return this.#rebalance(parseInput("rebalance", input).group);
+    if (kind === "disk-fault") {
       this.#diskFaultId = (await invoke(this.#cluster, "injectDiskFault", input)).id;
       this.#faultIds.push(this.#diskFaultId);
-    } else if (kind === "reassign" || kind === "configure-topic") {
-      const name = kind === "reassign" ? "reassign" : "configureTopic";
-      const { previous } = await invoke(this.#cluster, name, { ...RECOVERY, ...input });
-      const undo = {
-        ...RECOVERY,
-        ...input,
-        [kind === "reassign" ? "replicas" : "config"]: previous,
-      };
-      this.#undos.push(() => invoke(this.#cluster, name, undo));
-    } else {
-      const startsNodes = ["start", "restart", "change-address", "elect-unclean"].includes(kind);
-      await invoke(
-        this.#cluster,
-        operationOf(kind),
-        startsNodes ? { ...RECOVERY, ...input } : input,
-      );
+      return;
     }
+    const undo = undoOf(kind, fault, await this.#apply(fault));
+    if (undo !== undefined) this.#undos.unshift(undo);
+  }
+
+  #apply({ kind, ...input }: ClusterFault): Promise<object> {
+    const options = CLUSTER_FAULTS[kind].isSlow === true ? RECOVERY : {};
+    return invoke(this.#cluster, operationOf(kind), { ...options, ...input });
   }
 
   async failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void> {
@@ -272,8 +263,7 @@ export class ClusterSession implements TargetSession {
 
   beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void> {
     const subject = instance === null ? "The application" : `The process "${instance}"`;
-    const description = `${subject} ${APPLICATION_FAULT_PREDICATES[kind]}`;
-    this.#dependencies.history.onApplicationFault(kind, description);
+    this.#dependencies.history.onApplicationFault(kind, APPLICATION_FAULTS[kind].sentence(subject));
     return Promise.resolve();
   }
 
@@ -304,17 +294,16 @@ export class ClusterSession implements TargetSession {
   async expire(kind: ExpiryFaultKind, request: HeldRequest): Promise<boolean> {
     const { groups, transactionalIds, sender } = this.#requests.get(request);
     const [[group], [id], { memberId }] = [groups, transactionalIds, sender];
-    const description = await this.#administer(EXPIRY_TIMEOUT_MS, async (admin) => {
-      if (kind === "expire-transaction") {
-        const isAborted = id !== undefined && (await timeOutTransaction(admin, id));
-        return isAborted ? `The transaction of ${id} timed out` : undefined;
-      }
-      if (group === undefined || memberId === undefined) return undefined;
-      const isRemoved = await removeMembers(admin, group, [memberId]);
-      return isRemoved ? `The session of a member of group ${group} expired` : undefined;
-    });
-    if (description !== undefined) this.#dependencies.history.add(kind, description);
-    return description !== undefined;
+    const name = kind === "expire-transaction" ? id : group;
+    if (name === undefined) return false;
+    const hasExpired = await this.#administer(EXPIRY_TIMEOUT_MS, async (admin) =>
+      kind === "expire-transaction"
+        ? timeOutTransaction(admin, name)
+        : memberId !== undefined && removeMembers(admin, name, [memberId]),
+    );
+    if (hasExpired === true)
+      this.#dependencies.history.add(kind, EXPIRY_FAULTS[kind].sentence(name));
+    return hasExpired === true;
   }
 
   async waitForTakeover(group: string): Promise<boolean> {
@@ -328,8 +317,11 @@ export class ClusterSession implements TargetSession {
     try {
       for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });
       await this.lagMetadata([]);
+      const undos = this.#undos.splice(0);
+      for (const undo of undos.filter(disturbsNodes)) await this.#apply(undo);
       if (this.#needsRecovery) await this.#restoreCluster();
-      for (const undo of this.#undos.splice(0).reverse()) await undo();
+      // The others are Kafka requests, which need a healthy cluster.
+      for (const undo of undos.filter((each) => !disturbsNodes(each))) await this.#apply(undo);
     } finally {
       this.#onClosed();
     }
@@ -340,7 +332,6 @@ export class ClusterSession implements TargetSession {
     const all = { nodes: ["all"] } as const;
     this.#dependencies.gate.open();
     await this.#cluster.heal({});
-    if (this.#hasSkewedClocks) await this.#cluster.skewClock({ ...all, ms: 0 });
     await this.#cluster.resume(all);
     await this.#cluster.start({ ...all, ...RECOVERY });
     await this.waitUntilHealthy();
@@ -364,7 +355,7 @@ export class ClusterSession implements TargetSession {
   /** After a cancellation, the rebalance goes on in the background, so that its temporary member leaves. */
   async #rebalance(group: string): Promise<void> {
     const { gate, history, takeSnapshot, signal } = this.#dependencies;
-    history.add("rebalance", `Group ${group} was made to rebalance`);
+    history.add("rebalance", sentenceOf("rebalance", { group }));
     const admin = new Admin(takeSnapshot, new Deadline(signal));
     // A scenario that is waiting for a request of the rebalance must not miss it.
     const keepsHolding = this.#requests.isWaiting;
@@ -380,4 +371,9 @@ export class ClusterSession implements TargetSession {
       return nodes.some(({ state }) => state === "starting") ? new Pending("One has not.") : null;
     });
   }
+}
+
+/** Whether the cluster may be unhealthy after a fault. */
+function disturbsNodes({ kind }: ClusterFault): boolean {
+  return !["admin", "internals"].includes(CLUSTER_FAULTS[kind].needs);
 }

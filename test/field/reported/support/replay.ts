@@ -1,7 +1,7 @@
 // Plays one plan on Holdfast or on Apache Kafka, and keeps a compact record of the result.
 import type { FindingKind, Plan, RunReport, Verdict } from "../../../../src/index.ts";
 import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
-import { capabilitiesFor } from "../../../../src/harness/faults/fault-steps.ts";
+import { capabilitiesFor } from "../../../../src/harness/faults/table.ts";
 import { TARGET_CAPABILITIES } from "../../../../src/harness/faults/faults.ts";
 import type { CheckedRun, Harm } from "./truth.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { SCENARIO_NAMES, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
-import { CLUSTER_FAULTS } from "../../../../src/harness/faults/faults.ts";
+import { CLUSTER_FAULTS } from "../../../../src/harness/faults/table.ts";
 import { parsePlan, parseScenarios } from "../../../../src/harness/faults/plan-schema.ts";
 
 const guide = readFileSync("docs/testing/plans.md", "utf8");
@@ -60,7 +60,7 @@ describe("parsePlan", () => {
       [{ trigger: { operation: "AddPartitionsToTxn" }, fault: error, partial: true }],
     ],
     [
-      "expire-member always strikes before",
+      "expire-member always comes before",
       [{ trigger: { operation: "Heartbeat", at: "after" }, fault: { kind: "expire-member" } }],
     ],
     ['"rebalance" refers to a request', [{ fault: { kind: "rebalance" } }]],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
 import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
-import { CLUSTER_FAULTS } from "../../../../src/harness/faults/faults.ts";
+import { CLUSTER_FAULTS } from "../../../../src/harness/faults/table.ts";
 import type { PlanStep } from "../../../../src/harness/faults/plan.ts";
 import { playScenario } from "../../../../src/harness/faults/play.ts";
 import { PlanPlayer } from "../../../../src/harness/faults/player.ts";
@@ -277,10 +277,12 @@ test.for(Object.entries(SCENARIOS))(
           {
             ...run,
             allowTraffic: () => Promise.resolve(),
-            inject: ({ kind }) => use(CLUSTER_FAULTS[kind]),
+            inject: ({ kind }) => use(CLUSTER_FAULTS[kind].needs),
             failRequest: (_, { action }) =>
               use(
-                action === "kill" || action === "power-off" ? CLUSTER_FAULTS[action] : "requests",
+                action === "kill" || action === "power-off"
+                  ? CLUSTER_FAULTS[action].needs
+                  : "requests",
               ),
             timeOutTransaction: () => use("admin").then(() => true),
             allowTrafficUntilDiskFails: () => use("disks"),
