@@ -260,12 +260,10 @@ describe("no process or directory survives", () => {
 
   test("stop lets a slow shutdown finish while it makes progress", async () => {
     const node = (await start({ nodes: 1 })).node(1);
-    // Each delay is shorter than the broker's limit for a stall, and both exceed the supervisor's 15 s.
-    await node.injectDiskFault({
-      fault: { kind: "delay", ms: 8_000 },
-      operation: "syncDir",
-      times: 2,
-    });
+    // Replacing a checkpoint takes these three calls in turn. Each is shorter than the broker's limit for a
+    // stall, and their sum exceeds the 15 s after which the supervisor looks at a shutdown.
+    const operation = ["datasync", "rename", "syncDir"] as const;
+    await node.injectDiskFault({ fault: { kind: "delay", ms: 5_500 }, operation, times: 8 });
     await node.stop();
     expect(node.state).toBe("stopped");
     expect(await node.logs()).toMatch(/Still shutting down.*Shutdown complete/s);
