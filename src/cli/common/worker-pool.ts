@@ -1,5 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
+import { must } from "../../base/assert.ts";
 import { SystemClock } from "../../base/clock.ts";
+import { Limiter } from "../../base/limiter.ts";
 
 /**
  * Wall-clock limit for one task. The limits on events and virtual time cannot catch an endless loop
@@ -19,30 +21,21 @@ export interface WorkerProgram {
 export class WorkerPool<Task extends { readonly seed: number }, Outcome> {
   readonly #idle: ChildProcess[];
   readonly #all: readonly ChildProcess[];
-  readonly #waiting: ((process: ChildProcess) => void)[] = [];
+  readonly #limiter: Limiter;
 
   constructor(count: number, { script, args, execArgv }: WorkerProgram) {
     this.#all = Array.from({ length: count }, () =>
       fork(script, args, { serialization: "advanced", execArgv: [...execArgv] }),
     );
     this.#idle = [...this.#all];
+    this.#limiter = new Limiter(count);
   }
 
   /** Runs a task on the next idle worker, in call order. Rejects if the worker exits or hangs. */
-  async run(task: Task): Promise<Outcome> {
-    const worker = this.#idle.pop() ?? (await this.#whenIdle());
-    try {
-      return await runOnWorker<Outcome>(worker, task);
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#idle.push(worker);
-      else next(worker);
-    }
-  }
-
-  #whenIdle(): Promise<ChildProcess> {
-    return new Promise((resolve) => {
-      this.#waiting.push(resolve);
+  run(task: Task): Promise<Outcome> {
+    return this.#limiter.run(() => {
+      const worker = must(this.#idle.pop(), "a worker must be idle");
+      return runOnWorker<Outcome>(worker, task).finally(() => this.#idle.push(worker));
     });
   }
 
