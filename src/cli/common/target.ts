@@ -14,7 +14,7 @@ export function addTargetOptions(command: Command, defaultTarget = "holdfast"): 
     )
     .option(
       "--kafka-version <version>",
-      "For --target kafka, the version to download, such as 3.9.1 (default: 4.3.1)",
+      "For --target kafka, the version to download: 4.3.1 (default) or 3.9.1. For another, use --kafka-home",
     )
     .option(
       "--command-config <file>",

@@ -54,7 +54,7 @@ export interface ClusterSpec {
   readonly target?: string | undefined;
   /** For the target `"kafka"`, the directory of an Apache Kafka installation. Default: Apache's Maven artifacts. */
   readonly kafkaHome?: string | undefined;
-  /** For the target `"kafka"`, the version to download, such as `"3.9.1"`. Default: `"4.3.1"`. */
+  /** For the target `"kafka"`, the version to download: `"4.3.1"` (default) or `"3.9.1"`. For another, use `kafkaHome`. */
   readonly kafkaVersion?: string | undefined;
   /** For the target `HOST:PORT`, the path of a Java client's properties file with its TLS and SASL configs. */
   readonly commandConfig?: string | undefined;

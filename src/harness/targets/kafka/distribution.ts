@@ -1,21 +1,14 @@
 import { createHash } from "node:crypto";
 import { readdirSync, statSync } from "node:fs";
-import { writeFile } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import { Limiter } from "../../../base/limiter.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { cacheDirectoryOf, ensureCacheEntry } from "./cache.ts";
+import { KAFKA_JARS } from "./jars.generated.ts";
 import { findJava } from "./java.ts";
-import { MavenRepository, MissingFileError, repositoryUrlOf } from "./maven-repository.ts";
-import { type Artifact, MavenResolver, pathOf } from "./maven-resolver.ts";
 
 export const DEFAULT_KAFKA_VERSION = "4.3.1";
 /** The first release in which KRaft is ready for production (KIP-833). */
 const MIN_VERSION = "3.3.1";
-
-/** The logging backends that Kafka's dependencies would add. SLF4J takes exactly one, which is slf4j-simple. */
-const EXCLUSIONS = ["ch.qos.logback:*", "org.slf4j:slf4j-log4j12", "org.slf4j:slf4j-reload4j"];
-const MAX_CONCURRENT_JARS = 16;
 
 export interface DistributionOptions {
   /** The directory of an installation of Apache Kafka. Without it, Apache's Maven artifacts are used. */
@@ -49,7 +42,7 @@ export interface KafkaDistribution {
 export async function openDistribution(
   options: DistributionOptions = {},
 ): Promise<KafkaDistribution> {
-  const { kafkaHome, kafkaVersion, environment = process.env } = options;
+  const { kafkaHome, kafkaVersion, onProgress, signal, environment = process.env } = options;
   const version =
     kafkaHome === undefined
       ? (kafkaVersion ?? DEFAULT_KAFKA_VERSION)
@@ -63,7 +56,12 @@ export async function openDistribution(
     return { version, java, classPath, cacheDirectory };
   }
   const libs = join(cache, version, "libs");
-  await ensureCacheEntry(libs, (directory) => download(version, directory, options));
+  const jars = pinnedJarsOf(version);
+  await ensureCacheEntry(libs, async (directory) => {
+    // The HTTP client is large, and only the first start needs it.
+    const { downloadJars, repositoryUrlOf } = await import("./download.ts");
+    await downloadJars(jars, { url: repositoryUrlOf(environment), directory, onProgress, signal });
+  });
   return { version, java, classPath: jarsIn(libs), cacheDirectory: join(cache, version) };
 }
 
@@ -98,6 +96,16 @@ function checkVersion(version: string): void {
   }
 }
 
+function pinnedJarsOf(version: string): Readonly<Record<string, string>> {
+  const jars = KAFKA_JARS[version];
+  if (jars !== undefined) return jars;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `Holdfast can download only Apache Kafka ${Object.keys(KAFKA_JARS).join(" and ")}. For ${version}, unpack its binary ` +
+      "release from https://kafka.apache.org/downloads, and pass that directory as --kafka-home (kafkaHome) instead of the version.",
+  );
+}
+
 function installedVersionOf(kafkaHome: string, expected: string | undefined): string {
   const version = jarsIn(resolve(kafkaHome, "libs"))
     .map((path) => /^kafka_2\.\d+-(\d.*)\.jar$/.exec(basename(path))?.[1])
@@ -127,65 +135,4 @@ function jarsIn(directory: string): string[] {
     // The caller reports a directory that cannot be read like one that lacks Kafka's jar.
     return [];
   }
-}
-
-async function download(
-  version: string,
-  directory: string,
-  { onProgress, signal, environment = process.env }: DistributionOptions,
-): Promise<void> {
-  // After one failure, the other requests must not keep the process alive.
-  const ended = new AbortController();
-  const repository = new MavenRepository({
-    url: repositoryUrlOf(environment),
-    signal: AbortSignal.any([ended.signal, signal ?? ended.signal]),
-  });
-  try {
-    onProgress?.(`Downloading Apache Kafka ${version} from ${repository.url} (first use only)`);
-    const jars = await resolveJars(repository, version);
-    let [doneCount, doneBytes] = [0, 0];
-    await new Limiter(MAX_CONCURRENT_JARS).runEach(jars, async (jar) => {
-      const path = pathOf(jar, "jar");
-      try {
-        const bytes = await repository.download(path);
-        // Two groups may use the same artifact id, as with metrics-core.
-        await writeFile(join(directory, `${jar.groupId}.${basename(path)}`), bytes, {
-          flush: true,
-        });
-        doneBytes += bytes.length;
-      } catch (error) {
-        ended.abort(error);
-        throw error;
-      }
-      doneCount += 1;
-      if (doneCount % 10 === 0 || doneCount === jars.length) {
-        const megabytes = Math.round(doneBytes / 1e6);
-        onProgress?.(
-          `Downloaded and verified ${doneCount} of ${jars.length} jars (${megabytes} MB)`,
-        );
-      }
-    });
-  } finally {
-    ended.abort();
-  }
-}
-
-async function resolveJars(repository: MavenRepository, version: string): Promise<Artifact[]> {
-  const kafka = { groupId: "org.apache.kafka", artifactId: "kafka_2.13", version };
-  const resolver = new MavenResolver((path) =>
-    repository.download(path).catch((error: unknown) => {
-      const isMissing = error instanceof Error && error.cause instanceof MissingFileError;
-      if (!isMissing || path !== pathOf(kafka, "pom")) throw error;
-      throw new ClusterError(
-        "INVALID_ARGUMENT",
-        `Apache Kafka ${version} was not found: ${repository.url}/${path} does not exist. ` +
-          `Choose a released version, such as ${DEFAULT_KAFKA_VERSION}, or check the URL of the Maven mirror.`,
-      );
-    }),
-  );
-  const jars = await resolver.resolve(kafka, EXCLUSIONS);
-  const loggers = jars
-    .filter(({ artifactId }) => artifactId === "slf4j-api")
-    .map(({ groupId, version }) => ({ groupId, artifactId: "slf4j-simple", version }));
-  return [...jars, ...loggers];
 }

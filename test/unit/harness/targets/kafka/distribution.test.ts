@@ -1,28 +1,23 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import {
   type DistributionOptions,
   openDistribution,
 } from "../../../../../src/harness/targets/kafka/distribution.ts";
-import {
-  dependencies,
-  fakeJavaHome,
-  startRepository,
-  temporaryFolder,
-  writeFileIn,
-} from "./fixtures.ts";
+import { fakeJavaHome, startRepository, temporaryFolder, writeFileIn } from "./fixtures.ts";
 
-const KAFKA = "org/apache/kafka/kafka_2.13/4.3.1/kafka_2.13-4.3.1";
+vi.mock("../../../../../src/harness/targets/kafka/jars.generated.ts", async () => {
+  const { createHash } = await import("node:crypto");
+  const jars = ["a/core", "b/core", "kafka"].map(
+    (name) => [`${name}.jar`, createHash("sha256").update(name).digest("hex")] as const,
+  );
+  return { KAFKA_JARS: { "4.3.1": Object.fromEntries(jars) } };
+});
 
 async function setUp() {
   const repository = await startRepository();
-  const needed = dependencies("org.slf4j:slf4j-api:1.7", "ch.qos.logback:logback-classic:1");
-  repository.publish(`${KAFKA}.pom`, `<project>${needed}</project>`);
-  repository.publish(`${KAFKA}.jar`, "kafka", "sha512");
-  repository.publish("org/slf4j/slf4j-api/1.7/slf4j-api-1.7.pom", "<project/>");
-  repository.publish("org/slf4j/slf4j-api/1.7/slf4j-api-1.7.jar", "api");
-  repository.publish("org/slf4j/slf4j-simple/1.7/slf4j-simple-1.7.jar", "simple");
+  for (const name of ["a/core", "b/core", "kafka"]) repository.responses.set(`${name}.jar`, [name]);
   const cache = temporaryFolder();
   const defaults = {
     JAVA_HOME: fakeJavaHome("17.0.1"),
@@ -35,18 +30,18 @@ async function setUp() {
 }
 
 describe("openDistribution", () => {
-  test("downloads Kafka with one logging backend, reports progress, and then works offline", async () => {
+  test("downloads the pinned jars, reports progress, and then works offline", async () => {
     const { repository, open } = await setUp();
     const messages: string[] = [];
     const onProgress = (message: string) => messages.push(message);
     const kafka = await open({ onProgress });
     const contents = kafka.classPath.map((path) => readFileSync(path, "utf8"));
-    expect(contents).toEqual(["kafka", "api", "simple"]);
+    expect(contents).toEqual(["a/core", "b/core", "kafka"]);
     repository.close();
     expect(await open({ onProgress })).toEqual(kafka);
     expect(messages).toEqual([
-      `Downloading Apache Kafka 4.3.1 from ${repository.url} (first use only)`,
-      "Downloaded and verified 3 of 3 jars (0 MB)",
+      `Downloading 3 jars of Apache Kafka from ${repository.url} (first use only)`,
+      "Downloaded and verified 3 of 3 jars",
     ]);
   });
 
@@ -60,8 +55,8 @@ describe("openDistribution", () => {
 
   test("caches nothing of a failed download", async () => {
     const { repository, cache, open } = await setUp();
-    repository.responses.set(`${KAFKA}.jar`, [403, "kafka"]);
-    await expect(open()).rejects.toThrow(`${repository.url}/${KAFKA}.jar: HTTP 403`);
+    repository.responses.set("kafka.jar", [403, "kafka"]);
+    await expect(open()).rejects.toThrow(`${repository.url}/kafka.jar: HTTP 403`);
     expect(readdirSync(join(cache, "kafka/4.3.1"))).toEqual([]);
     expect((await open()).classPath).toHaveLength(3);
   });
@@ -73,7 +68,7 @@ describe("openDistribution", () => {
   });
 
   test.each([
-    ["4.10.0", "Apache Kafka 4.10.0 was not found"],
+    ["4.10.0", /can download only Apache Kafka 4.3.1\. For 4.10.0, .* --kafka-home/],
     ["2.8.2", "Apache Kafka 2.8.2 needs ZooKeeper"],
     ["3.9", "Give all three numbers"],
     ["../4.3.1", "is not a version of Apache Kafka"],

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
@@ -38,40 +37,20 @@ export function fakeDistribution(script: string): KafkaDistribution {
 
 /** Starts a Maven repository on a loopback port. */
 export async function startRepository() {
-  /** The response to each path: a body or a status. Of several, each is used once, and the last one remains. */
-  const responses = new Map<string, (string | number)[]>();
+  /** The response to each path: a body, a status or a redirect. Of several, each is used once, and the last one remains. */
+  const responses = new Map<string, (string | number | URL)[]>();
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
     requests.push(request);
     const queue = responses.get(request.url!.replace("/maven2/", "")) ?? [404];
     const next = queue.length > 1 ? queue.shift() : queue[0];
     if (typeof next === "number") response.writeHead(next).end();
+    else if (next instanceof URL) response.writeHead(302, { location: next.href }).end();
     else response.end(next);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   const close = (): void => server.close().closeAllConnections();
   onTestFinished(close);
-  const publish = (path: string, body: string, algorithm = "sha1"): void => {
-    responses.set(path, [body]);
-    responses.set(`${path}.${algorithm}`, [createHash(algorithm).update(body).digest("hex")]);
-  };
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/maven2`;
-  return { url, responses, requests, publish, close };
-}
-
-/** Returns the XML elements for `groupId:artifactId[:version]`. */
-export function coordinates(name: string): string {
-  const tags = ["groupId", "artifactId", "version"];
-  return name
-    .split(":")
-    .map((part, index) => `<${tags[index]}>${part}</${tags[index]}>`)
-    .join("");
-}
-
-/** Returns `<dependencies>`. Each entry is a name, optionally followed by a space and further elements. */
-export function dependencies(...entries: readonly string[]): string {
-  const elements = entries.map(
-    (entry) => `<dependency>${entry.replace(/^\S+/, coordinates)}</dependency>`,
-  );
-  return `<dependencies>${elements.join("")}</dependencies>`;
+  return { server, url, responses, requests, close };
 }
