@@ -43,7 +43,7 @@ export type {
   Advice,
   AuditReport,
   Finding,
-  Risk,
+  Warning,
   Trace,
   TraceStep,
 } from "./harness/report/types.ts";

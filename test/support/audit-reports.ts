@@ -85,7 +85,6 @@ export const RUN: RunDetails = {
   exitCode: 0,
   isInterrupted: false,
   failures: [],
-  notices: [],
 };
 
 /** A report of 10 s in which the leader of orders-0 is killed. It passes unless a finding is an error. */
@@ -108,9 +107,7 @@ export function auditReport(changes: Partial<AuditReport> = {}): AuditReport {
     scope: "brokers",
     doubts,
     findings,
-    risks: [],
-    caveats: [],
-    blindSpots: ["Records that never reached a broker."],
+    warnings: [],
     target: { kind: "holdfast", name: "Holdfast" },
     profile: "durable",
     totals: {
@@ -151,16 +148,14 @@ export function poison<T>(value: T): T {
 export function hostileAudit(): [AuditReport, RunDetails] {
   const report = auditReport({
     findings: [{ ...LOST, group: "" }, DUPLICATED],
-    risks: [{ kind: "no-fsync", message: "", topics: [""], clientIds: [""], fix: LOST.fix }],
+    warnings: [{ code: "no-fsync", message: "", topics: [""], clientIds: [""], fix: LOST.fix }],
     doubts: [{ reason: "", remedy: "" }],
-    caveats: [""],
   });
   return [
     poison(report),
     poison({
       ...RUN,
       failures: [""],
-      notices: [""],
       replay: "",
       replayOnKafka: "",
       unsupportedScenarios: [""],

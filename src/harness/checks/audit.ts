@@ -2,7 +2,7 @@ import { loadCodec } from "../../protocol/records/compression.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { countUnresolved } from "./findings/abandoned.ts";
 import { CHECKS } from "./findings/all.ts";
-import { findCaveats, listBlindSpots } from "./findings/caveats.ts";
+import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Observations } from "../timeline/observations.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
@@ -12,8 +12,7 @@ import { readHistories } from "./evidence/histories.ts";
 import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import { findRisks } from "./findings/risks.ts";
-import type { AuditOptions, Doubt, Timeline, Verdict } from "./types.ts";
+import type { AuditOptions, Timeline, Verdict } from "./types.ts";
 import { Coverage, type FaultCoverage } from "./coverage.ts";
 import type { CodedDoubt } from "./doubt.ts";
 
@@ -68,13 +67,11 @@ export async function runChecks(
     doubts,
     ...covered,
     findings,
-    risks: findRisks(evidence),
-    caveats: findCaveats(
+    warnings: findWarnings(
       evidence,
       arrivals === null ? results.topicsWithEqualPayloads : new Set(),
       uncheckedGroups,
     ),
-    blindSpots: listBlindSpots(evidence, arrivals !== null),
     target: source.target,
     profile: source.profile,
     totals: {
@@ -164,7 +161,7 @@ function auditRun(
   observed: Observations | undefined,
   { failOn = [] }: AuditOptions,
   findings: Findings,
-): { readonly arrivals: Arrivals | null; readonly runDoubts: readonly Doubt[] } {
+): { readonly arrivals: Arrivals | null; readonly runDoubts: readonly CodedDoubt[] } {
   if (observed === undefined) return { arrivals: null, runDoubts: [] };
   const { delivery } = observed;
   const arrivals = delivery === null ? null : new Arrivals(delivery, observed, evidence.logs);

@@ -3,5 +3,24 @@ export type CodedDoubt =
   | { readonly code: "fault-missed"; readonly names: readonly string[] }
   | { readonly code: "nothing-to-test"; readonly names: readonly string[] }
   | { readonly code: "no-fault-hit" }
+  | { readonly code: "incomplete-evidence"; readonly problem: string }
+  | {
+      readonly code: "abandoned-writes" | "unresolved-writes" | "foreign-output";
+      readonly count: number;
+    }
+  | {
+      readonly code: "equal-records";
+      readonly kinds: readonly string[];
+      readonly topics: readonly string[];
+    }
+  | { readonly code: "order-hidden" | "foreign-input"; readonly topics: readonly string[] }
+  | { readonly code: "commit-maybe-lost"; readonly group: string }
+  | { readonly code: "foreign-consumer"; readonly topic: string; readonly group: string }
+  | {
+      readonly code: "foreign-transaction";
+      readonly topic: string;
+      readonly partition: number;
+      readonly offset: number;
+    }
   | { readonly code: "no-traffic" }
   | { readonly code: "nothing-received" };

@@ -15,6 +15,7 @@ import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { fileReporters } from "../report/files.ts";
 import type { Reporter, RunDetails, RunPhase, RunReport } from "../report/reporter.ts";
 import { runReportOf } from "../report/verdict.ts";
+import { withRunWarnings } from "../report/warnings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Capability } from "../faults/faults.ts";
 import { PLAN_VERSION } from "../faults/plan.ts";
@@ -266,7 +267,8 @@ class Run {
       directory?.evidence,
       observations,
     );
-    const report = runReportOf(audit, {
+    const notices = [...(this.#dependencies.replay?.notices ?? []), ...this.#notices];
+    const report = runReportOf(withRunWarnings(audit, notices.map(redact)), {
       command: processesOf(options)[0]?.[1].command.map(redact) ?? [],
       seed,
       faults: [...new Set(this.#faults.names)],
@@ -276,7 +278,6 @@ class Run {
       exitCode: exit.code,
       isInterrupted,
       failures: failures.map(redact),
-      notices: [...(this.#dependencies.replay?.notices ?? []), ...this.#notices].map(redact),
       ...this.#replayDetailsOf(audit),
     });
     const capabilities = await owned.target.capabilities();

@@ -32,9 +32,7 @@ export function unstartedReportOf(config: RunConfig, doubt: Doubt, nowMs: number
     scope: "brokers",
     doubts: [doubt],
     findings: [],
-    risks: [],
-    caveats: ["Neither the cluster nor the application was started."],
-    blindSpots: [],
+    warnings: [{ code: "run", message: "Neither the cluster nor the application was started." }],
     target,
     profile: situation.profile,
     totals: { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 },
@@ -57,7 +55,6 @@ export function unstartedReportOf(config: RunConfig, doubt: Doubt, nowMs: number
       exitCode: 0,
       isInterrupted: false,
       failures: [],
-      notices: [],
     },
   };
 }

@@ -3,7 +3,7 @@ import type { AuditReport } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
-import { describeRisk } from "./risks.ts";
+import { describeWarning } from "./warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
 
 /** Runs the checks on a timeline, and puts their results into words. It blocks the event loop while it reads. */
@@ -19,6 +19,6 @@ export async function auditCluster(
     ...results,
     doubts: results.doubts.map((doubt) => ("code" in doubt ? describeDoubt(doubt) : doubt)),
     findings: traced.map(({ finding, trace }) => describeFinding(finding, trace)),
-    risks: results.risks.map(describeRisk),
+    warnings: results.warnings.map(describeWarning),
   };
 }

@@ -117,7 +117,7 @@ const WORDS: WordsByCode<Cause, string> = {
   "not-retriable": (cause) =>
     `The request ${failed(cause)}, which producers do not retry. ${WENT_ON}`,
   "interrupted-before-retry": (cause) =>
-    `The request ${failed(cause)}, and the application was interrupted before it had retried it. ${WENT_ON}`,
+    `The request ${failed(cause)}, and the application was interrupted before it had retried it.`,
   "retried-for-minutes": (cause) =>
     `The producer retried for minutes, and its last attempt ${failed(cause)}. ${WENT_ON}`,
   "deadline-passed": (cause) =>

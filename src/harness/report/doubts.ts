@@ -1,11 +1,9 @@
 import type { CodedDoubt } from "../checks/doubt.ts";
 import type { Doubt } from "../checks/types.ts";
-
-type Code = CodedDoubt["code"];
-type DoubtsByCode = { readonly [Each in CodedDoubt as Each["code"]]: Each };
+import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
 
 /** The reason and the remedy of each doubt. A code without them does not compile. */
-const WORDS: { readonly [Each in Code]: (doubt: DoubtsByCode[Each]) => Doubt } = {
+const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   "fault-missed": ({ names }) => ({
     reason: `These faults never hit the application: ${names.join(", ")}.`,
     remedy:
@@ -20,6 +18,53 @@ const WORDS: { readonly [Each in Code]: (doubt: DoubtsByCode[Each]) => Doubt } =
     remedy:
       "Supply input with --feed, run a short command again and again with --repeat, or choose other scenarios with --faults.",
   }),
+  "incomplete-evidence": ({ problem }) => ({
+    reason: problem,
+    remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
+  }),
+  "abandoned-writes": ({ count }) => ({
+    reason: `${records(count)} failed and ${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller.`,
+    remedy:
+      "Describe the application with --feed or --accepted, and --expect. If no write may fail, use --fail-on abandoned.",
+  }),
+  "unresolved-writes": ({ count }) => ({
+    reason: `${records(count)} failed and had not been sent again when the audit began.`,
+    remedy:
+      "Flush the producer before the audit. If it has given up, check that the application reports the failure to its caller.",
+  }),
+  "equal-records": ({ kinds, topics }) => ({
+    reason: `The check for ${list(kinds)} records could not be made in ${list(topics)}: records with equal key, value and headers cannot be told from retries.`,
+    remedy:
+      "Add a unique id to each record, or describe the application with --feed or --accepted, and --expect.",
+  }),
+  "order-hidden": ({ topics }) => ({
+    reason:
+      `The check for reordered records could not be made in ${list(topics)}: a producer ` +
+      "without idempotence had several requests in flight, and a failed node or the removal of records hides their order.",
+    remedy:
+      "Make the producer idempotent, or describe the application with --feed or --accepted, and --expect.",
+  }),
+  "commit-maybe-lost": ({ group }) => ({
+    reason: `Group ${quote(group)} could not be checked for skipped records: a fault may have destroyed its last offset commit.`,
+    remedy: "Let the group commit again before the audit.",
+  }),
+  "foreign-input": ({ topics }) => ({
+    reason: `The check for skipped records could not be made in ${list(topics)}: only records that were written through the proxy are checked, and there are none.`,
+    remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
+  }),
+  "foreign-output": ({ count }) => ({
+    reason: `${records(count, "accepted")} arrived only through a client that does not use the proxy, such as a deployed copy of the application.`,
+    remedy: "Stop that client, or give the application an output topic of its own.",
+  }),
+  "foreign-consumer": ({ topic, group }) => ({
+    reason: `Records of ${topic} could not be checked: group ${quote(group)} seems to have members that do not use the proxy, which may have received them.`,
+    remedy: "Stop the group's other members, or give the application a group id of its own.",
+  }),
+  "foreign-transaction": ({ topic, partition, offset }) => ({
+    reason: `Records of ${topic}-${partition} could not be checked: another client's open transaction hides them from read_committed consumers, from offset ${offset} on.`,
+    remedy:
+      "Wait until that transaction has ended and run again, or use a topic of the application's own.",
+  }),
   "no-traffic": () => ({
     reason: "No client has produced or consumed a record.",
     remedy:
@@ -32,8 +77,6 @@ const WORDS: { readonly [Each in Code]: (doubt: DoubtsByCode[Each]) => Doubt } =
 };
 
 /** Puts a doubt into words. */
-export function describeDoubt<Each extends Code>(
-  doubt: DoubtsByCode[Each] & { readonly code: Each },
-): Doubt {
-  return WORDS[doubt.code](doubt);
+export function describeDoubt(doubt: CodedDoubt): Doubt {
+  return wordsOf(WORDS, doubt);
 }

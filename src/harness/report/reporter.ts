@@ -31,8 +31,6 @@ export interface RunDetails {
    * "The command never connected to the cluster."
    */
   readonly failures: readonly string[];
-  /** Events that the user should know of although they do not change the verdict, such as a restart. Each is a sentence. */
-  readonly notices: readonly string[];
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
   /** The shell command line that repeats it on Apache Kafka, if it has failed on Holdfast under faults that Kafka can do. */
@@ -90,7 +88,7 @@ export interface Reporter {
   onStepEnd?(result: ScenarioResult): void;
   /** Called about twice a second. */
   onProgress?(progress: RunProgress): void;
-  /** Something has happened that `RunDetails.notices` will list. */
+  /** Something has happened that the report's `warnings` will list. */
   onNotice?(sentence: string): void;
   /** The command has written text. Unless `stdio` is `"pipe"`, the run prints it right after this call. */
   onOutput?(text: string, stream: "stdout" | "stderr"): void;

@@ -1,5 +1,5 @@
 import type { Doubt } from "../checks/types.ts";
-import type { AuditReport, Finding, Risk, Trace } from "./types.ts";
+import type { AuditReport, Finding, Trace, Warning } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { describeTarget, unsupportedHeadingOf } from "./target.ts";
@@ -50,14 +50,8 @@ export function formatSummary(report: AuditReport, { color, run }: SummaryOption
   const paragraphs = [
     verdictLines(report, run),
     ...groupFindings(report.findings).map((group) => groupLines(group, report, traced)),
-    section("Notices", (run?.notices ?? []).map(bullet)),
     unsupportedLines(report.target, run?.unsupportedScenarios ?? []),
-    section("Risks", report.risks.flatMap(riskLines)),
-    section("Caveats", report.caveats.map(bullet)),
-    section(
-      "The audit cannot see",
-      report.blindSpots.map((text) => ({ style: "note", ...bullet(text) })),
-    ),
+    section("Warnings", report.warnings.flatMap(warningLines)),
   ];
   return formatParagraphs(paragraphs, color === true);
 }
@@ -89,7 +83,7 @@ function formatLines(lines: readonly Line[], hasColor: boolean): string {
 }
 
 function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
-  const { verdict, headline, failures, remarks } = conclusionOf(report, run);
+  const { verdict, headline, failures, reproduction, scope } = conclusionOf(report, run);
   const { totals, timeline } = report;
   const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
     (name) => `${formatCount(totals[name])} ${name}`,
@@ -98,7 +92,7 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
     { text: `${verdict.toUpperCase()}: ${headline}`, style: verdict },
-    ...remarks.map((sentence) => ({ text: `  ${sentence}` })),
+    ...[reproduction, scope].flatMap((line) => (line === null ? [] : { text: `  ${line}` })),
     ...failures.map(bullet),
     ...report.doubts.flatMap(doubtLines),
     ...(totals.accepted === undefined
@@ -174,7 +168,8 @@ function findingLines(finding: Finding, above: Finding | undefined, report: Audi
   ];
 }
 
-function riskLines({ message, fix }: Risk): Line[] {
+function warningLines({ message, fix }: Warning): Line[] {
+  if (fix === undefined) return [bullet(message)];
   return [bullet(message), { text: `    Fix: ${formatAdvice(fix)}`, style: "fix" }];
 }
 

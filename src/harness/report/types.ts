@@ -2,6 +2,7 @@ import type { Cause, Fix } from "../checks/cause.ts";
 import type { AuditTotals, Doubt, Timeline, Verdict } from "../checks/types.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
+import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
 
 // The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it. Its codes
@@ -21,11 +22,8 @@ export interface AuditReport {
   readonly coverage?: FaultCoverage | undefined;
   /** Errors first. */
   readonly findings: readonly Finding[];
-  readonly risks: readonly Risk[];
-  /** Reasons to trust the verdict less, such as that no fault met any traffic. */
-  readonly caveats: readonly string[];
-  /** The problems that this audit cannot detect, as sentences. */
-  readonly blindSpots: readonly string[];
+  /** Whatever else is worth knowing. Warnings do not change the verdict. */
+  readonly warnings: readonly Warning[];
   /** The brokers on which the application ran. */
   readonly target: TargetInfo;
   /** The broker profile of the cluster. It has a meaning only if the target is Holdfast. */
@@ -77,7 +75,7 @@ export const TRACE_STEP_KINDS = [
   "output",
 ] as const;
 
-/** A change that prevents a finding or removes a risk. */
+/** A change that prevents a finding or a warning. */
 export interface Advice extends Fix {
   /** The change as an imperative sentence. */
   readonly text: string;
@@ -92,18 +90,13 @@ export interface Advice extends Fix {
   }[];
 }
 
-/** A configuration or behaviour that could lose or duplicate records. It never fails an audit. */
-export interface Risk {
-  readonly kind:
-    | "acks-below-all"
-    | "no-idempotence"
-    | "single-replica"
-    | "min-isr-1"
-    | "no-fsync"
-    | "unclean-election"
-    | "redelivery";
+/** Something that is worth knowing, such as a config that could lose records, or records that could not be checked. */
+export interface Warning {
+  /** `run` is about the run itself, such as the restart of a process. docs/testing/findings.md lists the others. */
+  readonly code: CodedWarning["code"] | "run";
   readonly message: string;
-  readonly topics: readonly string[];
-  readonly clientIds: readonly string[];
-  readonly fix: Advice;
+  /** A warning about clients has their topics, their ids and a fix. */
+  readonly topics?: readonly string[] | undefined;
+  readonly clientIds?: readonly string[] | undefined;
+  readonly fix?: Advice | undefined;
 }

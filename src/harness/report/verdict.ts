@@ -4,7 +4,8 @@ import type { AuditReport, Finding } from "./types.ts";
 import { keyOfFix } from "./advice.ts";
 import { FINDING_WORDS } from "./findings.ts";
 import type { RunDetails, RunReport } from "./reporter.ts";
-import { describeReproduction, passLimitsOf } from "./target.ts";
+import { describeScope } from "./scope.ts";
+import { describeReproduction } from "./target.ts";
 import { countOf } from "./text.ts";
 
 /** The overall result of an audit and of its run, in words. */
@@ -14,12 +15,11 @@ export interface Conclusion {
   readonly headline: string;
   /** Why the run broke, without repeating the headline. */
   readonly failures: readonly string[];
-  /** Sentences that qualify the headline: whether a replay has reproduced a failure, and the limits of a pass. */
-  readonly remarks: readonly string[];
+  /** The line that limits a pass to what was broken. Null for the other verdicts. */
+  readonly scope: string | null;
+  /** For a replay, whether it has reproduced the failure. */
+  readonly reproduction: string | null;
 }
-
-export const WIDENING =
-  "To check end to end, give holdfast run the application's input with --feed or --accepted, and its output with --expect.";
 
 /** Findings of one kind and severity that the same change prevents. */
 export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
@@ -42,20 +42,16 @@ export function runReportOf(report: AuditReport, run: RunDetails): RunReport {
 export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {
   const { verdict } = run === undefined ? report : runReportOf(report, run);
   const failures = run?.failures ?? [];
-  const remarks =
+  const reproduction =
     run?.reproduction === undefined
-      ? []
-      : [describeReproduction(run.reproduction, { ...report, verdict })];
-  if (verdict === "passed") {
-    remarks.push(...passLimitsOf(report.target), ...(report.scope === "brokers" ? [WIDENING] : []));
-    return { verdict, headline: passingHeadline(report), failures, remarks };
-  }
-  if (verdict === "failed") {
-    const errors = errorsIn(report);
-    return { verdict, headline: titlesOf(errors), failures, remarks };
-  }
+      ? null
+      : describeReproduction(run.reproduction, { ...report, verdict });
+  const common = { verdict, failures, reproduction, scope: null };
+  if (verdict === "passed")
+    return { ...common, headline: passingHeadline(report), scope: describeScope(report) };
+  if (verdict === "failed") return { ...common, headline: titlesOf(errorsIn(report)) };
   const [failure = "Data loss is neither shown nor ruled out", ...others] = failures;
-  return { verdict, headline: failure.replace(/\.$/, ""), failures: others, remarks };
+  return { ...common, headline: failure.replace(/\.$/, ""), failures: others };
 }
 
 /** Groups the findings, and keeps their order. */

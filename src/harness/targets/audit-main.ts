@@ -1,6 +1,7 @@
 // The entry point of an audit process (dist/bin/audit.js). An audit computes for seconds without a
 // pause, so it cannot run in the supervisor, on which requests with a fault wait.
 import { auditCluster } from "../report/audit.ts";
+import { withRunWarnings } from "../report/warnings.ts";
 import { hideForeignRecords } from "../checks/evidence/foreign-records.ts";
 import type { AuditJob } from "../timeline/job.ts";
 import { openAuditSource } from "../timeline/open.ts";
@@ -17,6 +18,5 @@ async function run(job: AuditJob): Promise<void> {
   const report = await auditCluster(source, { ...options, observations });
   const problem =
     evidence === undefined ? null : saveEvidence({ source, options, observations }, evidence);
-  const caveats = problem === null ? report.caveats : [...report.caveats, problem];
-  process.send?.({ ...report, caveats }, () => process.exit(0));
+  process.send?.(withRunWarnings(report, problem === null ? [] : [problem]), () => process.exit(0));
 }

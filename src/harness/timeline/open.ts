@@ -28,7 +28,7 @@ async function openProxiedSource(job: AuditJob): Promise<AuditSource> {
   const sampled = earlier.metadata();
   const resolver = new TopicResolver(sampled.topics);
   const used = findUsedPartitions(earlier.events(), resolver);
-  // On a cluster that the test owns, a deletion is the test's own, and a caveat as it is on Holdfast.
+  // On a cluster that the test owns, a deletion is the test's own, and a warning as it is on Holdfast.
   const deleted =
     job.target.kind === "kafka" ? sampled.topics.filter((each) => each.deletedMs !== null) : [];
   const wanted = used.filter(({ topicId }) => !deleted.some((each) => each.topicId === topicId));

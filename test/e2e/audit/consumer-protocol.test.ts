@@ -145,14 +145,14 @@ describe("a group with group.protocol=consumer", () => {
     );
   });
 
-  test("has a risk of redelivery if it restarts without having committed", async () => {
+  test("gets a warning of redelivery if it restarts without having committed", async () => {
     const config = [CONSUMER_PROTOCOL, "client.id=forgetful", "enable.auto.commit=false"];
     for (let run = 0; run < 2; run += 1) {
       await using consumer = librdkafkaConsumer(cluster, "forgetful", ...config);
       await waitForProgress([consumer]);
       await consumer.finish();
     }
-    const { risks } = await cluster.audit(WAIT);
-    expect(risks.find(({ kind }) => kind === "redelivery")?.clientIds).toContain("forgetful");
+    const { warnings } = await cluster.audit(WAIT);
+    expect(warnings.find(({ code }) => code === "redelivery")?.clientIds).toContain("forgetful");
   });
 });

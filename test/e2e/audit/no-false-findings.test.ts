@@ -120,7 +120,7 @@ describe("under faults, the audit has no false finding with", () => {
     await deleteTopic();
     const report = await cluster.audit(WAIT);
     expectNoFindings(report);
-    expect(report.caveats).toContainEqual(expect.stringContaining("before the topic was deleted"));
+    expect(report.warnings.map(({ code }) => code)).toContain("topic-deleted");
   });
 
   test.concurrent("equal payloads from a producer without idempotence", async () => {
@@ -136,7 +136,7 @@ describe("under faults, the audit has no false finding with", () => {
     expectNoFindings(report);
     // The lost acknowledgements have caused real retries among the equal payloads.
     expect(report.totals.stored).toBeGreaterThan(producer.records().length);
-    expect(report.caveats).toContainEqual(expect.stringContaining("equal key, value and headers"));
+    expect(report.warnings.map(({ code }) => code)).toContain("equal-records");
   });
 
   test.concurrent("producers and consumer groups that share one client id", async () => {

@@ -229,8 +229,10 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     const saved = JSON.stringify(contentsOf(join(folder, "holdfast-report")));
     expect(saved).toContain("costs $5");
     expect(saved).not.toContain("open-sesame");
-    const { doubts, run } = reportIn(join(folder, "holdfast-report"));
-    expect(run.notices).toContain('"seed" finished before the faults, and was not restarted.');
+    const { doubts, warnings } = reportIn(join(folder, "holdfast-report"));
+    expect(warnings.map(({ message }) => message)).toContain(
+      '"seed" finished before the faults, and was not restarted.',
+    );
     expect(doubts.map(({ reason }) => reason)).toEqual([
       expect.stringContaining("stray connected to Kafka, but was not recognized"),
     ]);

@@ -5,7 +5,7 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtForeignInput } from "./other-clients.ts";
 import { doubtOrder } from "./reordered.ts";
-import { agree, list, quote, records } from "./text.ts";
+import { records } from "./text.ts";
 import type { CodedDoubt } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
@@ -42,10 +42,7 @@ export function findDoubts(
     ...doubtTraffic(evidence, observations, arrivals),
     // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
     ...(observations === undefined ? doubtUnresolved(results.unresolvedCount) : []),
-    ...source.incomplete.map((reason) => ({
-      reason,
-      remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",
-    })),
+    ...source.incomplete.map((problem) => ({ code: "incomplete-evidence", problem }) as const),
     ...(arrivals === null
       ? [
           ...doubtAbandoned(results.findings),
@@ -109,49 +106,26 @@ function doubtArrivals(
   ];
 }
 
-function doubtAbandoned(findings: readonly CodedFinding[]): Doubt[] {
+function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {
   const count = findings
     .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
     .reduce((sum, finding) => sum + finding.count, 0);
-  if (count === 0) return [];
-  return [
-    {
-      reason: `${records(count)} failed and ${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller.`,
-      remedy:
-        "Describe the application with --feed or --accepted, and --expect. If no write may fail, use --fail-on abandoned.",
-    },
-  ];
+  return count === 0 ? [] : [{ code: "abandoned-writes", count }];
 }
 
-function doubtUnresolved(count: number): Doubt[] {
-  if (count === 0) return [];
-  return [
-    {
-      reason: `${records(count)} failed and had not been sent again when the audit began.`,
-      remedy:
-        "Flush the producer before the audit. If it has given up, check that the application reports the failure to its caller.",
-    },
-  ];
+function doubtUnresolved(count: number): CodedDoubt[] {
+  return count === 0 ? [] : [{ code: "unresolved-writes", count }];
 }
 
-function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>): Doubt[] {
+function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>): CodedDoubt[] {
   const kinds = failingKindsOf(options).filter((kind) =>
     ["duplicated", "reordered", "abandoned"].includes(kind),
   );
   if (kinds.length === 0 || topics.size === 0) return [];
-  return [
-    {
-      reason: `The check for ${list(kinds)} records could not be made in ${list([...topics].sort())}: records with equal key, value and headers cannot be told from retries.`,
-      remedy:
-        "Add a unique id to each record, or describe the application with --feed or --accepted, and --expect.",
-    },
-  ];
+  return [{ code: "equal-records", kinds, topics: [...topics].sort() }];
 }
 
-function doubtCommits(options: AuditOptions, groups: ReadonlySet<string>): Doubt[] {
-  const isRequested = failingKindsOf(options).includes("skipped");
-  return (isRequested ? [...groups].sort() : []).map((group) => ({
-    reason: `Group ${quote(group)} could not be checked for skipped records: a fault may have destroyed its last offset commit.`,
-    remedy: "Let the group commit again before the audit.",
-  }));
+function doubtCommits(options: AuditOptions, groups: ReadonlySet<string>): CodedDoubt[] {
+  if (!failingKindsOf(options).includes("skipped")) return [];
+  return [...groups].sort().map((group) => ({ code: "commit-maybe-lost", group }));
 }

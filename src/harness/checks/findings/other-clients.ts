@@ -1,5 +1,5 @@
 import type { Observations, Stall } from "../../timeline/observations.ts";
-import type { AuditOptions, Doubt } from "../types.ts";
+import type { AuditOptions } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import { commitPast, type GroupProgress } from "../evidence/consumers.ts";
@@ -7,7 +7,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import { list, quote, records } from "./text.ts";
+import type { CodedDoubt } from "../doubt.ts";
 
 // On an external target, clients that bypass the proxy can keep records from the application or from a sink. That
 // is no finding, and no pass either.
@@ -16,7 +16,7 @@ import { list, quote, records } from "./text.ts";
 export interface Interference {
   readonly excusedIndexes: ReadonlySet<number>;
   readonly stalls: readonly Stall[];
-  readonly doubts: readonly Doubt[];
+  readonly doubts: readonly CodedDoubt[];
 }
 
 /** Finds the absent ids and the stalls that other clients may have caused. */
@@ -27,7 +27,7 @@ export function findInterference(
 ): Interference {
   const excusedIndexes = new Set<number>();
   if (evidence.source.target.kind !== "external") return { excusedIndexes, stalls, doubts: [] };
-  const doubts = new Map<string, Doubt>();
+  const doubts = new Map<string, CodedDoubt>();
   const progress = new Map<LogIndex, GroupProgress[]>();
   const isExcused = (copy: Copy): boolean => {
     const { consumers, transactions } = evidence;
@@ -35,7 +35,7 @@ export function findInterference(
       consumers.progressOn(copy.log, transactions),
     );
     const doubt = doubtAbout(evidence, copy, groups);
-    if (doubt !== null) doubts.set(doubt.reason, doubt);
+    if (doubt !== null) doubts.set(JSON.stringify(doubt), doubt);
     return doubt !== null;
   };
   for (const [index, { copies }] of arrivals
@@ -61,38 +61,24 @@ export function findInterference(
 }
 
 /** A deployed copy of the application, in another group, also gets the input and would cover up the ids that are lost. */
-function doubtForeignOutput(arrivals: Arrivals | null): Doubt[] {
+function doubtForeignOutput(arrivals: Arrivals | null): CodedDoubt[] {
   const count = arrivals?.foreignOnlyCount ?? 0;
-  if (count === 0) return [];
-  return [
-    {
-      reason: `${records(count, "accepted")} arrived only through a client that does not use the proxy, such as a deployed copy of the application.`,
-      remedy: "Stop that client, or give the application an output topic of its own.",
-    },
-  ];
+  return count === 0 ? [] : [{ code: "foreign-output", count }];
 }
 
 function doubtAbout(
   { consumers }: Evidence,
   { log, offset }: Copy,
   groups: readonly GroupProgress[],
-): Doubt | null {
+): CodedDoubt | null {
   const commits = groups.map((progress) => commitPast(progress, offset));
   if (commits.some((commit) => commit?.isForeign === false)) return null;
   const group = groups[commits.findIndex(Boolean)]?.group ?? consumers.groupWithoutAssignment(log);
-  if (group !== undefined) {
-    return {
-      reason: `Records of ${log.topic} could not be checked: group ${quote(group)} seems to have members that do not use the proxy, which may have received them.`,
-      remedy: "Stop the group's other members, or give the application a group id of its own.",
-    };
-  }
+  const { topic, partition } = log;
+  if (group !== undefined) return { code: "foreign-consumer", topic, group };
   const blockedOffset = log.foreignOpenOffset();
   if (offset < blockedOffset) return null;
-  return {
-    reason: `Records of ${log.topic}-${log.partition} could not be checked: another client's open transaction hides them from read_committed consumers, from offset ${blockedOffset} on.`,
-    remedy:
-      "Wait until that transaction has ended and run again, or use a topic of the application's own.",
-  };
+  return { code: "foreign-transaction", topic, partition, offset: blockedOffset };
 }
 
 /** Returns the topics from which the application has received only the records of other clients. */
@@ -112,15 +98,9 @@ export function doubtForeignInput(
   evidence: Evidence,
   { failOn = [] }: AuditOptions,
   isEndToEnd: boolean,
-): Doubt[] {
+): CodedDoubt[] {
   const hasNothingElse = !isEndToEnd && evidence.logs.all.every((log) => log.recordCount() === 0);
   const topics =
     hasNothingElse || failOn.includes("skipped") ? topicsWithoutOwnRecords(evidence) : [];
-  if (topics.length === 0) return [];
-  return [
-    {
-      reason: `The check for skipped records could not be made in ${list(topics)}: only records that were written through the proxy are checked, and there are none.`,
-      remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
-    },
-  ];
+  return topics.length === 0 ? [] : [{ code: "foreign-input", topics }];
 }

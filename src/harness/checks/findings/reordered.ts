@@ -1,4 +1,4 @@
-import type { Doubt } from "../types.ts";
+import type { CodedDoubt } from "../doubt.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
@@ -8,7 +8,6 @@ import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
 import { clientFix } from "./fix.ts";
-import { list } from "./text.ts";
 
 /** The first position of a record in the partition to which it was first sent. */
 interface Landing {
@@ -68,7 +67,7 @@ export function findReordered(
  * Returns why `findReordered` may have missed records. It knows the order of sending only from first attempts,
  * and an attempt that went to a node that was down or paused is not in the ledger.
  */
-export function doubtOrder({ producers, cluster, logs }: Evidence): Doubt[] {
+export function doubtOrder({ producers, cluster, logs }: Evidence): CodedDoubt[] {
   const topics = producers
     .all()
     .filter(
@@ -78,16 +77,7 @@ export function doubtOrder({ producers, cluster, logs }: Evidence): Doubt[] {
           [...partitions].some((partition) => logs.of({ topicId, partition })?.isWhole() !== true)),
     )
     .map(({ topic }) => topic);
-  if (topics.length === 0) return [];
-  return [
-    {
-      reason:
-        `The check for reordered records could not be made in ${list([...new Set(topics)].sort())}: a producer ` +
-        "without idempotence had several requests in flight, and a failed node or the removal of records hides their order.",
-      remedy:
-        "Make the producer idempotent, or describe the application with --feed or --accepted, and --expect.",
-    },
-  ];
+  return topics.length === 0 ? [] : [{ code: "order-hidden", topics: [...new Set(topics)].sort() }];
 }
 
 function landingOf(history: RecordHistory): Landing[] {

@@ -4,6 +4,7 @@ import {
   type Advice,
   type AuditReport,
   type Finding,
+  type Warning,
   TRACE_STEP_KINDS,
 } from "../../report/types.ts";
 import { faultKind } from "../../faults/table.ts";
@@ -68,20 +69,12 @@ const finding = z.object({
   sameRecordsAs: z.enum(FINDING_KINDS).optional(),
 });
 
-const risk = z.object({
-  kind: z.enum([
-    "acks-below-all",
-    "no-idempotence",
-    "single-replica",
-    "min-isr-1",
-    "no-fsync",
-    "unclean-election",
-    "redelivery",
-  ]),
+const warning = z.object({
+  code: code<Warning["code"]>(),
   message: z.string(),
-  topics: texts,
-  clientIds: texts,
-  fix: advice,
+  topics: texts.optional(),
+  clientIds: texts.optional(),
+  fix: advice.optional(),
 });
 
 const partitionChange = z.object({
@@ -102,10 +95,9 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
   doubts: z
     .array(z.object({ reason: z.string(), remedy: z.string() }))
     .describe("Why the audit cannot pass even without an error"),
+  coverage: z.object({ hit: texts, missed: texts, untested: texts, skipped: texts }).optional(),
   findings: z.array(finding),
-  risks: z.array(risk),
-  caveats: texts,
-  blindSpots: texts,
+  warnings: z.array(warning).describe("What else is worth knowing. It does not change the verdict"),
   target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),
   profile: z.enum(["durable", "kafka"]),
   totals: z.object({

@@ -4,7 +4,7 @@ import type { Advice } from "../types.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { passLimitsOf } from "../target.ts";
 import { countOf, formatCount, type TimeOrigin } from "../text.ts";
-import { WIDENING } from "../verdict.ts";
+import { WIDENING } from "../scope.ts";
 import {
   type DistinctFailure,
   type ExplorationReport,

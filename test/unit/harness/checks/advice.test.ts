@@ -70,12 +70,12 @@ describe("the client library", () => {
     expect((await adviceOf(script)).text).toContain("not recognized");
   });
 
-  test("divides a risk", async () => {
+  test("divides a warning", async () => {
     const script = new Script();
     for (const clientId of ["sarama", "watermill", "kafkajs"])
       script.send([clientId], { clientId, acks: 0 });
-    const { risks } = await script.audit();
-    expect(risks.map(({ clientIds, fix }) => [...clientIds, ...configsOf(fix)])).toEqual([
+    const { warnings } = await script.audit();
+    expect(warnings.map(({ clientIds, fix }) => [...clientIds!, ...configsOf(fix!)])).toEqual([
       ["sarama", "watermill", "Producer.RequiredAcks=sarama.WaitForAll"],
       ["kafkajs", "acks=-1"],
     ]);
@@ -181,7 +181,7 @@ describe("a power loss of all nodes under the kafka profile", () => {
     const script = new Script({ flushMessages: null });
     script.profile = "kafka";
     script.send(["a"], { acks });
-    expect((await script.audit()).risks.at(-1)!.message).toContain("power loss of all nodes");
+    expect((await script.audit()).warnings.at(-1)!.message).toContain("power loss of all nodes");
     script.fault("power-off", [1, 2, 3]);
     script.elect(1, { keep: 0 });
     const { findings } = await script.audit();

@@ -19,8 +19,7 @@ describe("the report", () => {
     expect(report).toMatchObject({
       ok: true,
       findings: [],
-      risks: [],
-      caveats: [],
+      warnings: [],
       profile: "durable",
     });
     expect(report.totals).toEqual({
@@ -57,21 +56,15 @@ describe("the report", () => {
     });
   });
 
-  test("says when it proves little", async () => {
+  test("warns if no fault met any traffic", async () => {
     const script = new Script();
-    expect((await script.audit()).caveats).toEqual([expect.stringContaining("No client")]);
-    script.send(["a"]);
-    expect((await script.audit()).caveats).toEqual([
-      expect.stringContaining("No fault was injected"),
-    ]);
+    script.send(["a"], { sequence: 0 });
     script.wait(5000);
     script.fault("kill", [1]);
-    expect((await script.audit()).caveats).toEqual([
-      expect.stringContaining("No fault met any traffic"),
-    ]);
+    expect((await script.audit()).warnings).toMatchObject([{ code: "idle-during-faults" }]);
   });
 
-  test("lists risks without failing", async () => {
+  test("warns of unsafe configs without failing", async () => {
     const script = new Script({
       minInsyncReplicas: 1,
       flushMessages: null,
@@ -81,9 +74,9 @@ describe("the report", () => {
     script.join();
     script.fetch(0, 1);
     script.fetch(1, 1);
-    const { ok, risks } = await script.audit();
+    const { ok, warnings } = await script.audit();
     expect(ok).toBe(true);
-    expect(risks.map(({ kind, clientIds }) => `${kind} ${clientIds.join()}`)).toEqual([
+    expect(warnings.map(({ code, clientIds }) => `${code} ${clientIds?.join()}`)).toEqual([
       "acks-below-all app",
       "no-idempotence app",
       "min-isr-1 app",
@@ -91,17 +84,17 @@ describe("the report", () => {
       "unclean-election app",
       "redelivery reader",
     ]);
-    expect(risks.at(-1)!.message).toMatch(/^1 record was delivered again/);
+    expect(warnings.at(-1)!.message).toMatch(/^1 record was delivered again/);
   });
 
-  test("lists one risk for a single replica, and none for two groups with one client id", async () => {
+  test("has one warning for a single replica, and none for two groups with one client id", async () => {
     const script = new Script({ minInsyncReplicas: 1 }, [1]);
     script.send(["a"], { sequence: 0 });
     for (const group of ["billing", "shipping"]) {
       script.join({ group });
       script.fetch(0, 0);
     }
-    expect((await script.audit()).risks.map(({ kind }) => kind)).toEqual(["single-replica"]);
+    expect((await script.audit()).warnings.map(({ code }) => code)).toEqual(["single-replica"]);
   });
 
   test("has the same findings when the suspects need many passes", async () => {

@@ -172,11 +172,9 @@ describe("a commit that may have been lost", () => {
   ])("proves nothing after %s, until it is repeated", async (_name, flushMessages, breakIt) => {
     const script = withSkipped(flushMessages);
     breakIt(script);
-    const { findings, caveats } = await script.audit();
+    const { findings, warnings } = await script.audit();
     expect(findings).toEqual([]);
-    expect(caveats).toContainEqual(
-      expect.stringContaining('last offset commit of group "billing"'),
-    );
+    expect(warnings.map(({ code }) => code)).toContain("commit-maybe-lost");
     script.wait(1000);
     script.commit(10);
     expect(await script.findings()).toEqual(SKIPPED);

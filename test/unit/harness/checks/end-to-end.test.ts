@@ -77,13 +77,13 @@ function pipeline(): Script {
 }
 
 describe("missing", () => {
-  test("passes if every id has arrived, and leaves the feed out of totals and risks", async () => {
+  test("passes if every id has arrived, and leaves the feed out of totals and warnings", async () => {
     const report = await pipeline().audit(observed([0, 1, 2, 3]));
     expect(report).toMatchObject({
       verdict: "passed",
       scope: "end-to-end",
       findings: [],
-      risks: [],
+      warnings: [],
     });
     expect(report.totals).toEqual({
       clientIds: ["reader"],
@@ -171,6 +171,21 @@ describe("missing", () => {
       fix: report.findings[3]!.fix,
     });
   });
+
+  test.each([
+    ["application-crash", "application-crash", "unsent-at-interruption"],
+    ["lost-request", "blackhole", "unsent-during-fault"],
+  ])(
+    "after a request that %s ignored and a kill, names the fault %s",
+    async (scenario, kind, causeCode) => {
+      const script = new Script();
+      script.send(["101", "102", "103"]);
+      script.fault("blackhole", [1], { id: 1, durationMs: 0, scenario });
+      script.fault("application-crash", [], { scenario: "application-crash" });
+      const { findings } = await script.audit(observed([0, 1, 2]));
+      expect(findings).toMatchObject([{ lastSeen: "never-sent", fault: { kind }, causeCode }]);
+    },
+  );
 
   test("finds a record that a request without a response has stored", async () => {
     const script = new Script();

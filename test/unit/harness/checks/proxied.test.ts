@@ -131,10 +131,13 @@ describe("a sampled history", () => {
     script.sample = ({ topics }) => ({
       topics: topics.map((topic) => ({ ...topic, configs: [] })),
     });
-    const { findings, caveats, risks } = await script.audit();
+    const { findings, warnings } = await script.audit();
     expect(findings.map(({ kind }) => kind)).toEqual(kinds);
-    expect(caveats.join()).toContain("could not read the configs of orders");
-    expect(risks.map(({ kind }) => kind)).toEqual(["acks-below-all", "no-idempotence"]);
+    expect(warnings.map(({ code }) => code).slice(-3)).toEqual([
+      "configs-unreadable",
+      "acks-below-all",
+      "no-idempotence",
+    ]);
   });
 });
 

@@ -158,14 +158,12 @@ describe("equal payloads", () => {
         script.send(["c"]);
       },
     ],
-  ])("%s give a caveat and no finding", async (_name, sendEqual) => {
+  ])("%s give a warning and no finding", async (_name, sendEqual) => {
     const script = new Script();
     sendEqual(script);
-    const { findings, caveats } = await script.audit();
+    const { findings, warnings } = await script.audit();
     expect(findings).toEqual([]);
-    expect(caveats).toContainEqual(
-      expect.stringContaining("equal key, value and headers to orders"),
-    );
+    expect(warnings.map(({ code }) => code)).toContain("equal-records");
   });
 });
 
@@ -334,5 +332,23 @@ describe("reordered", () => {
     script.send(["b"]);
     script.send(["a"]);
     expect(await script.findings()).toEqual(["warning duplicated orders-0 1 at 2"]);
+  });
+});
+
+describe("a duplicate in another partition, after a request without a response,", () => {
+  const causesOf = async (isRestarted: boolean, producerId: number) => {
+    const script = new Script();
+    script.send(["a"], { sequence: 0, producerId: 1, result: "no-response", isStored: true });
+    if (isRestarted) script.fault("application-restart");
+    script.send(["a"], { sequence: 0, producerId, partition: 1, connection: "second" });
+    return (await script.audit()).findings.map(({ causeCode }) => causeCode);
+  };
+
+  test.each([
+    ["is a retry if the same producer sent it", false, 1, "retry-to-other-partition"],
+    ["is no retry if a restarted process sent it", true, 2, "resent-after-interruption"],
+    ["is not blamed on the partition if the producer is new", false, 2, "retry-with-new-sequence"],
+  ])("%s", async (_name, isRestarted, producerId, code) => {
+    expect(await causesOf(isRestarted, producerId)).toEqual([code]);
   });
 });

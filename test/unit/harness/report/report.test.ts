@@ -7,6 +7,7 @@ import { writeReports } from "../../../../src/harness/report/files.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { withRunWarnings } from "../../../../src/harness/report/warnings.ts";
 import {
   auditReport,
   DUPLICATED,
@@ -47,10 +48,7 @@ describe("the summary", () => {
           Offsets: 900
           Client:  checkout
           Cause:   The producer retried without idempotence.
-        Fix: Set enable.idempotence=true.
-
-      The audit cannot see:
-        - Records that never reached a broker."
+        Fix: Set enable.idempotence=true."
     `);
   });
 
@@ -103,8 +101,8 @@ test.each([
   ["summary", (...[report, run]: Parameters<typeof renderHtml>) => formatSummary(report, { run })],
   ["HTML page", renderHtml],
   ["JUnit file", renderJunit],
-])("the %s shows remedies, notices and the options that widen a pass", (_name, render) => {
-  const text = render(INCONCLUSIVE, { ...RUN, notices: ["The service was restarted."] });
+])("the %s shows remedies, warnings and the options that widen a pass", (_name, render) => {
+  const text = render(withRunWarnings(INCONCLUSIVE, ["The service was restarted."]), RUN);
   expect(text).toContain("Audit again.");
   expect(text).toContain("The service was restarted.");
   expect(render(auditReport(), RUN)).toContain("--expect");

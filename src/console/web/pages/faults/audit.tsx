@@ -74,13 +74,13 @@ export function AuditCard() {
 }
 
 function Report({ report }: { report: AuditReport }) {
-  const { verdict, headline, remarks } = conclusionOf(report);
+  const { verdict, headline, scope } = conclusionOf(report);
   const doubts = report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
-  const { totals, findings, risks, caveats, blindSpots } = report;
+  const { totals, findings, warnings } = report;
   return (
     <>
       <Notice tone={TONES[verdict]} title={`${verdict.toUpperCase()}: ${headline}`}>
-        {[...doubts, ...caveats, ...remarks].map((text) => (
+        {[...doubts, ...(scope === null ? [] : [scope])].map((text) => (
           <p key={text}>{printable(text)}</p>
         ))}
       </Notice>
@@ -94,10 +94,11 @@ function Report({ report }: { report: AuditReport }) {
         <Findings key={index} group={group} />
       ))}
       <List
-        title="Risks"
-        items={risks.map(({ message, fix }) => `${message} ${formatAdvice(fix)}`)}
+        title="Warnings"
+        items={warnings.map(({ message, fix }) =>
+          fix === undefined ? message : `${message} ${formatAdvice(fix)}`,
+        )}
       />
-      <List title="What the audit cannot see" items={blindSpots} />
     </>
   );
 }

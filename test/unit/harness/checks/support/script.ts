@@ -194,7 +194,7 @@ export class Script {
   fault(
     kind: FaultKind,
     nodeIds: number[] = [],
-    { id = null as number | null, durationMs = 500 } = {},
+    { id = null as number | null, durationMs = 500, scenario = null as string | null } = {},
   ): void {
     const startMs = this.wait(10);
     const description = `${kind} ${nodeIds.join(",")}`.trim();
@@ -202,7 +202,7 @@ export class Script {
       id,
       kind,
       description,
-      scenario: null,
+      scenario,
       nodeIds,
       startMs,
       endMs: startMs + durationMs,

@@ -1,8 +1,9 @@
 import type { TopicDurability } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
+import type { CodedWarning, Exposure } from "../warning.ts";
 import { clientFix, generalFix } from "./fix.ts";
-import type { Fix, Coded } from "../cause.ts";
+import type { Fix } from "../cause.ts";
 import { groupBy } from "../../../base/group-by.ts";
 
 /** A producer, and the configuration of its topic while it produced. */
@@ -11,16 +12,7 @@ interface Usage extends ProducerActivity {
   readonly replicationFactor: number;
 }
 
-/** A configuration or behaviour that could lose or duplicate records. It never fails an audit. */
-export type CodedRisk = {
-  readonly topics: readonly string[];
-  readonly clientIds: readonly string[];
-  readonly fix: Fix;
-} & Coded<
-  Record<keyof typeof RULES, { acks: readonly number[] }> & { redelivery: { count: number } }
->;
-
-/** For each risk of a producer, its fix if the producer has that risk. */
+/** For each warning about a producer, the fix if the warning applies to it. */
 const RULES = {
   "acks-below-all": ({ acks, clientId }, evidence) =>
     (acks.has(0) || acks.has(1)) && clientFix(evidence, clientId, ["acks-all"]),
@@ -40,10 +32,10 @@ const RULES = {
 } satisfies Record<string, (usage: Usage, evidence: Evidence) => Fix | false>;
 
 /** Returns what could lose or duplicate records, whether or not it did in this run. */
-export function findRisks(evidence: Evidence): CodedRisk[] {
+export function findExposures(evidence: Evidence): CodedWarning[] {
   const usages = evidence.producers.all().flatMap((activity) => usageOf(evidence, activity));
   // The keys of an object literal are the ones that its type lists.
-  const risks = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
+  const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
     const affected = usages.flatMap((usage) => {
       const fix = RULES[code](usage, evidence);
       return fix === false ? [] : { fix, ...usage };
@@ -54,7 +46,7 @@ export function findRisks(evidence: Evidence): CodedRisk[] {
       return { code, acks, fix: group[0].fix, ...namesOf(group) };
     });
   });
-  return [...risks, ...findRedelivery(evidence)];
+  return [...warnings, ...findRedelivery(evidence)];
 }
 
 function usageOf({ source, cluster }: Evidence, activity: ProducerActivity): Usage[] {
@@ -74,7 +66,7 @@ function usageOf({ source, cluster }: Evidence, activity: ProducerActivity): Usa
   return [{ configs, replicationFactor, ...activity }];
 }
 
-function findRedelivery({ logs, consumers }: Evidence): CodedRisk[] {
+function findRedelivery({ logs, consumers }: Evidence): CodedWarning[] {
   const repeats = logs.all.flatMap((log) =>
     consumers
       .readersOf(log)
@@ -94,7 +86,7 @@ function findRedelivery({ logs, consumers }: Evidence): CodedRisk[] {
 
 function namesOf(
   items: readonly { readonly topic: string; readonly clientId: string }[],
-): Pick<CodedRisk, "topics" | "clientIds"> {
+): Pick<Exposure, "topics" | "clientIds"> {
   return {
     topics: [...new Set(items.map(({ topic }) => topic))].sort(),
     clientIds: [...new Set(items.map(({ clientId }) => clientId))].sort(),

@@ -1,0 +1,30 @@
+import type { Coded, Fix } from "./cause.ts";
+
+/** A producer or consumer whose configs or behaviour could lose or duplicate records, whether or not they did. */
+export interface Exposure {
+  readonly topics: readonly string[];
+  readonly clientIds: readonly string[];
+  readonly fix: Fix;
+}
+
+interface Topics {
+  readonly topics: readonly string[];
+}
+
+/** Something that is worth knowing, and does not change the verdict. report/warnings.ts has the words for each code. */
+export type CodedWarning = Coded<{
+  "acks-below-all": Exposure & { acks: readonly number[] };
+  "no-idempotence": Exposure;
+  "single-replica": Exposure;
+  "min-isr-1": Exposure;
+  "no-fsync": Exposure;
+  "unclean-election": Exposure;
+  redelivery: Exposure & { count: number };
+  "idle-during-faults": object;
+  "equal-records": Topics;
+  "commit-maybe-lost": { group: string };
+  "topic-deleted": Topics;
+  "records-removed": Topics;
+  "configs-unreadable": Topics;
+  "foreign-records-only": Topics;
+}>;

@@ -1,0 +1,52 @@
+import type { CodedWarning } from "../checks/warning.ts";
+import { describeFix } from "./advice.ts";
+import { acksConfig, agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
+import type { AuditReport, Warning } from "./types.ts";
+
+/** The words for each warning. A code without them does not compile. */
+const WORDS: WordsByCode<CodedWarning, string> = {
+  "acks-below-all": ({ acks }) =>
+    `With ${list(acks.map(acksConfig))}, a leader failure loses the records that the followers have not replicated yet.`,
+  "no-idempotence": () => "Without idempotence, a retry can store a record twice or out of order.",
+  "single-replica": () =>
+    "With replication factor 1, the loss of one disk loses all records of a partition.",
+  "min-isr-1": () =>
+    "With min.insync.replicas=1, a leader whose followers have fallen behind acknowledges records alone, even with acks=all.",
+  "no-fsync": () =>
+    "Records are acknowledged before they are fsynced, so a power loss of all nodes loses the most recent ones. " +
+    "That is Kafka's default, and no change to the application prevents it.",
+  "unclean-election": () =>
+    "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
+  redelivery: ({ count }) =>
+    `${records(count)} ${agree(count, "was", "were")} delivered again to the same consumer, as is normal after a rebalance, restart or lost response.`,
+  "idle-during-faults": () =>
+    "No fault met any traffic: the application was idle during each of them.",
+  "equal-records": ({ topics }) =>
+    `The application sent records with equal key, value and headers to ${list(topics)}. ` +
+    "The audit cannot tell them from retries, so it checks them only for loss. Add a unique id to each record to have them checked fully.",
+  "commit-maybe-lost": ({ group }) =>
+    `A fault may have destroyed the last offset commit of group ${quote(group)} for a partition, ` +
+    "so the audit does not report skipped records there. Let the group commit again before the audit.",
+  "topic-deleted": ({ topics }) =>
+    `The audit cannot check the records that were sent to ${list(topics)} before the topic was deleted. Audit before you delete a topic.`,
+  "records-removed": ({ topics }) =>
+    `The audit cannot check the records that retention, compaction or DeleteRecords has removed from ${list(topics)}.`,
+  "configs-unreadable": ({ topics }) =>
+    `The proxy could not read the configs of ${list(topics)}, so the warnings leave them out. It needs the DescribeConfigs operation on a topic.`,
+  "foreign-records-only": ({ topics }) =>
+    `The application read only other clients' records from ${list(topics)}, and the audit does not check those.`,
+};
+
+/** Puts a warning into words. */
+export function describeWarning(warning: CodedWarning): Warning {
+  const words = { code: warning.code, message: wordsOf(WORDS, warning) };
+  if (!("fix" in warning)) return words;
+  const { topics, clientIds, fix } = warning;
+  return { ...words, topics, clientIds, fix: describeFix(fix) };
+}
+
+/** Adds warnings about the run itself, such as a restart of a process, to those of its checks. */
+export function withRunWarnings(report: AuditReport, messages: readonly string[]): AuditReport {
+  const added = messages.map((message) => ({ code: "run", message }) as const);
+  return { ...report, warnings: [...added, ...report.warnings] };
+}
