@@ -39,7 +39,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/targets": ". < kafka, security < external < supervisor",
   "src/harness/application": "options.ts, execution < delivery < processes < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
-  "src/harness/engine": "options.ts < config.ts < phases < . < explore",
+  "src/harness/engine": "options.ts < option-table < config.ts < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
 };
 
@@ -102,7 +102,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|lock-files|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets|application|engine)\/|sim\/workloads\/audit\/supervisor\.ts|cli\/cluster\/|cli\/run\/(execute|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/common\/security\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|lock-files|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets|application|engine)\/|sim\/workloads\/audit\/supervisor\.ts|cli\/cluster\/|cli\/run\/(execute|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

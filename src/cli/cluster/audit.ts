@@ -3,9 +3,10 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import type { AuditOptions, FindingKind, Guarantee } from "../../harness/checks/types.ts";
 import type { AuditReport } from "../../harness/report/types.ts";
 import { formatSummary } from "../../harness/report/summary.ts";
-import { failOnOption, guaranteeOption, hasColor } from "../common/audit.ts";
+import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
 import { VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
-import { printDiagnostic, printResult, withProgress } from "../common/output.ts";
+import { addFlags } from "../common/flags.ts";
+import { hasColor, printDiagnostic, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
@@ -26,15 +27,14 @@ export function auditCommand(): Command {
       "Compare what the brokers of a running cluster acknowledged and delivered with what their " +
         "logs contain now. Exits with 0 if the audit passes, 3 if it fails, and 4 if it is inconclusive.",
     );
-  return addLocationOptions(command)
-    .addOption(
-      new Option(
-        "--from <directory>",
-        "Audit the evidence that a run has saved in this directory, without a cluster",
-      ).conflicts(["url", "dataDir"]),
-    )
-    .addOption(guaranteeOption())
-    .addOption(failOnOption())
+  addLocationOptions(command).addOption(
+    new Option(
+      "--from <directory>",
+      "Audit the evidence that a run has saved in this directory, without a cluster",
+    ).conflicts(["url", "dataDir"]),
+  );
+  const { guarantee, failOn } = RUN_OPTIONS;
+  return addFlags(command, { guarantee, failOn })
     .option(
       "--report <directory>",
       "Write report.html, report.json, report.md and junit.xml to this directory",

@@ -11,9 +11,10 @@ import { controlToken } from "../../harness/control/client/control-token.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
-import { collectPair, collectTopic, parseInteger, profileOption } from "../common/arguments.ts";
-import { addSecurityOptions, type SecurityFlags, securityOf } from "../common/security.ts";
-import { addTargetOptions } from "../common/target.ts";
+import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { parseInteger } from "../common/arguments.ts";
+import { addFlags } from "../common/flags.ts";
+import { SECURITY_FLAGS, type SecurityFlags, securityOf } from "../common/security.ts";
 import { type ClusterLocation, clusterIn, DEFAULT_DATA_DIR } from "./discovery.ts";
 import { ClusterOwner } from "./owner.ts";
 
@@ -55,26 +56,19 @@ export function upCommand(): Command {
         .implies({ basePort: 0 }),
     )
     .option("--nodes <count>", "Number of nodes (default: 3, or as many as before)", parseInteger)
-    .addOption(profileOption())
-    .option("--config <key=value>", "Set a broker config; may be repeated", collectPair)
-    .option("--topic <name[:partitions]>", "Create a topic; may be repeated", collectTopic)
     .option(
       "--base-port <port>",
       "Client port of the first node; each further node adds 100. Use 0 for free ports.",
       parseInteger,
       9092,
     )
-    .option("--host <host>", "The address on which brokers accept clients (default: 127.0.0.1)")
-    .option(
-      "--advertise <id=host:port>",
-      "The address that a broker advertises to clients; may be repeated",
-      collectPair,
-    )
     .option("--control-host <host>", "The control API's address (default: 127.0.0.1)")
     .option("--control-port <port>", "The control API's port (default: a free one)", parseInteger)
     .option("--no-ledger", "Do not record requests for audits, which takes up to 4 GiB per node")
     .option("--timeout-ms <ms>", "Time limit", parseInteger, 60_000);
-  return addSecurityOptions(addTargetOptions(command)).action((file?: string) =>
+  const { profile, config, topics, host, advertise, security } = CLUSTER_OPTIONS;
+  addFlags(command, { profile, config, topics, host, advertise, ...TARGET_OPTIONS });
+  return addFlags(command, { ...SECURITY_FLAGS, security }).action((file?: string) =>
     up(file, command.optsWithGlobals()),
   );
 }

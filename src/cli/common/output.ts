@@ -115,3 +115,8 @@ export function ignoreClosedOutput(): void {
     });
   }
 }
+
+/** Whether stdout is a terminal that shows colors. Node takes NO_COLOR and TERM into account. */
+export function hasColor(): boolean {
+  return process.stdout.isTTY && process.stdout.hasColors();
+}

@@ -1,38 +1,35 @@
 // The options that secure a new cluster.
-import { readFileSync } from "node:fs";
-import { type Command, InvalidArgumentError, Option } from "commander";
 import { SASL_MECHANISMS } from "../../harness/control/api/security-names.ts";
 import type {
   SaslMechanism,
   SecurityInfo,
   SecurityOptions,
 } from "../../harness/control/api/security.ts";
+import { boolean, choiceOf } from "../../harness/engine/option-table/values.ts";
 
-/** The values of the options that `addSecurityOptions` adds. */
+/** The values of `SECURITY_FLAGS`, and of the option `security`. */
 export interface SecurityFlags {
   readonly tls?: boolean;
   readonly mutualTls?: boolean;
   readonly sasl?: SaslMechanism;
-  readonly security?: SecurityOptions;
+  readonly security?: SecurityOptions | undefined;
 }
 
-/** Adds the security options. None takes a password, because `ps` shows the command line. */
-export function addSecurityOptions(command: Command): Command {
-  return command
-    .option("--tls", "Require TLS, with generated certificates")
-    .option("--mutual-tls", "Require TLS and a client certificate")
-    .addOption(
-      new Option("--sasl <mechanism>", "Require SASL authentication").choices(SASL_MECHANISMS),
-    )
-    .addOption(securityFileOption());
-}
-
-/** Builds the option `--security`. */
-export function securityFileOption(): Option {
-  return new Option("--security <file>", "A JSON file with tls, sasl, users and acls").argParser(
-    readSecurityFile,
-  );
-}
+/** Shorthands for parts of the option `security`. None takes a password, because `ps` shows the command line. */
+export const SECURITY_FLAGS = {
+  tls: {
+    type: boolean,
+    flag: "--tls",
+    help: "Require TLS, with generated certificates",
+    overrides: ["mutualTls"],
+  },
+  mutualTls: { type: boolean, flag: "--mutual-tls", help: "Require TLS and a client certificate" },
+  sasl: {
+    type: choiceOf("mechanism", SASL_MECHANISMS),
+    flag: "--sasl <mechanism>",
+    help: "Require SASL authentication",
+  },
+};
 
 /** Returns the option `security` of `startCluster`. The flags override the file. */
 export function securityOf({
@@ -53,18 +50,4 @@ export function securityOf({
 export function securityText({ protocol, mechanism, users }: SecurityInfo): string {
   const names = users.length === 0 ? [] : `users: ${users.join(" ")}`;
   return [protocol, mechanism?.toUpperCase() ?? [], names].flat().join(", ");
-}
-
-/** Checks only the syntax. The cluster checks the rest. */
-function readSecurityFile(path: string): object {
-  let value: unknown;
-  try {
-    value = JSON.parse(readFileSync(path, "utf8"));
-  } catch (error) {
-    // The message of a syntax error quotes the file, which may hold passwords.
-    if (!(error instanceof SyntaxError))
-      throw new InvalidArgumentError(`Cannot read it (${String(error)}).`);
-  }
-  if (typeof value === "object" && value !== null) return value;
-  throw new InvalidArgumentError('Expected a file with a JSON object, such as {"tls": true}.');
 }

@@ -1,5 +1,7 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import { profileOption, seedRange } from "../common/arguments.ts";
+import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { seedRange } from "../common/arguments.ts";
+import { flagOf } from "../common/flags.ts";
 import type { LabOptions } from "./lab.ts";
 
 /** Builds `holdfast lab`. `packageUrl` is the root of the installed package. */
@@ -15,7 +17,7 @@ export function labCommand(packageUrl: URL): Command {
       "Run only CONFIG/FAULT, CONFIG or FAULT, such as acks=all,min-isr=2,flush=never/power-loss-all; may be repeated",
       (name, names: readonly string[] | undefined) => [...(names ?? []), name],
     )
-    .addOption(profileOption())
+    .addOption(flagOf(RUN_OPTIONS.profile))
     .option(
       "--seeds <range>",
       "Run seeds 1 to N, or FROM-TO (default: a few, and more until a possible loss occurs)",

@@ -12,17 +12,18 @@ import { reportPathsOf } from "../../harness/report/files.ts";
 import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
-import { isModuleList, readJsonFile } from "../../harness/engine/config.ts";
+import { readJsonFile } from "../../harness/engine/config.ts";
+import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { type Replay, retargeted } from "../../harness/engine/replay.ts";
 import { replayRun } from "../../harness/engine/run.ts";
 import { processesOf } from "../../harness/application/processes/spec.ts";
 import { readSavedRun } from "../../harness/engine/saved-run.ts";
-import { hasColor } from "../common/audit.ts";
 import { EXIT_CODES, VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
+  hasColor,
   printDiagnostic,
   printResult,
   showActivity,

@@ -3,10 +3,9 @@ import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import * as z from "zod";
-import { FINDING_KINDS, GUARANTEES } from "../checks/types.ts";
+import type * as z from "zod";
 import { randomBelow, SystemRandom } from "../../base/random.ts";
-import { input, oneOf } from "../../base/schema-builders.ts";
+import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { within } from "../../client/wait.ts";
@@ -14,7 +13,6 @@ import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import { controlToken } from "../control/client/control-token.ts";
 import { bootstrapServersOf, externalTargetOf } from "../targets/external/options.ts";
-import type { Reporter } from "../report/reporter.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
@@ -23,17 +21,12 @@ import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, inputTopicOf } from "../application/delivery/spec.ts";
+import { schemasOf } from "./option-table/definition.ts";
+import { RUN_OPTIONS } from "./option-table/run.ts";
+import { isModuleList } from "./option-table/saving.ts";
 import type { RunOptions } from "./options.ts";
-import {
-  DEFAULT_START_TIMEOUT_MS,
-  instancesOf,
-  isService,
-  processesOf,
-} from "../application/processes/spec.ts";
+import { instancesOf, isService, processesOf } from "../application/processes/spec.ts";
 
-const DEFAULT_COMMAND_TIMEOUT_MS = 60_000;
-const MAX_INSTANCE_COUNT = 100;
-const DEFAULT_SCENARIO_TIMEOUT_MS = 120_000;
 const TOKEN_BYTES = 16;
 const MAX_RANDOM_SEED = 100_000;
 
@@ -62,73 +55,8 @@ export interface RunConfig {
   readonly commandTimeoutMs: number;
 }
 
-const path = z.string().min(1, "must not be empty");
-const timeMs = z.custom<number>(
-  (value) => typeof value === "number" && value >= 0,
-  "must be a number of milliseconds, or Infinity",
-);
-const object = z.custom<object>((value) => typeof value === "object" && value !== null);
-const COMMAND = 'must be a list of a program and its arguments, such as ["node", "app.js"]';
-const REPORTER = "must be an object with methods such as onEnd";
-
-const command = z.array(z.string(), COMMAND).refine(([program = ""]) => program !== "", COMMAND);
-const strings = z.record(z.string(), z.string());
-const instances = z.int().min(1).max(MAX_INSTANCE_COUNT);
-const processName = z.string().regex(/^[\w.-]+$/, "a name may have only letters, digits and _.-");
-const processOptions = input({
-  command,
-  env: strings.optional(),
-  instances: instances.optional(),
-  ready: z.string().optional(),
-  driver: z.boolean().optional(),
-});
-
-const schema = input({
-  command: command.optional(),
-  instances: instances.optional(),
-  processes: z
-    .record(processName, processOptions)
-    .refine(
-      (all) => Object.values(all).some(({ driver }) => driver !== true),
-      "must have a process that is not a driver",
-    )
-    .optional(),
-  compose: z.array(path, 'must be a list of files, such as ["compose.yaml"]').min(1).optional(),
-  service: z.boolean().optional(),
-  repeat: z.boolean().optional(),
-  reset: path.optional(),
-  feed: z.string().optional(),
-  key: z.string().optional(),
-  value: z.string().optional(),
-  headers: strings.optional(),
-  rate: z.number().positive().optional(),
-  accepted: z.string().optional(),
-  expect: z.array(z.string()).optional(),
-  guarantee: z.array(oneOf("guarantee", GUARANTEES)).optional(),
-  env: strings.optional(),
-  stdio: oneOf("stdio", ["pipe", "inherit", "stderr"]).optional(),
-  faults: z.array(z.string()).optional(),
-  skip: z.array(z.string()).optional(),
-  seed: z.int().optional(),
-  plan: z.union([path, object], "must be a plan, or the path of a JSON file").optional(),
-  scenarios: z
-    .union([z.array(path), object], "must be scenarios by name, or a list of paths")
-    .optional(),
-  scenarioTimeoutMs: timeMs.optional(),
-  outageMs: z.int32("must be a whole number of milliseconds, below 24 days").min(0).optional(),
-  durationMs: timeMs.optional(),
-  startTimeoutMs: timeMs.optional(),
-  recoveryTimeoutMs: timeMs.optional(),
-  commandTimeoutMs: timeMs.optional(),
-  failOn: z.array(oneOf("kind of finding", FINDING_KINDS)).optional(),
-  report: path.optional(),
-  maxEvidenceBytes: z.int().min(0).optional(),
-  reporters: z
-    .array(z.custom<Reporter>((each) => object.safeParse(each).success, REPORTER))
-    .optional(),
-  signal: z.instanceof(AbortSignal, { error: "must be an AbortSignal" }).optional(),
-  ...clusterSpec.shape,
-})
+// The compiler checks each schema of the table against `RunOptions`.
+const schema = (input(schemasOf(RUN_OPTIONS)) as z.ZodType<RunOptions>)
   .refine((options) => (options.command ?? options.processes ?? options.compose) !== undefined, {
     error: "there is no application to run. Pass command, processes or compose.",
   })
@@ -168,7 +96,7 @@ export function configOf(options: RunOptions): RunConfig {
   checkComposeOptions(options);
   deliverySpecOf(options);
   instancesOf(options, "", {});
-  const { durationMs = 0, scenarioTimeoutMs = DEFAULT_SCENARIO_TIMEOUT_MS } = options;
+  const { durationMs = 0, scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default } = options;
   const own = ownScenariosOf(options.scenarios ?? {});
   const scenarios = new Map<string, Scenario>(Object.entries(SCENARIOS));
   for (const [name, scenario] of own) {
@@ -195,8 +123,8 @@ export function configOf(options: RunOptions): RunConfig {
     isService: isService(options),
     situation: situationOf(options),
     durationMs,
-    startTimeoutMs: options.startTimeoutMs ?? DEFAULT_START_TIMEOUT_MS,
-    commandTimeoutMs: options.commandTimeoutMs ?? DEFAULT_COMMAND_TIMEOUT_MS,
+    startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
+    commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,
   };
 }
 
@@ -233,11 +161,6 @@ export function checkSkip(
         `--skip leaves out ${name}, but --faults or the plan names it. Remove it from one of them.`,
       );
   }
-}
-
-/** Whether the option `scenarios` lists modules. */
-export function isModuleList(scenarios: RunOptions["scenarios"]): scenarios is readonly string[] {
-  return Array.isArray(scenarios);
 }
 
 /** Reads a JSON file. Throws INVALID_ARGUMENT with a message that ends in `remedy`. */

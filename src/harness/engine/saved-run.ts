@@ -8,62 +8,25 @@ import { openEvidence, type SavedEvidence } from "../timeline/saved.ts";
 import { randomHyphenatedUuid, SystemRandom } from "../../base/random.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import type { ClusterSpec, Config } from "../control/api/types.ts";
 import { holdfastCommand } from "../report/command.ts";
 import { checkReportsAreOwn, createDirectories, reportPathsOf } from "../report/files.ts";
 import type { RunDetails } from "../report/reporter.ts";
 import { shellQuoted } from "../report/text.ts";
 import { parsePlan } from "../faults/plan-schema.ts";
 import type { Plan } from "../faults/plan.ts";
-import { isSensitiveKey } from "../../server/config/key-support.ts";
-import { checkOptions, isModuleList, readJsonFile, type RunConfig } from "./config.ts";
+import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
+import type { RunOptionDefinition } from "./option-table/definition.ts";
+import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
 import { commandConfigRedactorOf } from "./secrets.ts";
 
 const FORMAT = "holdfast-run";
 /** The version of run.json and of the evidence. Raise it when an earlier build would misread either. */
 const VERSION = 1;
-const DEFAULT_MAX_EVIDENCE_BYTES = 256 * 1024 ** 2;
 const PRIVATE_DIRECTORY_MODE = 0o700;
 /** It also marks the directory as a run's, which a later run may therefore replace. */
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
-
-/** The options that are saved as they are. They are listed, so that a new one is not saved by accident. */
-const SAVED_OPTIONS = [
-  "command",
-  "compose",
-  "instances",
-  "service",
-  "repeat",
-  "reset",
-  "feed",
-  "key",
-  "value",
-  "rate",
-  "accepted",
-  "expect",
-  "guarantee",
-  "skip",
-  "scenarioTimeoutMs",
-  "outageMs",
-  "durationMs",
-  "startTimeoutMs",
-  "recoveryTimeoutMs",
-  "commandTimeoutMs",
-  "failOn",
-  "maxEvidenceBytes",
-  "target",
-  "kafkaHome",
-  "kafkaVersion",
-  "profile",
-  "topics",
-  "basePort",
-  "host",
-  "advertise",
-  "ledger",
-  "timeoutMs",
-] as const satisfies readonly (keyof RunOptions)[];
 
 /** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
 const CREDENTIALS = "the credentials of commandConfig in other options";
@@ -113,7 +76,8 @@ export class RunDirectory {
   }
 
   get evidence(): EvidenceDestination {
-    const { maxEvidenceBytes: maxBytes = DEFAULT_MAX_EVIDENCE_BYTES } = this.#config.options;
+    const { maxEvidenceBytes: maxBytes = RUN_OPTIONS.maxEvidenceBytes.default } =
+      this.#config.options;
     return { directory: resolve(filesOf(this.#path).evidence), runId: this.#id, maxBytes };
   }
 
@@ -232,18 +196,17 @@ function readRunFile(directory: string) {
 
 /** Picks what a replay needs. */
 function savedOptionsOf({ options }: RunConfig) {
-  const { scenarios } = options;
-  const omitted: string[] = (["env", "dataDir", "control", "commandConfig"] as const).filter(
-    (name) => options[name] !== undefined,
+  const table: Readonly<Record<string, RunOptionDefinition>> = RUN_OPTIONS;
+  const given = new Map<string, unknown>(Object.entries(options));
+  const omitted: string[] = [];
+  const saved = Object.fromEntries(
+    Object.entries(table)
+      .filter(([name]) => given.get(name) !== undefined)
+      .map(([name, definition]) => [
+        name,
+        definition.save(given.get(name), (part) => omitted.push(name + part)),
+      ]),
   );
-  if (scenarios !== undefined && !isModuleList(scenarios)) omitted.push("scenarios (functions)");
-  const saved: RunOptions = {
-    ...Object.fromEntries(SAVED_OPTIONS.map((name) => [name, options[name]])),
-    scenarios: isModuleList(scenarios) ? scenarios : undefined,
-    processes: processesWithoutEnv(options, omitted),
-    headers: publicHeadersOf(options, omitted),
-    ...withoutSecrets(options, omitted),
-  };
   const redact = commandConfigRedactorOf(options);
   const withoutCredentials: unknown = JSON.parse(
     JSON.stringify(saved, encodeInfinity),
@@ -255,56 +218,6 @@ function savedOptionsOf({ options }: RunConfig) {
     },
   );
   return { options: withoutCredentials, omitted };
-}
-
-function processesWithoutEnv(
-  { processes }: RunOptions,
-  omitted: string[],
-): RunOptions["processes"] {
-  if (processes === undefined) return undefined;
-  return Object.fromEntries(
-    Object.entries(processes).map(([name, { env, ...rest }]) => {
-      if (env !== undefined) omitted.push(`processes.${name}.env`);
-      return [name, rest];
-    }),
-  );
-}
-
-/** A credential can have any name, so only templates and the headers that describe the content are saved. */
-function publicHeadersOf({ headers }: RunOptions, omitted: string[]): RunOptions["headers"] {
-  if (headers === undefined) return undefined;
-  return Object.fromEntries(
-    Object.entries(headers).filter(([name, value]) => {
-      const isPublic = value.includes("{id}") || /^(content-?type|accept|__TypeId__)$/i.test(name);
-      if (!isPublic) omitted.push(`headers ${name}`);
-      return isPublic;
-    }),
-  );
-}
-
-/** Returns the options that can hold secrets, without those. Adds the names of the secrets to `omitted`. */
-function withoutSecrets({ nodes, config, security }: ClusterSpec, omitted: string[]): ClusterSpec {
-  const publicPartOf = (values: Config | undefined, name: string): Config | undefined => {
-    if (values === undefined) return undefined;
-    omitted.push(
-      ...Object.keys(values).flatMap((key) => (isSensitiveKey(key) ? `${name} ${key}` : [])),
-    );
-    return Object.fromEntries(Object.entries(values).filter(([key]) => !isSensitiveKey(key)));
-  };
-  const { users } = security ?? {};
-  const hasPasswords = users !== undefined && !Array.isArray(users);
-  if (hasPasswords) omitted.push("security.users (passwords)");
-  return {
-    nodes:
-      typeof nodes === "object"
-        ? nodes.map((node, index) => ({
-            ...node,
-            config: publicPartOf(node.config, `nodes[${index}].config`),
-          }))
-        : nodes,
-    config: publicPartOf(config, "config"),
-    security: hasPasswords ? { ...security, users: Object.keys(users) } : security,
-  };
 }
 
 /** JSON has no Infinity, which the options for times accept. */

@@ -1,13 +1,13 @@
 import { Command } from "commander";
 import { describe, expect, test } from "vitest";
-import { failOnOption } from "../../../src/cli/common/audit.ts";
+import { addFlags } from "../../../src/cli/common/flags.ts";
+import { RUN_OPTIONS } from "../../../src/harness/engine/option-table/run.ts";
 
 describe("--fail-on", () => {
   const parse = (...args: string[]) =>
-    new Command()
+    addFlags(new Command(), { failOn: RUN_OPTIONS.failOn })
       .exitOverride()
       .configureOutput({ outputError: () => undefined })
-      .addOption(failOnOption())
       .parse(args, { from: "user" })
       .opts();
 
@@ -18,6 +18,6 @@ describe("--fail-on", () => {
   });
 
   test("lists the kinds if one is unknown", () => {
-    expect(() => parse("--fail-on", "duplicates")).toThrow("one or more of missing, stalled");
+    expect(() => parse("--fail-on", "duplicates")).toThrow("the choices are missing, stalled");
   });
 });

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { collectHeader, runCommand } from "../../../src/cli/run/command.ts";
+import { runCommand } from "../../../src/cli/run/command.ts";
 import { mergeFlags, optionsOf } from "../../../src/cli/run/flags.ts";
 import { readRunFile, runFileJsonSchema } from "../../../src/cli/run/run-file.ts";
 import { configOf } from "../../../src/harness/engine/config.ts";
@@ -78,9 +78,4 @@ describe("holdfast.yaml", () => {
     const examples = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text]) => read(text!));
     expect(examples.map((flags) => configOf(optionsOf(flags)).isService)).toEqual([true, true]);
   });
-});
-
-test("--header accepts a colon or an equals sign", () => {
-  expect(collectHeader("b=x:y", collectHeader("A: k=v"))).toEqual({ A: "k=v", b: "x:y" });
-  expect(() => collectHeader("name")).toThrow("Expected NAME=VALUE");
 });

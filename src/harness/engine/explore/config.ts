@@ -5,35 +5,28 @@ import { availableParallelism, totalmem } from "node:os";
 import { resolve } from "node:path";
 import * as z from "zod";
 import type { Doubt } from "../../checks/types.ts";
-import { input } from "../../../base/schema-builders.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";
 import type { TargetKind } from "../../faults/faults.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { describeUnsupported } from "../../faults/target-limits.ts";
-import {
-  checkOptions,
-  checkSkip,
-  configOf,
-  isModuleList,
-  type RunConfig,
-  targetOf,
-} from "../config.ts";
+import { checkOptions, checkSkip, configOf, type RunConfig, targetOf } from "../config.ts";
 import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
 import { redactorOf } from "../secrets.ts";
+import { schemasOf } from "../option-table/definition.ts";
+import { isModuleList } from "../option-table/saving.ts";
+import { EXPLORE_OPTIONS } from "./option-table.ts";
 import type { ExploreOptions } from "./options.ts";
 import { isRequestName, stepsOfOutcome } from "./selection.ts";
 import type { Fingerprint, Settings } from "./state.ts";
 
-const DEFAULT_BUDGET_MS = 600_000;
 /** A job mostly waits for the application's timers, and needs about 400 MiB. */
 const DEFAULT_JOBS = { perCore: 2, max: 4 };
 /** With Apache Kafka, a job also has three JVMs. This includes a margin for the rest of the machine. */
 const KAFKA_JOB = { cores: 2, bytes: 4 * 1024 ** 3 };
-const MAX_JOBS = 64;
 /** A larger file is data rather than a program. */
 const MAX_HASHED_BYTES = 512 * 1024 ** 2;
 
@@ -54,21 +47,8 @@ export interface ExploreConfig {
 const excluded = (remedy: string) =>
   z.undefined(`is not an option of an exploration. ${remedy}`).optional();
 const schema = z.looseObject({
-  report: z.string().min(1, "must not be empty"),
-  faults: z.array(z.string()).min(1).optional(),
-  budgetMs: z
-    .custom<number>(
-      (value) => typeof value === "number" && value > 0,
-      "must be a positive number of milliseconds, or Infinity",
-    )
-    .optional(),
-  jobs: z.int().min(1).max(MAX_JOBS).optional(),
-  depth: z.literal([1, 2]).optional(),
-  shard: input({ index: z.int().min(1), count: z.int().min(1) })
-    .refine(({ index, count }) => index <= count, "the index must not exceed the count")
-    .optional(),
-  bail: z.boolean().optional(),
-  fresh: z.boolean().optional(),
+  ...schemasOf(EXPLORE_OPTIONS),
+  report: EXPLORE_OPTIONS.report.type.schema,
   plan: excluded("Pass it to run instead"),
   durationMs: excluded("Use budgetMs instead"),
   stdio: excluded("Take the output with a reporter's onRun instead"),
@@ -79,9 +59,9 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
   parse("explore", schema, options);
   const {
     faults,
-    budgetMs = DEFAULT_BUDGET_MS,
+    budgetMs = EXPLORE_OPTIONS.budgetMs.default,
     jobs,
-    depth = 2,
+    depth = EXPLORE_OPTIONS.depth.default,
     shard = null,
     bail = false,
     seed = 1,

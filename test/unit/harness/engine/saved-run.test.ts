@@ -95,11 +95,11 @@ describe("the saved options", () => {
       },
       omitted: [
         "env",
-        "control",
         "scenarios (functions)",
         "security.users (passwords)",
-        "nodes[0].config listener.name.x.ssl.keystore.key",
         "config ssl.key.password",
+        "nodes[0].config listener.name.x.ssl.keystore.key",
+        "control",
       ],
     });
   });

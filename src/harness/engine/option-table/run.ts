@@ -1,0 +1,367 @@
+// The table of a run's options, in the sections of `holdfast run --help`. CONTRIBUTING.md says how to add one.
+import * as z from "zod";
+import { PROFILES } from "../../../server/config/profiles.ts";
+import { DEFAULT_START_TIMEOUT_MS } from "../../application/processes/spec.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
+import { clusterSpec } from "../../control/api/schemas.ts";
+import type { Plan } from "../../faults/plan.ts";
+import { SCENARIO_SETS } from "../../faults/rounds.ts";
+import { SCENARIO_NAMES } from "../../faults/scenarios/table.ts";
+import type { Scenario } from "../../faults/types.ts";
+import type { Reporter } from "../../report/reporter.ts";
+import type { RunOptionDefinition } from "./definition.ts";
+import * as save from "./saving.ts";
+import type { RunOptions } from "../options.ts";
+import * as values from "./values.ts";
+
+const cluster = clusterSpec.shape;
+
+export const APPLICATION_OPTIONS = {
+  command: {
+    type: values.command,
+    help: "A list of a program and its arguments, or a shell command. {brokers} is replaced.",
+    overrides: ["processes", "compose"],
+    save: save.asIs,
+  },
+  processes: {
+    type: values.processes,
+    help: "Instead of command: processes by name",
+    save: save.withoutEnv,
+  },
+  compose: {
+    type: {
+      ...values.texts,
+      schema: z
+        .array(values.text.schema, 'must be a list of files, such as ["compose.yaml"]')
+        .min(1),
+    },
+    flag: "--compose <file>",
+    help: "Instead of a command, run this Compose file, and stand in for its Kafka service",
+    overrides: ["command", "processes"],
+    save: save.asIs,
+  },
+  env: {
+    type: values.pairs,
+    help: "Variables to add to the environment of all processes",
+    save: save.withheld,
+  },
+  feed: {
+    type: values.text,
+    flag: "--feed <source>",
+    help: "Supply numbered input: topic:NAME, an HTTP URL, file:PATH, stdin or tcp:PORT",
+    overrides: ["accepted"],
+    save: save.asIs,
+  },
+  key: {
+    type: values.template,
+    flag: "--key <template>",
+    help: "The key of an input, with {id}",
+    defaultHelp: "the id",
+    save: save.asIs,
+  },
+  value: {
+    type: values.template,
+    flag: "--value <template>",
+    help: "The value of an input, with {id}",
+    defaultHelp: '{"id":{id}}',
+    save: save.asIs,
+  },
+  headers: {
+    type: values.headers,
+    flag: "--header <name=template>",
+    help: "A record header or HTTP header of an input",
+    save: save.publicHeaders,
+  },
+  rate: {
+    type: values.positiveNumber,
+    flag: "--rate <count>",
+    help: "Inputs per second",
+    defaultHelp: "20",
+    save: save.asIs,
+  },
+  accepted: {
+    type: values.text,
+    flag: "--accepted <from>",
+    help: "Instead of --feed, the ids that the application has accepted: stdout:REGEX or file:PATH",
+    overrides: ["feed", "key", "value", "headers", "rate"],
+    save: save.asIs,
+  },
+  expect: {
+    type: values.texts,
+    flag: "--expect <sink>",
+    help: "Where each id must arrive: topic:NAME, file:PATH, stdout:REGEX, exec:COMMAND or an HTTP URL",
+    save: save.asIs,
+  },
+  guarantee: {
+    type: values.namesOf("guarantee", GUARANTEES),
+    flag: "--guarantee <list>",
+    help: "What the application promises: at-least-once, exactly-once (duplicates fail), ordered (reordering fails)",
+    defaultHelp: "at-least-once",
+    save: save.asIs,
+  },
+  instances: {
+    type: values.instanceCount,
+    flag: "--instances <count>",
+    help: "Copies of the command, each with HOLDFAST_INSTANCE",
+    save: save.asIs,
+  },
+  service: {
+    type: values.boolean,
+    flag: "--service",
+    help: "The command runs until it is stopped, and may be restarted; implied by --feed and --instances",
+    save: save.asIs,
+  },
+  repeat: {
+    type: values.boolean,
+    flag: "--repeat",
+    help: "Run a short command again until the plan is complete",
+    save: save.asIs,
+  },
+  reset: {
+    type: values.text,
+    flag: "--reset <command>",
+    help: "A shell command that clears outside state before the run",
+    save: save.asIs,
+  },
+  stdio: { type: values.choiceOf("stdio", ["pipe", "inherit", "stderr"]), save: save.never },
+};
+
+/** The options that choose the plan. An exploration has its own instead, and a replay has the saved plan. */
+export const PLAN_OPTIONS = {
+  faults: {
+    type: values.names,
+    flag: "--faults <names>",
+    help: `The scenarios to inject: ${[...SCENARIO_SETS.keys(), ...SCENARIO_NAMES].join(", ")}`,
+    defaultHelp: "those of --scenario, or else default",
+    overrides: ["plan"],
+    save: save.never,
+  },
+  plan: {
+    type: {
+      schema: z.union(
+        [values.text.schema, values.objectOf<Plan>()],
+        "must be a plan, or the path of a JSON file",
+      ),
+      file: values.text.schema,
+    },
+    flag: "--plan <file>",
+    help: "Play the steps of this JSON file once, instead of rounds of --faults",
+    overrides: ["faults", "seed"],
+    save: save.never,
+  },
+  seed: {
+    type: values.integer,
+    flag: "--seed <seed>",
+    help: "Chooses the fault plan",
+    defaultHelp: "random",
+    overrides: ["plan"],
+    save: save.never,
+  },
+  durationMs: {
+    type: values.duration,
+    flag: "--duration <time>",
+    help: "Add rounds of faults for this long, such as 90s, 5m or unlimited",
+    defaultHelp: "one round",
+    save: save.asIs,
+  },
+};
+
+export const FAULT_OPTIONS = {
+  skip: {
+    type: values.names,
+    flag: "--skip <scenarios>",
+    help: "The scenarios to leave out, because you accept their risk",
+    save: save.asIs,
+  },
+  outageMs: {
+    type: {
+      ...values.duration,
+      schema: z.int32("must be a whole number of milliseconds, below 24 days").min(0),
+    },
+    flag: "--outage <time>",
+    help: "How long the scenarios of a long outage last",
+    defaultHelp: "130s",
+    save: save.asIs,
+  },
+  scenarios: {
+    type: {
+      ...values.texts,
+      schema: z.union(
+        [values.texts.schema, values.objectOf<Record<string, Scenario>>()],
+        "must be scenarios by name, or a list of paths",
+      ),
+    },
+    flag: "--scenario <file>",
+    help: "Load scenarios of your own from this JavaScript module",
+    save: save.modulesOnly,
+  },
+  scenarioTimeoutMs: {
+    type: values.duration,
+    flag: "--scenario-timeout <time>",
+    help: "How long a scenario of your own may take",
+    default: 120_000,
+    save: save.asIs,
+  },
+  startTimeoutMs: {
+    type: values.duration,
+    flag: "--start-timeout <time>",
+    help: "How long the application may take to be ready and to send a request",
+    default: DEFAULT_START_TIMEOUT_MS,
+    save: save.asIs,
+  },
+  recoveryTimeoutMs: {
+    type: values.duration,
+    flag: "--recovery-timeout <time>",
+    help: "How long it may make no progress on a healthy cluster",
+    defaultHelp: "beyond its clients' timeouts, at least 30s",
+    save: save.asIs,
+  },
+  commandTimeoutMs: {
+    type: values.duration,
+    flag: "--timeout <time>",
+    help: "How long a command that is not a service may run on after the recovery",
+    default: 60_000,
+    save: save.asIs,
+  },
+};
+
+/** The options that choose the brokers. */
+export const TARGET_OPTIONS = {
+  target: {
+    type: values.text,
+    flag: "--target <target>",
+    help: "The brokers: holdfast, kafka (three Apache Kafka nodes; needs Java), or the HOST:PORT of a running cluster",
+    defaultHelp: "holdfast",
+    save: save.asIs,
+  },
+  kafkaHome: {
+    type: values.text,
+    flag: "--kafka-home <directory>",
+    help: "For --target kafka, an Apache Kafka installation",
+    defaultHelp: "download it from Maven",
+    overrides: ["kafkaVersion"],
+    save: save.asIs,
+  },
+  kafkaVersion: {
+    type: { ...values.text, file: z.string("must be a full version, such as 3.9.1") },
+    flag: "--kafka-version <version>",
+    help: "For --target kafka, the version to download: 4.3.1 (default) or 3.9.1. For another, use --kafka-home",
+    overrides: ["kafkaHome"],
+    save: save.asIs,
+  },
+  commandConfig: {
+    type: values.text,
+    flag: "--command-config <file>",
+    help: "For --target HOST:PORT, a Java client's properties file with the TLS and SASL configs",
+    save: save.withheld,
+  },
+};
+
+export const CLUSTER_OPTIONS = {
+  profile: {
+    type: values.choiceOf("profile", PROFILES),
+    flag: "--profile <name>",
+    help: "With kafka: no fsync, and failover as in Apache Kafka",
+    default: "durable" as const,
+    save: save.asIs,
+  },
+  security: {
+    type: values.secretObjectOf(cluster.security.unwrap()),
+    flag: "--security <file>",
+    help: "The tls, sasl, users and acls of the cluster; the flag takes a JSON file",
+    save: save.withoutPasswords,
+  },
+  config: {
+    type: values.mapOf(cluster.config.unwrap()),
+    flag: "--config <key=value>",
+    help: "Set a broker config",
+    save: save.publicConfig,
+  },
+  topics: {
+    type: values.topics,
+    flag: "--topic <name[:partitions]>",
+    help: "Create a topic",
+    save: save.asIs,
+  },
+  dataDir: {
+    type: values.text,
+    flag: "--data-dir <directory>",
+    help: "Keep the cluster's data and logs in this directory",
+    defaultHelp: "a temporary one",
+    save: save.withheld,
+  },
+  basePort: {
+    type: {
+      ...values.integer,
+      schema: cluster.basePort.unwrap(),
+      file: z.int().min(0).max(65_535),
+    },
+    flag: "--base-port <port>",
+    help: "Client port of the first node; each further node adds 100",
+    defaultHelp: "free ports",
+    save: save.asIs,
+  },
+  host: {
+    type: values.text,
+    flag: "--host <host>",
+    help: "The address on which brokers accept clients",
+    defaultHelp: "127.0.0.1",
+    save: save.asIs,
+  },
+  advertise: {
+    type: values.mapOf(cluster.advertise.unwrap()),
+    flag: "--advertise <id=host:port>",
+    help: "The address that a broker advertises to clients",
+    save: save.asIs,
+  },
+  nodes: { type: { schema: cluster.nodes.unwrap() }, save: save.publicNodes },
+  control: { type: { schema: cluster.control.unwrap() }, save: save.withheld },
+  ledger: { type: { schema: cluster.ledger.unwrap() }, save: save.asIs },
+  timeoutMs: { type: { schema: cluster.timeoutMs.unwrap() }, save: save.asIs },
+};
+
+export const REPORT_OPTIONS = {
+  failOn: {
+    type: values.namesOf("kind of finding", FINDING_KINDS),
+    flag: "--fail-on <kinds>",
+    help: `Treat these kinds of finding as errors: ${FINDING_KINDS.join(", ")}`,
+    save: save.asIs,
+  },
+  report: {
+    type: values.text,
+    flag: "--report <directory>",
+    help: "Where to write report.html, report.json, report.md and junit.xml, and to save the run",
+    /** Only of the CLI. The library writes nothing by default. */
+    default: "holdfast-report",
+    save: save.never,
+  },
+  maxEvidenceBytes: {
+    type: values.size,
+    flag: "--max-evidence <size>",
+    help: "Save the evidence only up to this size, such as 1GiB or 0",
+    default: 256 * 1024 ** 2,
+    save: save.asIs,
+  },
+  reporters: {
+    type: {
+      schema: z.array(values.objectOf<Reporter>("must be an object with methods such as onEnd")),
+    },
+    save: save.never,
+  },
+  signal: {
+    type: { schema: z.instanceof(AbortSignal, { error: "must be an AbortSignal" }) },
+    save: save.never,
+  },
+};
+
+/** All options of a run. The compiler rejects an option of `RunOptions` that is missing here, or has another type. */
+export const RUN_OPTIONS = {
+  ...APPLICATION_OPTIONS,
+  ...PLAN_OPTIONS,
+  ...FAULT_OPTIONS,
+  ...TARGET_OPTIONS,
+  ...CLUSTER_OPTIONS,
+  ...REPORT_OPTIONS,
+} satisfies {
+  readonly [Name in keyof RunOptions]-?: RunOptionDefinition<NonNullable<RunOptions[Name]>>;
+};

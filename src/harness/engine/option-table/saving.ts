@@ -1,0 +1,80 @@
+// What a run saves of an option: the values of `RunOptionDefinition.save`.
+import { isSensitiveKey } from "../../../server/config/key-support.ts";
+import type { Config } from "../../control/api/types.ts";
+import type { RunOptions } from "../options.ts";
+
+type Withhold = (part: string) => void;
+type Value<Name extends keyof RunOptions> = NonNullable<RunOptions[Name]>;
+
+export function asIs<T>(value: T): T {
+  return value;
+}
+
+/** For an option that a replay does not need. */
+export function never(): undefined {
+  return undefined;
+}
+
+/** For an option that may be secret, or that must not apply twice. A replay says that it is missing. */
+export function withheld(_value: unknown, withhold: Withhold): undefined {
+  withhold("");
+  return undefined;
+}
+
+export function modulesOnly(scenarios: Value<"scenarios">, withhold: Withhold) {
+  if (isModuleList(scenarios)) return scenarios;
+  withhold(" (functions)");
+  return undefined;
+}
+
+export function withoutEnv(processes: Value<"processes">, withhold: Withhold): Value<"processes"> {
+  return Object.fromEntries(
+    Object.entries(processes).map(([name, { env, ...rest }]) => {
+      if (env !== undefined) withhold(`.${name}.env`);
+      return [name, rest];
+    }),
+  );
+}
+
+/** A credential can have any name, so only templates and the headers that describe the content are saved. */
+export function publicHeaders(headers: Value<"headers">, withhold: Withhold): Value<"headers"> {
+  return entriesWhere(
+    headers,
+    (name, value) => value.includes("{id}") || /^(content-?type|accept|__TypeId__)$/i.test(name),
+    withhold,
+  );
+}
+
+export function publicConfig(config: Config, withhold: Withhold): Config {
+  return entriesWhere(config, (key) => !isSensitiveKey(key), withhold);
+}
+
+export function publicNodes(nodes: Value<"nodes">, withhold: Withhold): Value<"nodes"> {
+  if (typeof nodes === "number") return nodes;
+  return nodes.map(({ config, ...rest }, index) => ({
+    ...rest,
+    config: config && publicConfig(config, (part) => withhold(`[${index}].config${part}`)),
+  }));
+}
+
+export function withoutPasswords(security: Value<"security">, withhold: Withhold) {
+  const { users } = security;
+  if (users === undefined || Array.isArray(users)) return security;
+  withhold(".users (passwords)");
+  return { ...security, users: Object.keys(users) };
+}
+
+/** Whether the option `scenarios` lists modules. */
+export function isModuleList(scenarios: RunOptions["scenarios"]): scenarios is readonly string[] {
+  return Array.isArray(scenarios);
+}
+
+function entriesWhere<T>(
+  values: Readonly<Record<string, T>>,
+  isPublic: (name: string, value: T) => boolean,
+  withhold: Withhold,
+): Record<string, T> {
+  const entries = Object.entries(values);
+  for (const [name, value] of entries) if (!isPublic(name, value)) withhold(` ${name}`);
+  return Object.fromEntries(entries.filter(([name, value]) => isPublic(name, value)));
+}
