@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { problemsOf, type Result } from "../../field/reported/support/results.ts";
 import { type Description, loadCase, namesIn } from "../../field/reported/support/cases.ts";
 import { truthOf } from "../../field/reported/support/truth.ts";
 
@@ -42,4 +43,12 @@ describe("the truth of a run", () => {
     const topics = new Map([["topic:out", at(0, "a-1")]]);
     expect(truthOf(PRODUCER, { lines, topics, endMs: 30_000 }).isStalled).toBe(true);
   });
+});
+
+test("a miss fails the measurement of each of the 17 bugs that have been found", () => {
+  const miss = { twin: "buggy", found: null, unconfirmed: [], candidates: [], points: {} };
+  const failing = namesIn("cases").filter(
+    (name) => problemsOf(miss as unknown as Result, loadCase(name)).length > 0,
+  );
+  expect(failing).toHaveLength(17);
 });

@@ -70,6 +70,7 @@ const caseFile = correctFile.extend({
   buggy: z.array(z.string()).min(1),
   fix: z.string(),
   condition: z.string(),
+  missed: z.literal(true).optional(),
   reproduced: z.boolean().optional(),
   note: z.string().optional(),
 });

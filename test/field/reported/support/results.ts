@@ -52,12 +52,15 @@ export function writeResult(directory: string, result: Result): void {
   writeFileSync(join(directory, `${result.name}.${result.twin}.json`), text);
 }
 
-/** Returns the reasons why a result fails the measurement. A chosen case may be missed. */
-export function problemsOf(result: Result, { origin }: Pick<Case, "origin">): string[] {
+/** Returns the reasons why a result fails the measurement. A bug may be missed only if it has never been found. */
+export function problemsOf(
+  result: Result,
+  { origin, missed }: Pick<Case, "origin" | "missed">,
+): string[] {
   const problems = result.unconfirmed.map(
     ({ log, harms }) => `The truth does not confirm the finding "${harms.join(", ")}". See ${log}.`,
   );
-  if (result.twin === "buggy" && origin === "handed" && result.found === null)
+  if (result.twin === "buggy" && missed !== true && result.found === null)
     problems.push(`The bug was not found. ${reasonForMiss(result)}`);
   if (origin === undefined && result.verdict === "failed")
     problems.push("A correct application has failed.");
