@@ -39,7 +39,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/targets": ". < kafka, security < external < supervisor",
   "src/harness/application": "options.ts, execution < delivery < processes < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
-  "src/harness/engine": "options.ts < option-table < config.ts < phases < . < explore",
+  "src/harness/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
 };
 

@@ -19,7 +19,6 @@ import { withRunWarnings } from "../report/warnings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Capability } from "../faults/faults.ts";
 import { PLAN_VERSION } from "../faults/plan.ts";
-import type { TrafficView } from "../faults/rounds.ts";
 import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import { ComposeStack } from "../application/compose/stack.ts";
 import { configOf, type RunConfig } from "./config.ts";
@@ -29,7 +28,6 @@ import type { RunOptions } from "./options.ts";
 import { aimedAt } from "./phases/aim.ts";
 import { conclude, concludeShared } from "./phases/conclusion.ts";
 import { FaultPhase } from "./phases/faults.ts";
-import type { Guide } from "./phases/guide.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
 import { Recovery } from "./phases/recovery.ts";
@@ -46,8 +44,11 @@ import {
 import { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
 import { type Redact, redactObservations, redactorOf } from "./secrets.ts";
+import { FixedPlan } from "./strategies/fixed-plan.ts";
+import { Rounds } from "./strategies/rounds.ts";
+import type { Strategy } from "./strategies/strategy.ts";
 import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
-import { runEventsPathOf, TimelineWriter } from "../timeline/writer.ts";
+import { type EventReader, runEventsPathOf, TimelineWriter } from "../timeline/writer.ts";
 
 /** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
 const START_TIMEOUT_MS = { holdfast: 120_000, kafka: 300_000, external: 120_000 };
@@ -77,7 +78,8 @@ export async function replayRun(
       ? withoutUnsupportedSteps(whole)
       : { config: whole, doubts: [] };
   const doubt = unsupportedDoubtOf(config, replay !== undefined);
-  if (doubt === null) return (await runOnCluster(config, { replay, doubts })).report;
+  if (doubt === null)
+    return (await trial(config, { strategy: strategyOf(config), replay, doubts })).report;
   // Starting the target could take a download and minutes, and would not change this result.
   const report = unstartedReportOf(config, doubt, clock.wallMs());
   if (options.report !== undefined) await RunDirectory.prepare(options.report, config);
@@ -87,19 +89,22 @@ export async function replayRun(
   return report;
 }
 
-/** The report of a run, and its knowledge of the application and the cluster. */
-export interface GuidedRun {
+/** Returns the strategy that plays the faults which the options name. */
+export function strategyOf(config: RunConfig): Strategy {
+  const { schedule, startTimeoutMs } = config;
+  return schedule.kind === "plan"
+    ? new FixedPlan(schedule.plan.steps, startTimeoutMs)
+    : new Rounds(schedule.names, schedule.seed, config);
+}
+
+export interface TrialResult {
   readonly report: RunReport;
-  readonly traffic: TrafficView;
+  /** The faults that the trial's cluster could do. */
   readonly capabilities: readonly Capability[];
 }
 
-/** Like `run`. The guide supplies further steps once those of `options.plan` have been played. */
-export async function guidedRun(options: RunOptions, guide?: Guide): Promise<GuidedRun> {
-  return await runOnCluster(configOf(options), { guide, doubts: [] });
-}
-
-async function runOnCluster(config: RunConfig, context: RunContext): Promise<GuidedRun> {
+/** Starts a cluster and the application, plays the points of a strategy, and checks the timeline. */
+export async function trial(config: RunConfig, context: TrialContext): Promise<TrialResult> {
   const { options } = config;
   options.signal?.throwIfAborted();
   await checkPorts(config.spec);
@@ -108,7 +113,7 @@ async function runOnCluster(config: RunConfig, context: RunContext): Promise<Gui
     options.report === undefined ? null : await RunDirectory.prepare(options.report, config);
   const reporters = reportersOf(options);
   let owned: OwnedCluster | undefined;
-  let result: GuidedRun;
+  let result: TrialResult;
   try {
     reporters.emit((each) => each.onPhase?.("starting"));
     const onProgress = (sentence: string): void =>
@@ -146,15 +151,17 @@ function reportersOf({ report, reporters = [] }: RunOptions): Reporters<Reporter
   return new Reporters([...(report === undefined ? [] : fileReporters(report)), ...reporters]);
 }
 
-/** The exploration or the replay that a run belongs to, if any. */
-interface RunContext {
-  readonly guide?: Guide | undefined;
+/** What a trial plays, and the exploration or the replay that it belongs to. */
+export interface TrialContext {
+  readonly strategy: Strategy;
+  /** They read the timeline while it grows. */
+  readonly readers?: readonly EventReader[];
   readonly replay?: Replay | undefined;
   /** The reasons why the run cannot pass that are known before it starts. */
-  readonly doubts: readonly Doubt[];
+  readonly doubts?: readonly Doubt[];
 }
 
-interface RunDependencies extends RunContext {
+interface RunDependencies extends TrialContext {
   readonly owned: OwnedCluster;
   readonly reporters: Reporters<Reporter>;
   /** Null if the run is not saved. */
@@ -184,7 +191,7 @@ class Run {
   #phase: RunPhase = "starting";
 
   constructor(dependencies: RunDependencies, config: RunConfig) {
-    const { owned, reporters, guide } = dependencies;
+    const { owned, reporters, strategy, readers = [] } = dependencies;
     const [{ options }, { dataDir }] = [config, owned.cluster];
     const connect = (clientId: string): ClusterClient => clientOf(owned, clientId, options);
     this.#dependencies = dependencies;
@@ -193,6 +200,7 @@ class Run {
     this.#redact = redactorOf(options, variablesOf(dependencies));
     this.#interrupted = options.signal ?? new AbortController().signal;
     const timeline = new TimelineWriter(runEventsPathOf(dataDir), clock);
+    for (const reader of [strategy, ...readers]) timeline.follow(reader);
     this.#timeline = timeline;
     const application = this.#newApplication();
     const tracker = new DeliveryTracker({
@@ -210,7 +218,6 @@ class Run {
       application,
       tracker,
       client: connect(SUPERVISOR_CLIENT_ID),
-      guide,
     });
     const recovery = new Recovery(state, options);
     this.#faults = new FaultPhase(
@@ -218,7 +225,7 @@ class Run {
         timeline,
         state,
         recovery,
-        guide,
+        strategy,
         target: aimedAt(application, owned.target),
         application: withDraining(application.control, tracker),
         onNext: (names) => reporters.emit((each) => each.onNextSteps?.(names)),
@@ -244,11 +251,11 @@ class Run {
     this.#monitor = state;
   }
 
-  execute(): Promise<GuidedRun> {
+  execute(): Promise<TrialResult> {
     return this.#execute().finally(() => this.#timeline.close());
   }
 
-  async #execute(): Promise<GuidedRun> {
+  async #execute(): Promise<TrialResult> {
     const { schedule, options, durationMs, catchUp } = this.#config;
     const { owned, directory } = this.#dependencies;
     const seed = schedule.kind === "plan" ? null : schedule.seed;
@@ -281,7 +288,7 @@ class Run {
       ...this.#replayDetailsOf(audit),
     });
     const capabilities = await owned.target.capabilities();
-    return { report, traffic: this.#monitor.traffic, capabilities };
+    return { report, capabilities };
   }
 
   #replayDetailsOf(
@@ -298,7 +305,7 @@ class Run {
   }
 
   #newApplication(): Application {
-    const { owned, reporters, clientEnvironment, guide, stack } = this.#dependencies;
+    const { owned, reporters, clientEnvironment, stack } = this.#dependencies;
     const { bootstrapServers, controlUrl } = owned.cluster;
     const { options } = this.#config;
     return new Application({
@@ -312,7 +319,7 @@ class Run {
       onLine: (line) => this.#onLine(line),
       onOutput: (text, stream) => reporters.emit((each) => each.onOutput?.(text, stream)),
       onNotice: (sentence) => this.#notify(sentence),
-      onCrash: () => guide?.onCrash(),
+      onCrash: () => this.#timeline.append({ kind: "crash" }),
       expireClients: (expiry) => owned.target.expireClients(expiry),
     });
   }
@@ -394,7 +401,7 @@ class Run {
       output: this.#output.slice(-OUTPUT.maxLineCount),
       doubts: [
         ...failures.map((reason) => ({ reason, remedy: "Remove that cause, and run it again." })),
-        ...this.#dependencies.doubts,
+        ...(this.#dependencies.doubts ?? []),
         ...(this.#dependencies.stack?.doubts() ?? []),
         ...doubts,
       ],

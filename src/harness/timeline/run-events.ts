@@ -11,6 +11,7 @@ export type RunFact =
   | StepPlannedEvent
   | StepBeginEvent
   | StepEndEvent
+  | CrashEvent
   | RequestEvent
   | WriteHeldEvent
   | TopicConfigEvent
@@ -72,6 +73,11 @@ export interface StepEndEvent {
 
 /** A step has `missed` if no request to aim at arrived in time. One replica leaves a leader move `nothing-to-test`. */
 export type StepOutcome = "hit" | "missed" | "nothing-to-test";
+
+/** A service has exited by itself with an error, and will be restarted. */
+export interface CrashEvent {
+  readonly kind: "crash";
+}
 
 /** A request of the application has arrived at a broker or, if it has `errors`, has got its response. */
 export interface RequestEvent {

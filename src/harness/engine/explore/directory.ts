@@ -22,7 +22,7 @@ const STATE_FILE = "exploration.json";
 const PID_FILE = "runs/pid";
 const FORMAT = "holdfast-exploration";
 /** Raise it when `State` or the ids of points change. */
-const VERSION = 1;
+const VERSION = 2;
 const SUBDIRECTORIES = ["failures", "runs"];
 
 const stateSchema = z.object({
@@ -31,8 +31,8 @@ const stateSchema = z.object({
   state: z.looseObject({
     fingerprint: z.object({ options: z.string(), files: z.record(z.string(), z.string()) }),
     settings: z.looseObject({}),
-    target: z.looseObject({ name: z.string() }).default({ kind: "holdfast", name: "Holdfast" }),
-    unsupportedScenarios: z.array(z.string()).default([]),
+    target: z.looseObject({ name: z.string() }),
+    unsupportedScenarios: z.array(z.string()),
     survey: z.looseObject({}).nullable(),
     results: z.record(z.string(), z.looseObject({ state: z.string() })),
     failures: z.array(z.looseObject({ number: z.int().min(1) })),

@@ -9,7 +9,7 @@ import type { TriggerApi } from "../../faults/target.ts";
 import {
   type Aim,
   LONG_PAUSE_MS,
-  type Point,
+  type SearchPoint,
   pointOf,
   type RankedOutcome,
   scenarioPointOf,
@@ -19,7 +19,7 @@ import type { State } from "./state.ts";
 import type { SteadyRequest, Survey } from "./survey.ts";
 
 /** How long to wait for a request that an earlier step should provoke. */
-const PROVOKED_PATIENCE_MS = { recovery: 6_000, shutdown: 6_000, startup: 20_000 };
+const PROVOKED_TIMEOUT_MS = { recovery: 6_000, shutdown: 6_000, startup: 20_000 };
 /** A point that takes no longer than this is combined with others. */
 const QUICK_MS = 8_000;
 /** At a shutdown, a longer fault would outlast the time that the application has to exit. */
@@ -48,7 +48,7 @@ const STARTUP_GROUPS: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns the points that are known in this state, of all shards. The points of one subject are adjacent. */
-export function pointsOf({ survey, results, settings }: State): Point[] {
+export function pointsOf({ survey, results, settings }: State): SearchPoint[] {
   return survey === null ? [] : new Enumeration(survey, results, settings).points();
 }
 
@@ -65,7 +65,7 @@ class Enumeration {
     this.#selection = new Selection(settings.names);
   }
 
-  points(): Point[] {
+  points(): SearchPoint[] {
     const direct = [
       ...this.#survey.steady.flatMap((request) => this.#steadyPoints(request)),
       ...this.#survey.scenarios.map((scenario) => scenarioPointOf(scenario, this.#settings)),
@@ -89,11 +89,11 @@ class Enumeration {
     return [...direct, ...others.filter((point) => this.#selection.has(point))];
   }
 
-  #steadyPoints({ traits, topic, group, intervalMs, patienceMs }: SteadyRequest): Point[] {
+  #steadyPoints({ traits, topic, group, intervalMs, timeoutMs }: SteadyRequest): SearchPoint[] {
     const aim = {
       subject: `${traits.api}${topic === undefined ? "" : ` to ${topic}`}${group === undefined ? "" : ` of ${group}`}`,
       traits,
-      ways: [{ before: [], trigger: { topic, group, timeoutMs: patienceMs } }],
+      ways: [{ before: [], trigger: { topic, group, timeoutMs } }],
       leadMs: intervalMs,
     };
     return this.#outcomesOf(traits).map((outcome) => {
@@ -114,7 +114,10 @@ class Enumeration {
   }
 
   /** Each occasional request gets all outcomes once: in a recovery if one provokes it, or else at a start. */
-  #occasionalPoints(direct: readonly Point[], restart: Point | undefined): Point[] {
+  #occasionalPoints(
+    direct: readonly SearchPoint[],
+    restart: SearchPoint | undefined,
+  ): SearchPoint[] {
     const causes = direct
       .filter(({ hitsApplication }) => !hitsApplication)
       .toSorted(byPreferenceAsCause);
@@ -146,7 +149,7 @@ class Enumeration {
     ];
   }
 
-  #recoveryPoints(provoked: readonly [Provoked, ...Provoked[]]): Point[] {
+  #recoveryPoints(provoked: readonly [Provoked, ...Provoked[]]): SearchPoint[] {
     const [{ traits, cause }] = provoked;
     const causes = provoked.map((each) => each.cause).slice(0, 2);
     const aim = this.#aimAfter(`${traits.api} in a recovery`, traits, "recovery", causes);
@@ -157,7 +160,11 @@ class Enumeration {
   }
 
   /** A restart costs more than a recovery. If both provoke a request, it gets fewer outcomes here, and later. */
-  #startupPoints(traits: RequestTraits, restart: Point, isInRecovery: boolean): Point[] {
+  #startupPoints(
+    traits: RequestTraits,
+    restart: SearchPoint,
+    isInRecovery: boolean,
+  ): SearchPoint[] {
     const aim = this.#aimAfter(`${traits.api} at startup`, traits, "startup", [restart]);
     if (!isInRecovery) return this.#outcomesOf(traits).map((outcome) => pointOf(aim, outcome));
     return this.#mainOutcomesOf(traits)
@@ -166,12 +173,12 @@ class Enumeration {
       .map((point) => ({ ...point, rank: point.rank + 1 }));
   }
 
-  #firstStartPoints(traits: RequestTraits): Point[] {
+  #firstStartPoints(traits: RequestTraits): SearchPoint[] {
     const aim = {
       subject: `${traits.api} at the first start`,
       traits,
       ways: [
-        { before: [], trigger: { during: "startup", timeoutMs: PROVOKED_PATIENCE_MS.startup } },
+        { before: [], trigger: { during: "startup", timeoutMs: PROVOKED_TIMEOUT_MS.startup } },
       ],
       leadMs: RESTART_MS,
     } as const;
@@ -181,7 +188,7 @@ class Enumeration {
     }));
   }
 
-  #shutdownPoints(restart: Point): Point[] {
+  #shutdownPoints(restart: SearchPoint): SearchPoint[] {
     const { steady, atShutdown, situation } = this.#survey;
     const requests = groupBy(
       [...steady.map(({ traits }) => traits), ...atShutdown],
@@ -200,7 +207,7 @@ class Enumeration {
   }
 
   /** Returns the points that add a second fault to a likely one: for its retry, or for a request that it provokes. */
-  #pairsOf(first: Point): Point[] {
+  #pairsOf(first: SearchPoint): SearchPoint[] {
     const isLikely =
       first.rank === 0 && first.estimatedMs <= QUICK_MS && first.outcome !== "application-restart";
     if (!isLikely || this.#results[first.id]?.state !== "survived" || !this.#selection.has(first))
@@ -210,7 +217,7 @@ class Enumeration {
       const aim = this.#aimAfter(`${traits.api} after ${first.id}`, traits, "recovery", [first]);
       return this.#mainOutcomesOf(traits)
         .filter(({ likelihood }) => likelihood === "routine")
-        .map((outcome): Point => ({
+        .map((outcome): SearchPoint => ({
           ...pointOf(aim, outcome),
           description: `${first.description} Then, for the next ${traits.api} request: ${outcome.description}`,
           faultCount: 2,
@@ -224,16 +231,16 @@ class Enumeration {
   #aimAfter(
     subject: string,
     traits: RequestTraits,
-    during: keyof typeof PROVOKED_PATIENCE_MS,
-    causes: readonly Point[],
+    during: keyof typeof PROVOKED_TIMEOUT_MS,
+    causes: readonly SearchPoint[],
   ): Aim {
     const [first] = causes;
     return {
       subject,
       traits,
-      ways: causes.map(({ variants: [steps = []] }) => ({
+      ways: causes.map(({ steps }) => ({
         before: steps.map((step) => ({ ...step, pauseMs: undefined })),
-        trigger: { during, timeoutMs: PROVOKED_PATIENCE_MS[during] },
+        trigger: { during, timeoutMs: PROVOKED_TIMEOUT_MS[during] },
       })),
       leadMs:
         first === undefined
@@ -242,7 +249,7 @@ class Enumeration {
     };
   }
 
-  #provokedBy({ id }: Point): readonly RequestTraits[] {
+  #provokedBy({ id }: SearchPoint): readonly RequestTraits[] {
     const result = this.#results[id];
     return result?.state === "survived" ? result.provoked : [];
   }
@@ -271,12 +278,12 @@ class Enumeration {
 }
 
 interface Provoked {
-  readonly cause: Point;
+  readonly cause: SearchPoint;
   readonly traits: RequestTraits;
 }
 
-function pauseOf({ variants }: Point): number {
-  return variants[0]?.at(-1)?.pauseMs ?? 0;
+function pauseOf({ steps }: SearchPoint): number {
+  return steps.at(-1)?.pauseMs ?? 0;
 }
 
 /** Whether routine events are aimed at this API. One API stands for each of the brokers that a client talks to. */
@@ -287,9 +294,8 @@ function providesRecovery(api: TriggerApi, { steady }: Survey): boolean {
   );
 }
 
-function byPreferenceAsCause(a: Point, b: Point): number {
-  const rankOf = ({ isRoutine, variants }: Point): number => {
-    const step = variants[0]?.[0];
+function byPreferenceAsCause(a: SearchPoint, b: SearchPoint): number {
+  const rankOf = ({ isRoutine, steps: [step] }: SearchPoint): number => {
     return isRoutine && step !== undefined && "fault" in step
       ? ROUTINE_FAULTS.indexOf(step.fault.kind)
       : ROUTINE_FAULTS.length;

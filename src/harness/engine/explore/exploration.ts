@@ -1,4 +1,3 @@
-import { must } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type {
   ExplorationProgress,
@@ -8,22 +7,22 @@ import type {
 import type { Reporter, RunReport } from "../../report/reporter.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
-import type { RunOptions } from "../options.ts";
-import type { Guide } from "../phases/guide.ts";
+import type { RunConfig } from "../config.ts";
 import type { Reporters } from "../reporters.ts";
-import type { GuidedRun } from "../run.ts";
+import type { TrialContext, TrialResult } from "../run.ts";
+import { FixedPlan } from "../strategies/fixed-plan.ts";
+import { type Attempt, Attempts } from "./attempts.ts";
 import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
 import type { ExplorationDirectory } from "./directory.ts";
 import { Failures } from "./failures.ts";
-import { Judge, playedOf, resultOf, signatureOf } from "./judgement.ts";
+import { Judge, playedOf, resultOf, signatureOf, stepResultsOf } from "./judgement.ts";
 import { faultPointOf, planOf } from "./report.ts";
 import { Search } from "./search.ts";
-import { type Attempt, Series } from "./series.ts";
 import type { State } from "./state.ts";
-import { RequestSample, surveyOf } from "./survey.ts";
+import { SurveyReader } from "./survey.ts";
 
 /** How long a run takes further points. Only its end shows duplicates and saves results, so the first ones are short. */
-const SERIES_MS = { first: 30_000, later: 90_000 };
+const TRIAL_MS = { first: 30_000, later: 90_000 };
 /** The time that a run needs besides its points, as a factor. */
 const OVERHEAD = 1.25;
 /** The job that begins with the long outages. With fewer jobs, that would delay the likely points too much. */
@@ -32,7 +31,7 @@ const LONG_JOB = 3;
 const MAX_FALSE_STARTS = 3;
 
 export interface ExplorationDependencies {
-  readonly run: (options: RunOptions, guide?: Guide) => Promise<GuidedRun>;
+  readonly trial: (config: RunConfig, context: TrialContext) => Promise<TrialResult>;
   readonly directory: Pick<ExplorationDirectory, "path" | "save" | "runPathOf" | "keepAsFailure">;
   readonly reporters: Reporters<ExplorationReporter>;
   readonly clock: Pick<Clock, "nowMs" | "wallMs">;
@@ -138,7 +137,7 @@ export class Exploration {
 
   #endOf(): State["end"] {
     if (this.#state.doubts.length > 0) return "broke";
-    if (this.#search.open.length === 0 && this.#failures.areMinimal) return "complete";
+    if (this.#search.open.length === 0 && this.#failures.areShrunk) return "complete";
     if (this.#config.signal.aborted) return "interrupted";
     return this.#config.bail && this.#state.failures.length > 0 ? "bail" : "budget";
   }
@@ -146,24 +145,14 @@ export class Exploration {
   /** Runs the application without faults. Unless it passes, the state gets no survey. */
   async #survey(): Promise<void> {
     const state = this.#state;
-    const samples = { running: new RequestSample(), stopping: new RequestSample() };
-    let stopMs = Infinity;
-    const guide: Guide = {
-      nextSteps: () => null,
-      onRequest: (request) =>
-        (request.timestampMs < stopMs ? samples.running : samples.stopping).add(request),
-      onCrash: () => undefined,
-    };
-    const onPhase: Reporter["onPhase"] = (phase) => {
-      if (phase === "stopping") stopMs = this.#dependencies.clock.wallMs();
-    };
-    const result = await this.#play(1, planOf([]), guide, { onPhase });
+    const reader = new SurveyReader();
+    const result = await this.#trial(1, planOf([]), { readers: [reader] });
     const { verdict, scope, doubts, run, target } = result.report;
     [state.command, state.scope, state.target] = [run.command, scope, target];
     if (verdict === "passed") {
       // A file that a run changes, such as a database, is not a part of the program.
       state.fingerprint = withoutChangedFiles(state.fingerprint);
-      state.survey = surveyOf(this.#config.run, result, samples);
+      state.survey = reader.surveyOf(this.#config.run, result.capabilities);
       this.#search.update();
     } else if (verdict === "failed") {
       state.end = "failed-without-faults";
@@ -176,15 +165,15 @@ export class Exploration {
 
   async #work(job: number): Promise<void> {
     try {
-      for (let seriesMs = SERIES_MS.first; !this.#isOver && job <= this.#jobCount;) {
+      for (let trialMs = TRIAL_MS.first; !this.#isOver && job <= this.#jobCount;) {
         const hasPoints = this.#takesPoints && this.#search.open.length > 0;
         // A failing run waits out the recovery timeout. With all jobs on that, one failure would hide the others.
         const task = hasPoints && this.#failures.isBusy ? null : this.#failures.takeTask();
         if (task !== null) {
           await this.#as(job, task.name, () => task.run((plan) => this.#playPlan(job, plan)));
         } else if (hasPoints) {
-          await this.#as(job, "starting a run", () => this.#playSeries(job, seriesMs));
-          seriesMs = SERIES_MS.later;
+          await this.#as(job, "starting a run", () => this.#playPoints(job, trialMs));
+          trialMs = TRIAL_MS.later;
         } else if (this.#activities.size === 0) return;
         else await new Promise<void>((resolve) => this.#idle.push(resolve));
       }
@@ -207,10 +196,10 @@ export class Exploration {
     }
   }
 
-  async #playSeries(job: number, seriesMs: number): Promise<void> {
+  async #playPoints(job: number, trialMs: number): Promise<void> {
     const { clock } = this.#dependencies;
-    const series = new Series((attempts) => {
-      const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > seriesMs;
+    const strategy = new Attempts((attempts) => {
+      const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > trialMs;
       const [first] = attempts;
       if (
         first !== undefined &&
@@ -221,20 +210,15 @@ export class Exploration {
         isFirstOfRun: attempts.length === 0,
         prefersLong: job === LONG_JOB,
       });
-      if (point === null) return null;
-      const { attemptCount = 0 } = this.#state.results[point.id] ?? {};
-      this.#activities.set(job, point.id);
-      return {
-        point,
-        steps: must(point.variants[attemptCount % point.variants.length], "a point has a variant"),
-      };
-    }, clock);
+      if (point !== null) this.#activities.set(job, point.id);
+      return point;
+    });
     try {
-      const { report } = await this.#play(job, planOf([]), series, series.reporter);
-      if (isFalseStart(series.attempts, report)) this.#onFalseStart(report);
-      else await this.#record(job, series.attempts, report);
+      const { report } = await this.#trial(job, planOf([]), { strategy });
+      if (isFalseStart(strategy.all, report)) this.#onFalseStart(report);
+      else await this.#record(job, strategy.all, report);
     } finally {
-      this.#search.release(series.attempts.map(({ point }) => point));
+      this.#search.release(strategy.all.map(({ point }) => point));
     }
   }
 
@@ -272,7 +256,7 @@ export class Exploration {
           signature: signatureOf(judgement.findings, attempt.point),
           findings: judgement.findings,
           played: playedOf(history),
-          events: history.flatMap((each) => each.results.flatMap(({ steps }) => steps)),
+          events: stepResultsOf(history, attempts, report).flatMap(({ steps }) => steps),
           foundAfterMs: this.#earlierMs + this.#elapsedMs,
           runPath: this.#dependencies.directory.runPathOf(job),
         });
@@ -301,27 +285,24 @@ export class Exploration {
   /** Resolves with null if the exploration is over, or ends during the run. */
   async #playPlan(job: number, plan: Plan): Promise<{ report: RunReport; runPath: string } | null> {
     if (this.#isOver) return null;
-    const { report } = await this.#play(job, plan);
+    const { report } = await this.#trial(job, plan);
     return report.run.isInterrupted
       ? null
       : { report, runPath: this.#dependencies.directory.runPathOf(job) };
   }
 
-  async #play(job: number, plan: Plan, guide?: Guide, own: Reporter = {}): Promise<GuidedRun> {
-    const { run, directory, reporters } = this.#dependencies;
-    const listeners = [own];
-    reporters.emit((each) => listeners.push(each.onRun?.(plan) ?? {}));
+  /** Plays `plan`, unless `context` has another strategy. */
+  #trial(job: number, plan: Plan, context: Partial<TrialContext> = {}): Promise<TrialResult> {
+    const { trial, directory } = this.#dependencies;
+    const { run } = this.#config;
+    const reporters: Reporter[] = [];
+    this.#dependencies.reporters.emit((each) => reporters.push(each.onRun?.(plan) ?? {}));
     this.#state.runCount += 1;
     const signal = AbortSignal.any([this.#config.signal, this.#aborted.signal]);
-    return run(
-      {
-        ...this.#config.run.options,
-        plan,
-        report: directory.runPathOf(job),
-        reporters: listeners,
-        signal,
-      },
-      guide,
+    const options = { ...run.options, plan, report: directory.runPathOf(job), reporters, signal };
+    return trial(
+      { ...run, options, schedule: { kind: "plan", plan } },
+      { strategy: new FixedPlan(plan.steps, run.startTimeoutMs), ...context },
     );
   }
 

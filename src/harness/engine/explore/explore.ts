@@ -4,7 +4,7 @@ import { checkPlatform } from "../../control/client/start-cluster.ts";
 import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
 import { countOf } from "../../report/text.ts";
 import { Reporters } from "../reporters.ts";
-import { guidedRun } from "../run.ts";
+import { trial } from "../run.ts";
 import { type ExploreConfig, exploreConfigOf } from "./config.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { Exploration } from "./exploration.ts";
@@ -28,11 +28,7 @@ export async function explore(options: ExploreOptions): Promise<ExplorationRepor
   const { state, notice } = await openState(directory, config, options.fresh === true);
   await directory.acquire();
   const reporters = new Reporters<ExplorationReporter>(config.reporters);
-  const exploration = new Exploration(
-    { run: guidedRun, directory, reporters, clock },
-    config,
-    state,
-  );
+  const exploration = new Exploration({ trial, directory, reporters, clock }, config, state);
   if (notice !== null) exploration.notify(notice);
   const reportProgress = (): void => {
     reporters.emit((each) => each.onProgress?.(exploration.progress));

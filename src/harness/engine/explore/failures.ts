@@ -6,12 +6,13 @@ import { formatList } from "../../report/text.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { Scenarios } from "../../faults/rounds.ts";
+import type { Point } from "../strategies/strategy.ts";
 import { confirmationFlagsOf } from "../replay.ts";
 import type { Reporters } from "../reporters.ts";
 import type { ExplorationDirectory } from "./directory.ts";
 import { distinctFailureOf, planOf } from "./report.ts";
 import { shrink } from "./shrink.ts";
-import type { Failure, PlayedPoint, State } from "./state.ts";
+import type { Failure, State } from "./state.ts";
 
 /** The number of times that a shrunk plan is run again. */
 const REPLAY_COUNT = 3;
@@ -46,9 +47,9 @@ export class Failures {
     this.#dependencies = dependencies;
   }
 
-  /** Whether every failure has been shrunk. */
-  get areMinimal(): boolean {
-    return this.#state.failures.every(({ isMinimal }) => isMinimal);
+  /** Whether no failure is left to shrink. */
+  get areShrunk(): boolean {
+    return this.#state.failures.every(({ shrinking }) => shrinking !== "open");
   }
 
   /** Whether a job is working on a failure. */
@@ -60,7 +61,7 @@ export class Failures {
   add({
     runPath,
     ...found
-  }: Omit<Failure, "number" | "replays" | "isMinimal"> & {
+  }: Omit<Failure, "number" | "replays" | "shrinking"> & {
     readonly runPath: string;
   }): Promise<void> {
     // The state may be saved at any time, so it lists a failure only once its run has been copied.
@@ -69,12 +70,12 @@ export class Failures {
       if (failures.some(({ signature }) => signature === found.signature)) return;
       const number = failures.length + 1;
       await this.#dependencies.directory.keepAsFailure(runPath, number);
-      const failure = {
+      const failure: Failure = {
         ...found,
         confirmationFlags: this.#confirmationFlagsOf(found),
         number,
         replays: { count: 0, failed: 0 },
-        isMinimal: found.played.length <= 1,
+        shrinking: found.played.length <= 1 ? "minimal" : "open",
       };
       failures.push(failure);
       this.#announce(failure);
@@ -84,19 +85,20 @@ export class Failures {
   /** Returns work that no other job is doing, or null. The replays of one failure can run at the same time. */
   takeTask(): Task | null {
     const shrinkingFirst = this.#state.failures.toSorted(
-      (a, b) => Number(a.isMinimal) - Number(b.isMinimal),
+      (a, b) => Number(b.shrinking === "open") - Number(a.shrinking === "open"),
     );
     for (const failure of shrinkingFirst) {
-      const { number, isMinimal, replays } = failure;
+      const { number, replays } = failure;
+      const isShrunk = failure.shrinking !== "open";
       const busyCount = this.#busyCounts.get(number) ?? 0;
-      if (isMinimal ? replays.count + busyCount >= REPLAY_COUNT : busyCount > 0) continue;
+      if (isShrunk ? replays.count + busyCount >= REPLAY_COUNT : busyCount > 0) continue;
       this.#busyCounts.set(number, busyCount + 1);
       const run = async (play: Play): Promise<void> => {
-        await (isMinimal ? this.#replay(failure, play) : this.#shrink(failure, play));
+        await (isShrunk ? this.#replay(failure, play) : this.#shrink(failure, play));
         this.#busyCounts.set(number, (this.#busyCounts.get(number) ?? 1) - 1);
-        if (failure.isMinimal && failure.replays.count === REPLAY_COUNT) this.#announce(failure);
+        if (failure.replays.count === REPLAY_COUNT) this.#announce(failure);
       };
-      return { name: `${isMinimal ? "replaying" : "shrinking"} failure ${number}`, run };
+      return { name: `${isShrunk ? "replaying" : "shrinking"} failure ${number}`, run };
     }
     return null;
   }
@@ -113,38 +115,34 @@ export class Failures {
 
   async #shrink(failure: Failure, play: Play): Promise<void> {
     const suspect = failure.played.at(-1);
-    let isCutShort = false;
-    await shrink(failure.played, async (played) => {
+    const last = { isCutShort: false };
+    const { isMinimal } = await shrink(failure.played, async (played) => {
       const result = await play(planOf(played));
-      isCutShort = result === null;
+      last.isCutShort = result === null;
       if (result === null) return null;
       const findings = sameFindingsIn(result.report, failure);
       if (findings.length === 0) return false;
       await this.#dependencies.directory.keepAsFailure(result.runPath, failure.number);
       const events = result.report.run.scenarios.flatMap(({ steps }) => steps);
       const confirmationFlags = this.#confirmationFlagsOf({ played, findings });
-      Object.assign(failure, {
-        played,
-        findings,
-        events,
-        confirmationFlags,
-        replays: { count: 1, failed: 1 },
-      });
+      // This trial was chosen because it failed, so it does not count as a replay.
+      Object.assign(failure, { played, findings, events, confirmationFlags });
       return true;
     });
-    failure.isMinimal = !isCutShort;
+    if (!last.isCutShort) failure.shrinking = isMinimal ? "minimal" : "exhausted";
     if (suspect !== undefined) this.#correctBlame(failure, suspect);
   }
 
   /** Shrinking may show that the harm came from an earlier point, or needs one. */
-  #correctBlame({ played, signature, isMinimal }: Failure, suspect: PlayedPoint): void {
+  #correctBlame({ played, signature, shrinking }: Failure, suspect: Point): void {
     const { results } = this.#state;
     const [culprit = suspect, ...earlier] = played.toReversed();
     const [ofSuspect, ofCulprit] = [results[suspect.id], results[culprit.id]];
     if (ofSuspect === undefined || ofCulprit === undefined) return;
     results[suspect.id] = { ...ofSuspect, state: "untried", signature: null };
     const ids = formatList(earlier.toReversed().map(({ id }) => `"${id}"`));
-    const note = isMinimal && earlier.length > 0 ? `It has failed only after ${ids}.` : null;
+    const note =
+      shrinking === "minimal" && earlier.length > 0 ? `It has failed only after ${ids}.` : null;
     results[culprit.id] = { ...ofCulprit, state: "failed", signature, note };
   }
 

@@ -3,10 +3,12 @@ import type { Doubt } from "../../checks/types.ts";
 import type { Finding } from "../../report/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { errorsIn } from "../../report/verdict.ts";
-import type { Situation } from "../../faults/types.ts";
-import type { Point } from "./point.ts";
-import type { Attempt } from "./series.ts";
-import type { PlayedPoint, PointResult } from "./state.ts";
+import type { ScenarioResult, Situation } from "../../faults/types.ts";
+import { withoutSteps } from "../../faults/plan.ts";
+import type { Point } from "../strategies/strategy.ts";
+import type { SearchPoint } from "./point.ts";
+import type { Attempt } from "./attempts.ts";
+import type { PointResult } from "./state.ts";
 
 /** `unknown` means that the point is to be tried again, and that this attempt does not count. */
 export type Judgement =
@@ -33,7 +35,7 @@ const MAX_ATTEMPTS = 2;
 export class Judge {
   readonly #attempts: readonly Attempt[];
   /** The attempts of which at least one fault was injected. */
-  readonly #struck: readonly Attempt[];
+  readonly #injected: readonly Attempt[];
   readonly #report: RunReport;
   readonly #errors: readonly Finding[];
   readonly #situation: Pick<Situation, "isService" | "survivesKill">;
@@ -44,15 +46,15 @@ export class Judge {
     situation: Pick<Situation, "isService" | "survivesKill">,
   ) {
     this.#attempts = attempts;
-    this.#struck = attempts.filter(hasStruck);
+    this.#injected = attempts.filter(hasPartlyHit);
     this.#report = report;
     this.#errors = errorsIn(report);
     this.#situation = situation;
   }
 
-  /** Decides in this order: whether it struck, whether it did harm, whether there is a doubt, and whether it hit in full. */
+  /** Decides in this order: whether it hit, whether it did harm, whether there is a doubt, and whether it hit in full. */
   judge(attempt: Attempt): Judgement {
-    if (!hasStruck(attempt)) return this.#judgeMiss(attempt);
+    if (!hasPartlyHit(attempt)) return this.#judgeMiss(attempt);
     const findings = this.#errors.filter((finding) => this.#suspectOf(finding) === attempt);
     const excuse = this.#excuseOf(attempt, findings);
     if (excuse !== null) return excuse;
@@ -65,7 +67,9 @@ export class Judge {
 
   /** A command may have ended before the point's turn. Only as the first of a run has it had its chance. */
   #judgeMiss(attempt: Attempt): Judgement {
-    const reason = attempt.results.find(({ isSkipped }) => isSkipped)?.steps.at(-1);
+    const reason = stepResultsOf([attempt], this.#attempts, this.#report)
+      .find(({ isSkipped }) => isSkipped)
+      ?.steps.at(-1);
     if (reason !== undefined) return { state: "not-reached", note: reason };
     const hasHadChance = attempt.recoveredMs !== null || attempt === this.#attempts[0];
     return hasHadChance && !this.#report.run.isInterrupted
@@ -91,11 +95,11 @@ export class Judge {
         : null;
     if (
       this.#report.run.exitCode === 0 ||
-      !this.#struck.some(isFatalHit) ||
+      !this.#injected.some(isFatalHit) ||
       !areUnavoidable(this.#errors)
     )
       return null;
-    return this.#struck.length === 1 ? survived : { state: "inconclusive", doubt: SHARED_EXIT };
+    return this.#injected.length === 1 ? survived : { state: "inconclusive", doubt: SHARED_EXIT };
   }
 
   #isUnknown(attempt: Attempt): boolean {
@@ -117,7 +121,7 @@ export class Judge {
     if (run.isInterrupted || this.#errors.length > 0) return null;
     const hasEndedEarly = this.#situation.isService && this.#attempts.at(-1)?.recoveredMs === null;
     if (!hasEndedEarly) return doubts[0] ?? null;
-    return this.#struck.slice(-DOUBTED_COUNT).includes(attempt)
+    return this.#injected.slice(-DOUBTED_COUNT).includes(attempt)
       ? (doubts[0] ?? NEVER_CAUGHT_UP)
       : null;
   }
@@ -126,15 +130,17 @@ export class Judge {
   #suspectOf({ kind, sameRecordsAs, fault, startMs }: Finding): Attempt | undefined {
     // A service's run ends at the point after which the sink does not catch up.
     const isFoundAtOnce = kind === "stalled" || (kind === "missing" && sameRecordsAs === undefined);
-    if (isFoundAtOnce && this.#situation.isService) return this.#struck.at(-1);
+    if (isFoundAtOnce && this.#situation.isService) return this.#injected.at(-1);
     const timeMs = fault?.startMs ?? startMs;
-    return this.#struck.findLast((each) => (each.startMs ?? Infinity) <= timeMs) ?? this.#struck[0];
+    return (
+      this.#injected.findLast((each) => (each.startMs ?? Infinity) <= timeMs) ?? this.#injected[0]
+    );
   }
 }
 
 /** Returns the result of a point after one more attempt. A miss or a doubt gets a second one. */
 export function resultOf(
-  { point, steps, requests, startMs, recoveredMs }: Attempt,
+  { point, requests, startMs, recoveredMs }: Attempt,
   judgement: Exclude<Judgement, { state: "unknown" }>,
   earlier: PointResult | undefined,
 ): PointResult {
@@ -143,7 +149,7 @@ export function resultOf(
     note: null,
     attemptCount: (earlier?.attemptCount ?? 0) + 1,
     durationMs: startMs === null || recoveredMs === null ? null : recoveredMs - startMs,
-    steps,
+    steps: point.steps,
     provoked: requests.occasional,
     signature: null,
   };
@@ -163,46 +169,53 @@ export function resultOf(
     : { ...result, doubt, note: doubt.reason };
 }
 
-function isWorthRetrying({ state, attemptCount }: PointResult, { faultCount }: Point): boolean {
+function isWorthRetrying(
+  { state, attemptCount }: PointResult,
+  { faultCount }: SearchPoint,
+): boolean {
   return state === "not-reached" && faultCount === 1 && attemptCount < MAX_ATTEMPTS;
 }
 
 /** Returns the points that have had an effect on a run, so that playing them again repeats it. */
-export function playedOf(attempts: readonly Attempt[]): PlayedPoint[] {
-  return attempts.filter(hasStruck).map(({ point, steps, results }) => ({
-    id: point.id,
+export function playedOf(attempts: readonly Attempt[]): Point[] {
+  return attempts.filter(hasPartlyHit).map(({ point: { id, steps }, outcomes }) => ({
+    id,
     // A step that has missed would only make a replay inconclusive.
-    steps: steps
-      .filter((_, index) => results[index]?.metTraffic === true)
-      .map((step, index, hits) =>
-        index === hits.length - 1 ? { ...step, pauseMs: steps.at(-1)?.pauseMs } : step,
-      ),
+    steps: withoutSteps(steps, (_, index) => outcomes[index] !== "hit"),
   }));
 }
 
+/** Returns the results of the steps of `some` attempts. The report has one for each step that has ended. */
+export function stepResultsOf(
+  some: readonly Attempt[],
+  all: readonly Attempt[],
+  { run }: RunReport,
+): ScenarioResult[] {
+  const owners = all.flatMap((attempt) => attempt.outcomes.map(() => attempt));
+  return run.scenarios.filter((_, index) => some.some((attempt) => attempt === owners[index]));
+}
+
 /**
- * Returns a text that is equal for failures that one change would prevent: those with the same kinds of finding
- * and the same advice. A stall has no specific advice, so there the API that got the fault tells them apart.
+ * Returns a text that is equal for failures with the same kinds of finding and the same causes. The cause of a stall
+ * is inside the application, so there the API that got the fault tells them apart.
  */
 export function signatureOf(
   findings: readonly Finding[],
-  { traits }: Pick<Point, "traits">,
+  { traits }: Pick<SearchPoint, "traits">,
 ): string {
   if (findings.some(({ kind }) => kind === "stalled")) return `stalled ${traits?.api ?? ""}`;
-  const parts = findings.map(
-    ({ kind, lastSeen, fix }) => `${kind} ${lastSeen ?? ""} ${fix.changes.join(" ")}`,
-  );
+  const parts = findings.map(({ kind, causeCode }) => `${kind} ${causeCode}`);
   return [...new Set(parts)].sort().join("\n");
 }
 
 /** Whether at least one of its faults was injected. */
-function hasStruck({ results }: Attempt): boolean {
-  return results.some(({ metTraffic, isSkipped }) => metTraffic && isSkipped !== true);
+function hasPartlyHit({ outcomes }: Attempt): boolean {
+  return outcomes.includes("hit");
 }
 
 /** Whether all of its faults were injected. */
-function hasHit({ results, steps }: Attempt): boolean {
-  return results.length === steps.length && results.every(({ metTraffic }) => metTraffic);
+function hasHit({ outcomes, point }: Attempt): boolean {
+  return point.steps.every((_, index) => outcomes[index] === "hit");
 }
 
 function isFatalHit(attempt: Attempt): boolean {

@@ -1,9 +1,10 @@
-// A fault point: a few plan steps, with the properties by which an exploration orders and shards them.
+// The points of an exploration, with the properties by which it orders and shards them.
 import { createHash } from "node:crypto";
 import type { FaultPoint } from "../../report/exploration/types.ts";
 import { isApplicationFault } from "../../faults/table.ts";
 import type { Outcome, RequestTraits } from "../../faults/outcomes/types.ts";
 import type { PlanStep, Trigger } from "../../faults/plan.ts";
+import type { Point } from "../strategies/strategy.ts";
 import type { Settings, State } from "./state.ts";
 import type { SurveyedScenario } from "./survey.ts";
 
@@ -19,12 +20,10 @@ const RANKS = {
 /** The amounts by which a request falls behind a steady one, which is quicker to reach and far more frequent. */
 const DEMOTIONS = { recovery: 0.5, startup: 1, shutdown: 1 };
 
-export interface Point extends Pick<
-  FaultPoint,
-  "id" | "subject" | "outcome" | "description" | "source" | "faultCount"
-> {
-  /** The ways to play it. An attempt that misses is followed by one in the next way. */
-  readonly variants: readonly (readonly PlanStep[])[];
+export interface SearchPoint
+  extends Point, Pick<FaultPoint, "subject" | "outcome" | "description" | "source" | "faultCount"> {
+  /** Another way to play it, for the attempt after a miss. */
+  readonly otherSteps?: readonly PlanStep[] | undefined;
   /** The request that gets the last fault. Null for a scenario. */
   readonly traits: RequestTraits | null;
   /** Shared by the points that demand the same reaction of the application. */
@@ -49,7 +48,7 @@ export interface Point extends Pick<
 export interface Aim {
   readonly subject: string;
   readonly traits: RequestTraits;
-  /** The trigger for each variant, and the steps that provoke the request. */
+  /** The trigger and the steps that provoke the request, for the first attempt and perhaps for the second. */
   readonly ways: readonly Way[];
   /** The time until the request arrives. */
   readonly leadMs: number;
@@ -70,10 +69,14 @@ export function pointOf(
   { subject, traits, ways, leadMs }: Aim,
   outcome: RankedOutcome,
   pauseMs = PAUSE_MS,
-): Point {
+): SearchPoint {
   const { name, description, source, isFatal, at, step } = outcome;
   const id = `${subject}: ${name}`;
   const during = ways[0]?.trigger.during;
+  const [steps = [], otherSteps] = ways.map(({ before, trigger }) => [
+    ...before,
+    { trigger: { operation: traits.api, ...trigger, at }, ...step, pauseMs },
+  ]);
   return {
     id,
     subject,
@@ -81,10 +84,8 @@ export function pointOf(
     description,
     source,
     faultCount: 1,
-    variants: ways.map(({ before, trigger }) => [
-      ...before,
-      { trigger: { operation: traits.api, ...trigger, at }, ...step, pauseMs },
-    ]),
+    steps,
+    otherSteps,
     traits,
     group: `${traits.api} ${outcome.group}`,
     rank:
@@ -109,10 +110,10 @@ export function scenarioPointOf(
     isDefault,
     hitsApplication,
     estimatedMs,
-    patienceMs,
+    timeoutMs,
   }: SurveyedScenario,
   { seed, outageMs }: Settings,
-): Point {
+): SearchPoint {
   const subject = topic === undefined ? "Scenario" : `Scenario for ${topic}`;
   const [id, isRoutine] = [`${subject}: ${name}`, name === "application-restart"];
   const pauseMs = isRoutine ? LONG_PAUSE_MS : PAUSE_MS;
@@ -123,7 +124,7 @@ export function scenarioPointOf(
     description,
     source: null,
     faultCount: 1,
-    variants: [[{ scenario: name, topic, seed, outageMs, timeoutMs: patienceMs, pauseMs }]],
+    steps: [{ scenario: name, topic, seed, outageMs, timeoutMs, pauseMs }],
     traits: null,
     group: id,
     rank: isDefault ? 0 : 1,
@@ -138,7 +139,7 @@ export function scenarioPointOf(
 }
 
 /** Whether a point belongs to the exploration's own shard. */
-export function isInShard({ shardKey }: Point, { settings: { shard } }: State): boolean {
+export function isInShard({ shardKey }: SearchPoint, { settings: { shard } }: State): boolean {
   if (shard === null || shardKey === null) return true;
   return (
     createHash("sha256").update(shardKey).digest().readUInt32BE() % shard.count === shard.index - 1

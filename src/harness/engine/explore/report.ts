@@ -11,9 +11,10 @@ import { countOf, formatList } from "../../report/text.ts";
 import { titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
+import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
-import { isInShard, type Point } from "./point.ts";
-import type { Failure, PlayedPoint, State } from "./state.ts";
+import { isInShard, type SearchPoint } from "./point.ts";
+import type { Failure, State } from "./state.ts";
 
 const MAX_LISTED_POINTS = 3;
 
@@ -47,14 +48,9 @@ export function reportOf(
   };
 }
 
-export function faultPointOf(point: Point, { results, failures }: State): FaultPoint {
-  const { id, subject, outcome, description, source, faultCount, variants } = point;
-  const {
-    state = "untried",
-    note = null,
-    steps = variants[0] ?? [],
-    signature,
-  } = results[id] ?? {};
+export function faultPointOf(point: SearchPoint, { results, failures }: State): FaultPoint {
+  const { id, subject, outcome, description, source, faultCount } = point;
+  const { state = "untried", note = null, steps = point.steps, signature } = results[id] ?? {};
   const failure = failures.find((each) => each.signature === signature)?.number ?? null;
   return { id, subject, outcome, description, source, faultCount, steps, state, failure, note };
 }
@@ -64,7 +60,7 @@ export function distinctFailureOf(
   { results }: State,
   directory: string,
 ): DistinctFailure {
-  const { number, findings, events, replays, foundAfterMs, played, isMinimal } = failure;
+  const { number, findings, events, replays, foundAfterMs, played, shrinking } = failure;
   const replay = replayCommandOf(join(directory, failurePathOf(number)));
   const flags = failure.confirmationFlags ?? null;
   return {
@@ -73,7 +69,7 @@ export function distinctFailureOf(
     findings,
     plan: planOf(played),
     events,
-    isShrunk: isMinimal && replays.count > 0,
+    isShrunk: shrinking === "minimal",
     replays,
     // A new failure is announced before its point has got its result.
     points: [
@@ -90,7 +86,7 @@ export function distinctFailureOf(
 }
 
 /** Returns the plan that plays these points in a row. */
-export function planOf(played: readonly PlayedPoint[]): Plan {
+export function planOf(played: readonly Point[]): Plan {
   return { version: PLAN_VERSION, catchUp: true, steps: played.flatMap(({ steps }) => steps) };
 }
 
@@ -99,7 +95,7 @@ export function failurePathOf(number: number): string {
   return `failures/${number}`;
 }
 
-function doubtsOf(points: readonly Point[], state: State): Doubt[] {
+function doubtsOf(points: readonly SearchPoint[], state: State): Doubt[] {
   const { results, survey, doubts, end, settings } = state;
   if (doubts.length > 0 || end === "failed-without-faults") return [...doubts];
   if (survey === null)
@@ -126,7 +122,7 @@ function doubtsOf(points: readonly Point[], state: State): Doubt[] {
 
 /** A name in the option `faults` must have hit. One shard cannot tell, because its points may be in another. */
 function doubtUnmatched(
-  points: readonly Point[],
+  points: readonly SearchPoint[],
   { settings: { names, shard }, results }: State,
 ): Doubt[] {
   const hit = points.filter(({ id }) => results[id]?.state !== "not-reached");
@@ -144,7 +140,7 @@ function doubtUnmatched(
 }
 
 function doubtUntried(
-  untried: readonly Point[] | undefined,
+  untried: readonly SearchPoint[] | undefined,
   total: number,
   end: State["end"],
 ): Doubt[] {
@@ -159,7 +155,7 @@ function doubtUntried(
 
 /** Returns one doubt for each distinct reason. */
 function doubtInconclusive(
-  points: readonly Point[] | undefined,
+  points: readonly SearchPoint[] | undefined,
   results: State["results"],
 ): Doubt[] {
   return Array.from(
@@ -171,7 +167,7 @@ function doubtInconclusive(
   );
 }
 
-function doubtMissed(missed: readonly Point[], hasMissedAll: boolean): Doubt[] {
+function doubtMissed(missed: readonly SearchPoint[], hasMissedAll: boolean): Doubt[] {
   if (missed.length === 0 && !hasMissedAll) return [];
   return [
     {
@@ -184,7 +180,7 @@ function doubtMissed(missed: readonly Point[], hasMissedAll: boolean): Doubt[] {
   ];
 }
 
-function idsOf(points: readonly Point[]): string {
+function idsOf(points: readonly SearchPoint[]): string {
   return formatList(
     points.map(({ id }) => `"${id}"`),
     MAX_LISTED_POINTS,

@@ -1,6 +1,6 @@
 // The order in which an exploration tries its points.
 import { pointsOf } from "./enumeration.ts";
-import { isInShard, type Point } from "./point.ts";
+import { isInShard, type SearchPoint } from "./point.ts";
 import type { State } from "./state.ts";
 
 /** A point that takes longer than this waits for a client's timeout, and comes after the quick ones. */
@@ -26,8 +26,8 @@ export class Search {
   readonly #state: State;
   /** The ids of the points that a run has taken, and whose results are not known yet. */
   readonly #taken = new Set<string>();
-  #points: readonly Point[] = [];
-  #queue: readonly Point[] = [];
+  #points: readonly SearchPoint[] = [];
+  #queue: readonly SearchPoint[] = [];
 
   constructor(state: State) {
     this.#state = state;
@@ -35,24 +35,24 @@ export class Search {
   }
 
   /** The points of the exploration's own shard. */
-  get points(): readonly Point[] {
+  get points(): readonly SearchPoint[] {
     return this.#points;
   }
 
   /** The untried points that no run has taken, in the order of the search. */
-  get open(): Point[] {
+  get open(): SearchPoint[] {
     return this.#queue.filter(({ id }) => !this.#taken.has(id));
   }
 
   /** Call it when the state has changed. */
   update(): void {
     const state = this.#state;
-    const stateOf = ({ id }: Point) => state.results[id]?.state ?? "untried";
+    const stateOf = ({ id }: SearchPoint) => state.results[id]?.state ?? "untried";
     this.#points = pointsOf(state).filter((point) => isInShard(point, state));
     const failedGroups = new Set(
       this.#points.filter((point) => stateOf(point) === "failed").map(({ group }) => group),
     );
-    const rankOf = ({ rank, estimatedMs, group }: Point): number =>
+    const rankOf = ({ rank, estimatedMs, group }: SearchPoint): number =>
       rank +
       (estimatedMs > SLOW_MS ? DEMOTION.slow : 0) +
       (failedGroups.has(group) ? DEMOTION.failedGroup : 0);
@@ -68,26 +68,29 @@ export class Search {
   }
 
   /** Returns the next point, or null if there is none for such a job now. */
-  take({ isFirstOfRun, prefersLong }: Taker): Point | null {
+  take({ isFirstOfRun, prefersLong }: Taker): SearchPoint | null {
     const open = this.open;
-    const mustBeFirst = (each: Point): boolean => each.isAtFirstStart || this.needsOwnRun(each);
+    const mustBeFirst = (each: SearchPoint): boolean =>
+      each.isAtFirstStart || this.needsOwnRun(each);
     const point =
       (isFirstOfRun ? open.slice(0, LOOKAHEAD).find(mustBeFirst) : undefined) ??
       (prefersLong
         ? open.find((each) => each.estimatedMs > LONG_MS && !mustBeFirst(each))
         : undefined) ??
       open.find((each) => !mustBeFirst(each));
-    if (point !== undefined) this.#taken.add(point.id);
-    return point ?? null;
+    if (point === undefined) return null;
+    this.#taken.add(point.id);
+    const { attemptCount = 0 } = this.#state.results[point.id] ?? {};
+    return attemptCount % 2 === 0 ? point : { ...point, steps: point.otherSteps ?? point.steps };
   }
 
   /** Whether an attempt has left a doubt, which a run without other points may settle. */
-  needsOwnRun({ id }: Point): boolean {
+  needsOwnRun({ id }: SearchPoint): boolean {
     return this.#state.results[id]?.doubt !== undefined;
   }
 
   /** Ends a run's claim on points, after it has recorded their results. */
-  release(points: readonly Point[]): void {
+  release(points: readonly SearchPoint[]): void {
     for (const { id } of points) this.#taken.delete(id);
     this.update();
   }

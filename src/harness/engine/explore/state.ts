@@ -11,6 +11,7 @@ import type {
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 import type { TargetInfo } from "../../faults/target.ts";
+import type { Point } from "../strategies/strategy.ts";
 import type { Survey } from "./survey.ts";
 
 /** The options that decide which points an exploration has. */
@@ -50,12 +51,6 @@ export interface PointResult {
   readonly signature: string | null;
 }
 
-/** A point as a run has played it. */
-export interface PlayedPoint {
-  readonly id: string;
-  readonly steps: readonly PlanStep[];
-}
-
 /** A failure, and how far its shrinking has come. */
 export interface Failure extends Pick<
   DistinctFailure,
@@ -65,8 +60,9 @@ export interface Failure extends Pick<
   /** Equal for failures that are reported as one. */
   readonly signature: string;
   /** The shortest sequence of points that has failed in this way. */
-  readonly played: readonly PlayedPoint[];
-  isMinimal: boolean;
+  readonly played: readonly Point[];
+  /** `exhausted` if the max number of trials came before the end of the search, so that a shorter plan may exist. */
+  shrinking: "open" | "minimal" | "exhausted";
   /** The arguments with which `holdfast replay` confirms it on Apache Kafka, if Kafka can do its faults. */
   readonly confirmationFlags?: string | null | undefined;
 }

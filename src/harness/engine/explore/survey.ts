@@ -1,14 +1,21 @@
 // The requests of an application, as an exploration has observed them. A survey is plain JSON, and part of the saved state.
 import { groupBy } from "../../../base/group-by.ts";
+import { Traffic } from "../../checks/traffic.ts";
+import type { RunEvent } from "../../timeline/run-events.ts";
+import type { EventReader } from "../../timeline/writer.ts";
 import type { Capability } from "../../faults/faults.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
-import { isDefaultIn, patienceOf, type TrafficView, writersFor } from "../../faults/rounds.ts";
+import {
+  isDefaultIn,
+  requestTimeoutOf,
+  type TrafficView,
+  writersFor,
+} from "../../faults/rounds.ts";
 import { TRIGGER_APIS, type TriggerApi } from "../../faults/target.ts";
 import type { Scenario, Situation } from "../../faults/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { RunConfig } from "../config.ts";
-import type { GuidedRun } from "../run.ts";
 
 /** The APIs that a client sends for as long as it works. */
 const STEADY_APIS: ReadonlySet<TriggerApi> = new Set([
@@ -46,7 +53,7 @@ export interface SteadyRequest {
   /** The typical time between two requests, in milliseconds. */
   readonly intervalMs: number;
   /** How long to wait for one, in milliseconds. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /** A scenario and its aim. */
@@ -57,16 +64,17 @@ export interface SurveyedScenario {
   readonly isDefault: boolean;
   readonly hitsApplication: boolean;
   readonly estimatedMs: number;
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /** The requests of some period, reduced to their traits. Its size does not grow with their number. */
 export class RequestSample {
   readonly #kinds = new Map<string, SampledKind>();
 
+  /** Ignores the entry of a response. */
   add(request: RequestLogEntry): void {
     const traits = traitsOf(request);
-    if (traits === null) return;
+    if (traits === null || request.errors !== null) return;
     // A consumer fetches all of its topics in one request, so only writes are told apart by topic.
     const topics =
       traits.api === "Produce" ? request.topics.map(({ topic }) => topic) : [undefined];
@@ -119,7 +127,7 @@ export class RequestSample {
             count > 1
               ? (lastMs - firstMs) / (count - 1)
               : (traffic.intervalOf([api])?.maxGapMs ?? 0),
-          patienceMs: patienceOf(traffic, [api]),
+          timeoutMs: requestTimeoutOf(traffic, [api]),
         }));
     });
   }
@@ -136,27 +144,40 @@ export function isSteadyApi(api: TriggerApi): boolean {
   return STEADY_APIS.has(api);
 }
 
-/** Sums up a run without faults. `samples` has its requests before and after the application was told to stop. */
-export function surveyOf(
-  { situation, scenarios, options }: RunConfig,
-  { traffic, capabilities: ofTarget }: GuidedRun,
-  samples: { readonly running: RequestSample; readonly stopping: RequestSample },
-): Survey {
-  const capabilities: Capability[] = [...ofTarget, "application"];
-  const steady = samples.running.steady(traffic);
-  return {
-    situation,
-    capabilities,
-    steady,
-    atFirstStart: samples.running.occasional,
-    atShutdown: situation.isService ? samples.stopping.all : [],
-    scenarios: [...scenarios]
-      .filter(([, scenario]) => scenario.needs.every((each) => capabilities.includes(each)))
-      .filter(([, { apis }]) => steady.some(({ traits }) => apis.includes(traits.api)))
-      .filter(([name]) => options.skip?.includes(name) !== true)
-      .filter(([, scenario]) => isExplored(scenario, situation))
-      .flatMap(([name, scenario]) => aimsOf(name, scenario, traffic, situation, options.outageMs)),
-  };
+/** Sums up the timeline of a trial without faults. */
+export class SurveyReader implements EventReader {
+  readonly #traffic = new Traffic();
+  /** The requests before and after the application was told to stop. */
+  readonly #running = new RequestSample();
+  readonly #stopping = new RequestSample();
+  #stopMs = Infinity;
+
+  read(event: RunEvent): void {
+    this.#traffic.read(event);
+    if (event.kind === "phase" && event.phase === "stopping") this.#stopMs = event.timeMs;
+    if (event.kind !== "request") return;
+    (event.request.timestampMs < this.#stopMs ? this.#running : this.#stopping).add(event.request);
+  }
+
+  surveyOf({ situation, scenarios, options }: RunConfig, ofTarget: readonly Capability[]): Survey {
+    const capabilities: Capability[] = [...ofTarget, "application"];
+    const steady = this.#running.steady(this.#traffic);
+    return {
+      situation,
+      capabilities,
+      steady,
+      atFirstStart: this.#running.occasional,
+      atShutdown: situation.isService ? this.#stopping.all : [],
+      scenarios: [...scenarios]
+        .filter(([, scenario]) => scenario.needs.every((each) => capabilities.includes(each)))
+        .filter(([, { apis }]) => steady.some(({ traits }) => apis.includes(traits.api)))
+        .filter(([name]) => options.skip?.includes(name) !== true)
+        .filter(([, scenario]) => isExplored(scenario, situation))
+        .flatMap(([name, scenario]) =>
+          aimsOf(name, scenario, this.#traffic, situation, options.outageMs),
+        ),
+    };
+  }
 }
 
 function isExplored(
@@ -185,7 +206,7 @@ function aimsOf(
     isDefault: isDefaultIn(scenario, situation),
     hitsApplication: scenario.needs.includes("application"),
     estimatedMs: typeof estimatedMs === "number" ? estimatedMs : estimatedMs(outageMs),
-    patienceMs: patienceOf(traffic, apis),
+    timeoutMs: requestTimeoutOf(traffic, apis),
   }));
 }
 

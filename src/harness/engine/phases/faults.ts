@@ -1,18 +1,19 @@
-// The second phase: a plan, or rounds of the scenarios that apply to the application's traffic.
+// The second phase: the points of a strategy.
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import { type PlanStep, withoutSteps } from "../../faults/plan.ts";
-import { splitAtPauses, PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
-import { Rounds, selectScenarios } from "../../faults/rounds.ts";
+import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
-import type { StepIdentity, StepOutcome } from "../../timeline/run-events.ts";
+import type { StepOutcome } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import type { RunConfig } from "../config.ts";
-import type { Guide } from "./guide.ts";
+import { withStartTimeout } from "../strategies/fixed-plan.ts";
+import { Rounds } from "../strategies/rounds.ts";
+import { identifiedStepsOf, type Point, type Strategy } from "../strategies/strategy.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery, Setback } from "./recovery.ts";
 
@@ -27,8 +28,6 @@ const MAX_EXTRA_PAUSE_MS = 10_000;
 /** How long a command must have fetched without writing to count as a consumer. */
 const CONSUMER_ONLY_MS = 1_500;
 const FIRST_WRITE_POLL_MS = 200;
-/** The max time limit that a plan can state. */
-const MAX_STEP_TIMEOUT_MS = 2 ** 31 - 1;
 
 const clock = new SystemClock();
 
@@ -36,7 +35,7 @@ export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenar
   readonly timeline: EventSink;
   readonly state: LiveState;
   readonly recovery: Recovery;
-  readonly guide: Guide | undefined;
+  readonly strategy: Strategy;
 }
 
 /** Injects the faults of a run, and lets the application make progress between them. */
@@ -49,27 +48,25 @@ export class FaultPhase {
   readonly #config: RunConfig;
   readonly #player: PlanPlayer;
   readonly #stopped = new AbortController();
-  /** Null for a plan. */
-  readonly #rounds: Rounds | null = null;
-  /** The bursts of a plan that have not begun. */
-  readonly #bursts: (readonly PlanStep[])[] = [];
+  /** The strategy, if it is the one whose points depend on the traffic and the duration. */
+  readonly #rounds: Rounds | null;
+  /** The points that `arm` has taken from the strategy, and that wait for the baseline. */
+  #upcoming: readonly Point[] = [];
   /** The session that holds a command's first write until its first scenario takes over. */
   #firstWrite: TargetSession | null = null;
-  /** The first burst of a plan, if it begins before the application. */
+  /** The first point, if it begins before the application. */
   #armed: Promise<void> | null = null;
   #current: readonly string[] = [];
   /** The ids of the planned steps. */
   readonly #plannedIds = new Set<string>();
   /** The steps that have begun and not ended, oldest first. */
-  readonly #playing: { readonly id: string; readonly step: PlanStep }[] = [];
-  /** The number of the plan's steps that have begun. */
-  #begunCount = 0;
+  readonly #playing: ReturnType<typeof identifiedStepsOf> = [];
   readonly #withNothingToTest = new Set<PlanStep>();
   #endMs: number | undefined;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
-    const { schedule, scenarios, situation, startTimeoutMs } = config;
-    const { skip: skipped = [] } = config.options;
+    const { scenarios, options } = config;
+    const { strategy, timeline } = dependencies;
     this.#dependencies = dependencies;
     this.#config = config;
     this.#player = new PlanPlayer({
@@ -81,27 +78,15 @@ export class FaultPhase {
       },
       scenarios,
       onNext: (names) => {
-        dependencies.timeline.append({ kind: "step-begin", names });
+        timeline.append({ kind: "step-begin", names });
         dependencies.onNext((this.#current = names));
       },
       onResult: (result) => this.#onResult(result),
     });
-    if (schedule.kind === "plan") {
-      this.#bursts.push(...splitAtPauses(withPatience(schedule.plan.steps, startTimeoutMs)));
-      this.names = schedule.plan.steps.map(stepNameOf);
-    } else {
-      const selected = selectScenarios(schedule.names, scenarios, situation).filter(
-        ({ name }) => !config.unsupportedScenarios.includes(name) && !skipped.includes(name),
-      );
-      this.#rounds = new Rounds(selected, scenarios, dependencies.state.traffic, schedule.seed);
-      this.names = selected.map(({ name }) => name);
-    }
-    const isNamed = (name: string) => schedule.kind === "plan" || schedule.names.includes(name);
-    const [named, fromSets] = [
-      this.names.filter(isNamed),
-      this.names.filter((name) => !isNamed(name)),
-    ];
-    dependencies.timeline.append({ kind: "faults-chosen", named, fromSets, skipped });
+    const [named, { fromSets }] = [strategy.named.map(stepNameOf), strategy];
+    this.names = [...named, ...fromSets];
+    this.#rounds = strategy instanceof Rounds ? strategy : null;
+    timeline.append({ kind: "faults-chosen", named, fromSets, skipped: options.skip ?? [] });
     this.recordPlan();
   }
 
@@ -114,29 +99,28 @@ export class FaultPhase {
     const [first, ...rest] = played;
     // In a replay, the first scenario also waits for the command to start.
     if (isService || first === undefined || !("scenario" in first)) return played;
-    return withPatience([{ ...first, timeoutMs: undefined }, ...rest], startTimeoutMs);
+    return withStartTimeout([{ ...first, timeoutMs: undefined }, ...rest], startTimeoutMs);
   }
 
   get step(): RunProgress["step"] {
     const [name] = this.#current;
-    const position = this.#rounds?.position ?? {
-      index: this.#player.played.length,
-      count: this.names.length,
-    };
+    const { begun, left } = this.#rounds?.progress ?? { begun: null, left: 0 };
+    const position =
+      begun === null
+        ? { index: this.#player.played.length, count: this.names.length }
+        : { index: begun - (this.#current.length - 1), count: begun + left };
     return name === undefined ? null : { name, ...position };
   }
 
   /** Whether new traffic has made another scenario apply. */
   get hasMore(): boolean {
-    return this.#rounds !== null && !this.#isOverdue() && this.#rounds.hasNext;
+    return !this.#isOverdue() && (this.#rounds?.progress.left ?? 0) > 0;
   }
 
   /** Rejects with INVALID_ARGUMENT if the target cannot inject one of the faults. */
   check(): Promise<void> {
-    const { schedule } = this.#config;
-    return this.#player.check(
-      schedule.kind === "plan" ? schedule.plan.steps : this.names.map((scenario) => ({ scenario })),
-    );
+    const { named, fromSets } = this.#dependencies.strategy;
+    return this.#player.check([...named, ...fromSets.map((scenario) => ({ scenario }))]);
   }
 
   /**
@@ -145,11 +129,11 @@ export class FaultPhase {
    */
   async arm(): Promise<void> {
     const { isService } = this.#config;
-    const burst = this.#nextBurst();
-    if (burst !== null && isService && !isAtStartup(burst)) this.#bursts.unshift(burst);
-    else if (burst !== null) {
+    const points = this.#nextPoints();
+    if (isService && !points.some(isAtStartup)) this.#upcoming = points;
+    else if (points.length > 0) {
       await new Promise<void>((onArmed) => {
-        this.#armed = this.#begin(this.#numbered(burst), onArmed);
+        this.#armed = this.#begin(points, onArmed);
         this.#armed.catch(ignore);
       });
     } else if (!isService && this.names.length > 0) {
@@ -220,48 +204,36 @@ export class FaultPhase {
 
   /** Records the steps that have been planned since the last call. Call it after the application's last request too. */
   recordPlan(): void {
-    const { isService, options } = this.#config;
-    // With a sink, the ids show what the application is for. Without one, any request may be its only work.
-    const planned: readonly StepIdentity[] =
-      this.#rounds?.planned(isService && (options.expect ?? []).length > 0) ??
-      this.names.map((name, index) => ({ id: String(index), name }));
-    for (const step of planned) {
-      if (this.#plannedIds.has(step.id)) continue;
-      this.#plannedIds.add(step.id);
-      this.#dependencies.timeline.append({ kind: "step-planned", ...step });
+    const { strategy, timeline } = this.#dependencies;
+    for (const { id, name } of strategy.planned().flatMap(identifiedStepsOf)) {
+      if (!this.#plannedIds.has(id)) timeline.append({ kind: "step-planned", id, name });
+      this.#plannedIds.add(id);
     }
   }
 
-  #numbered(steps: readonly PlanStep[]): { id: string; step: PlanStep }[] {
-    return steps.map((step) => ({ id: String(this.#begunCount++), step }));
-  }
-
-  #begin(steps: readonly { id: string; step: PlanStep }[], onArmed: () => void): Promise<void> {
+  #begin(points: readonly Point[], onArmed: () => void): Promise<void> {
     this.recordPlan();
-    this.#playing.push(...steps);
+    this.#playing.push(...points.flatMap(identifiedStepsOf));
     return this.#player.play(
-      steps.map(({ step }) => step),
+      points.flatMap(({ steps }) => steps),
       onArmed,
     );
   }
 
-  /** Begins the next burst. Returns null if there is none for now. */
+  /** Begins the next points. Returns null if there are none for now. */
   #playNext(): Promise<void> | null {
-    const { isService, options } = this.#config;
-    const isHurried = !isService && options.repeat !== true;
-    const maxPatienceMs = this.#dependencies.recovery.timeoutMs;
-    const burst = this.#isOverdue()
-      ? []
-      : (this.#rounds?.next({ isHurried, maxPatienceMs, outageMs: options.outageMs }) ??
-        this.#numbered(this.#nextBurst() ?? []));
-    if (burst.length === 0) return null;
-    const playing = this.#begin(burst, ignore);
+    const points = this.#isOverdue() ? [] : this.#nextPoints();
+    if (points.length === 0) return null;
+    const playing = this.#begin(points, ignore);
     playing.catch(ignore);
     return playing;
   }
 
-  #nextBurst(): readonly PlanStep[] | null {
-    return this.#bursts.shift() ?? this.#dependencies.guide?.nextSteps() ?? null;
+  #nextPoints(): readonly Point[] {
+    const { strategy, recovery } = this.#dependencies;
+    const points = this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.timeoutMs);
+    this.#upcoming = [];
+    return points;
   }
 
   /**
@@ -271,7 +243,7 @@ export class FaultPhase {
   async #warmUp(signal: AbortSignal): Promise<void> {
     const { state } = this.#dependencies;
     const endMs = state.nowMs + WARM_UP_MS;
-    const isEmpty = this.#bursts.length === 0 && this.#armed === null;
+    const isEmpty = this.#upcoming.length === 0 && this.#armed === null;
     await state.until(
       (nowMs) =>
         isEmpty
@@ -286,7 +258,7 @@ export class FaultPhase {
     return uncommittedGroups.some(({ firstMs }) => nowMs < firstMs + FIRST_COMMIT_MS);
   }
 
-  /** The sessions of the first burst have queued up by now, so they take over the write. */
+  /** The sessions of the first point have queued up by now, so they take over the write. */
   async #releaseFirstWrite(): Promise<void> {
     const session = this.#firstWrite;
     this.#firstWrite = null;
@@ -298,8 +270,8 @@ export class FaultPhase {
     const { state } = this.#dependencies;
     const rounds = this.#rounds;
     if (rounds?.count === 0 && this.names.length > 0) {
-      await state.until((nowMs) => rounds.hasNext || !this.#expectsCommit(nowMs), signal);
-      if (rounds.hasNext) return true;
+      await state.until((nowMs) => this.hasMore || !this.#expectsCommit(nowMs), signal);
+      if (this.hasMore) return true;
     }
     if (!this.#hasTimeLeft()) return false;
     rounds?.beginRound();
@@ -334,7 +306,6 @@ export class FaultPhase {
 
   #onResult(result: ScenarioResult): void {
     this.#current = this.#current.slice(1);
-    this.#rounds?.onResult(result);
     const keptCount = this.#playing.findIndex(
       ({ step }) => "scenario" in step || step.keep !== true,
     );
@@ -348,7 +319,7 @@ export class FaultPhase {
     this.#dependencies.timeline.append({
       kind: "step-end",
       name: result.name,
-      steps: ended.map(({ id, step }) => ({ id, name: stepNameOf(step) })),
+      steps: ended.map(({ id, name }) => ({ id, name })),
       outcome: outcomeOf(result),
     });
     this.#dependencies.onResult(copy);
@@ -360,16 +331,6 @@ function outcomeOf({ metTraffic, isSkipped }: ScenarioResult): StepOutcome {
   return metTraffic ? "hit" : "missed";
 }
 
-/** Lets a first scenario without a time limit of its own wait for the application to start. */
-function withPatience(steps: readonly PlanStep[], startTimeoutMs: number): PlanStep[] {
-  const timeoutMs = Math.min(Math.ceil(startTimeoutMs), MAX_STEP_TIMEOUT_MS);
-  return steps.map((step, index) =>
-    index === 0 && "scenario" in step && step.timeoutMs === undefined
-      ? { ...step, timeoutMs }
-      : step,
-  );
-}
-
-function isAtStartup([first]: readonly PlanStep[]): boolean {
+function isAtStartup({ steps: [first] }: Point): boolean {
   return first !== undefined && "fault" in first && first.trigger?.during === "startup";
 }

@@ -8,7 +8,6 @@ import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryProgress, DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { RunFact } from "../../timeline/run-events.ts";
-import type { Guide } from "./guide.ts";
 import type { SharedCluster } from "./shared-cluster.ts";
 import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";
@@ -29,7 +28,6 @@ export interface MonitorDependencies {
   readonly tracker: Pick<DeliveryTracker, "poll" | "countPending">;
   /** A client whose requests get no faults. The monitor closes it. */
   readonly client: ClusterClient;
-  readonly guide?: Pick<Guide, "onRequest"> | undefined;
   /** Set if other clients may use the cluster. */
   readonly shared?: SharedCluster | undefined;
 }
@@ -155,7 +153,7 @@ export class Monitor implements LiveState {
   }
 
   async #readTraffic(): Promise<void> {
-    const { application, guide, requestLogPaths } = this.#dependencies;
+    const { application, requestLogPaths } = this.#dependencies;
     const newPaths = requestLogPaths().slice(this.#tails.length);
     this.#tails.push(...newPaths.map((path) => new RequestLogTail(path)));
     for (const request of this.#tails.flatMap((tail) => [...tail.read()])) {
@@ -165,7 +163,6 @@ export class Monitor implements LiveState {
       const [only = UNKNOWN_PROCESS, ...others] = application.names;
       const process = instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS);
       this.append({ kind: "request", process, request });
-      if (request.errors === null) guide?.onRequest(request);
     }
   }
 

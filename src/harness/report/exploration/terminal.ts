@@ -47,10 +47,10 @@ export function explorationReporter(terminal: Terminal, htmlPath: string): Explo
       };
     },
     onFailure(failure) {
-      const { number, title, isShrunk, points, replay } = failure;
+      const { number, title, replays, points, replay } = failure;
       const place = points.length === 0 ? "" : ` (${formatList(points, 1)})`;
       log(
-        `Failure ${number}: ${title}${isShrunk ? `. ${describeShrinking(failure)}. Replay: ${replay}` : place}`,
+        `Failure ${number}: ${title}${replays.count > 0 ? `. ${describeShrinking(failure)}. Replay: ${replay}` : place}`,
       );
     },
     onEnd(report) {

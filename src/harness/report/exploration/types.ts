@@ -99,9 +99,9 @@ export interface DistinctFailure {
   readonly plan: Plan;
   /** The events of that plan in the saved run, as sentences. */
   readonly events: readonly string[];
-  /** False if the exploration ended before it had shrunk and replayed the plan. */
+  /** Whether shrinking has ended by itself, so that the plan is minimal. False if it ran out of time or trials. */
   readonly isShrunk: boolean;
-  /** How often that plan was run again, and how many of those runs failed. */
+  /** How often that plan was run again after shrinking, and how many of those runs failed. */
   readonly replays: { readonly count: number; readonly failed: number };
   /** The ids of the points that have failed in this way. */
   readonly points: readonly string[];

@@ -178,7 +178,7 @@ export class Measurement implements ExplorationReporter {
 
   #endIfComplete(): void {
     if (this.#found === undefined) return;
-    const isShrinking = this.#options.shrinks && this.#foundFailure?.isShrunk === false;
+    const isShrinking = this.#options.shrinks && this.#foundFailure?.replays.count === 0;
     if (!isShrinking) this.#end.abort();
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
+import type { Finding } from "../../../../../src/harness/report/types.ts";
 import { mergeStates } from "../../../../../src/harness/engine/explore/merge.ts";
 import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
 import { exploreModel, type Model, nameOf } from "./support.ts";
@@ -98,6 +99,20 @@ describe("failures", () => {
     expect(idsOf(report, "untried")).toEqual([]);
   });
 
+  test("two are equal if the codes of their causes are, whatever their words", async () => {
+    const harms: Record<string, Partial<Finding>> = {
+      "Produce drop-response": { causeCode: "never-fetched", cause: "One." },
+      "Produce drop-request": { causeCode: "never-fetched", cause: "Another." },
+      "Produce move-leader": { causeCode: "started-at-end", cause: "One." },
+    };
+    const harm: Model["harm"] = (history) => harms[history.at(-1) ?? ""] ?? null;
+    const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
+    expect(report.failures.map(({ findings }) => findings[0]?.causeCode).sort()).toEqual([
+      "never-fetched",
+      "started-at-end",
+    ]);
+  });
+
   test("a duplicate, which only the audit shows, is blamed on its own point", async () => {
     const harm: Model["harm"] = (history) =>
       at("Produce drop-response")(history) ? { kind: "duplicated" } : null;
@@ -132,6 +147,14 @@ describe("failures", () => {
     const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
     expect(report.verdict).toBe("failed");
     expect(report.failures[0]?.replays).toEqual({ count: 3, failed: 0 });
+  });
+
+  test("the trial that ends the shrinking is not one of the three replays", async () => {
+    let count = 0;
+    const harm: Model["harm"] = (history) =>
+      at("Produce drop-response")(history) && ++count <= 2 ? {} : null;
+    const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
+    expect(report.failures[0]).toMatchObject({ isShrunk: true, replays: { count: 3, failed: 0 } });
   });
 
   test("an exit at a fatal error excuses only input that cannot be delivered again", async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
 import { Judge } from "../../../../../src/harness/engine/explore/judgement.ts";
-import type { Attempt } from "../../../../../src/harness/engine/explore/series.ts";
+import type { Attempt } from "../../../../../src/harness/engine/explore/attempts.ts";
 
 const SERVICE = { isService: true, survivesKill: false };
 const COMMAND = { isService: false, survivesKill: false };
@@ -24,9 +24,8 @@ function statesOf(
   const { findings = [], exitCode = 0, isInterrupted = false } = run;
   const attempts = played.map(
     ({ hits = [true], isFatal = false, hasCrashed = false, hasRecovered = true }, index) => ({
-      point: { isFatal },
-      steps: hits,
-      results: hits.map((metTraffic) => ({ metTraffic })),
+      point: { isFatal, steps: hits },
+      outcomes: hits.map((hasHit) => (hasHit ? "hit" : "missed")),
       startMs: 10 * (index + 1),
       recoveredMs: hasRecovered ? 10 * (index + 2) : null,
       hasCrashed,
@@ -37,7 +36,7 @@ function statesOf(
     findings,
     doubts,
     scope: "end-to-end",
-    run: { exitCode, isInterrupted },
+    run: { exitCode, isInterrupted, scenarios: [] },
   } as unknown as RunReport;
   const judge = new Judge(attempts, report, situation);
   return attempts.map((attempt) => judge.judge(attempt).state);
@@ -52,7 +51,7 @@ describe("a service", () => {
     ]);
   });
 
-  test("is harmed by the last point that struck, not by one that waited for it in vain", () => {
+  test("is harmed by the last point that hit, not by one that waited for it in vain", () => {
     const played = [{}, { hits: [false], hasRecovered: false }];
     expect(statesOf(SERVICE, played, { findings: [{ ...MISSING, kind: "stalled" }] })).toEqual([
       "failed",

@@ -8,7 +8,7 @@ test.for([[8], [7], [7, 8], [1, 8], [3, 8], [4]].map((needed) => ({ needed })))(
   async ({ needed }) => {
     const fails = (subset: readonly number[]) =>
       Promise.resolve(needed.every((each) => subset.includes(each)));
-    expect(await shrink(ITEMS, fails)).toEqual(needed);
+    expect(await shrink(ITEMS, fails)).toEqual({ items: needed, isMinimal: true });
   },
 );
 
@@ -20,6 +20,14 @@ test("needs one trial if the last item fails by itself", async () => {
 
 test("makes no further trial once it is told to end", async () => {
   let count = 0;
-  expect(await shrink(ITEMS, () => Promise.resolve(++count === 2 ? null : false))).toEqual(ITEMS);
+  expect(await shrink(ITEMS, () => Promise.resolve(++count === 2 ? null : false))).toEqual({
+    items: ITEMS,
+    isMinimal: false,
+  });
   expect(count).toBe(2);
+});
+
+test("does not call the items minimal if it has run out of trials", async () => {
+  const items = Array.from({ length: 20 }, (_, index) => index);
+  expect(await shrink(items, () => Promise.resolve(false))).toEqual({ items, isMinimal: false });
 });

@@ -1,22 +1,19 @@
 // A model of a pipeline and of its runs, on a scripted clock. It lets the search be tested without a cluster.
 import type { Finding } from "../../../../../src/harness/report/types.ts";
 import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
-import type { Reporter, RunReport } from "../../../../../src/harness/report/reporter.ts";
-import { targetOf } from "../../../../../src/harness/engine/config.ts";
+import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
+import type { RunConfig } from "../../../../../src/harness/engine/config.ts";
 import { exploreConfigOf } from "../../../../../src/harness/engine/explore/config.ts";
 import { Exploration } from "../../../../../src/harness/engine/explore/exploration.ts";
 import type { ExploreOptions } from "../../../../../src/harness/engine/explore/options.ts";
 import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
 import { initialState, type State } from "../../../../../src/harness/engine/explore/state.ts";
-import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
-import type { Guide } from "../../../../../src/harness/engine/phases/guide.ts";
-import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
+import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
 import { Reporters } from "../../../../../src/harness/engine/reporters.ts";
-import type { GuidedRun } from "../../../../../src/harness/engine/run.ts";
+import type { TrialContext, TrialResult } from "../../../../../src/harness/engine/run.ts";
 import { TARGET_CAPABILITIES } from "../../../../../src/harness/faults/faults.ts";
 import { parsePlan } from "../../../../../src/harness/faults/plan-schema.ts";
 import type { PlanStep } from "../../../../../src/harness/faults/plan.ts";
-import { splitAtPauses } from "../../../../../src/harness/faults/player.ts";
 
 const STEADY = ["Produce", "Fetch", "OffsetCommit", "Heartbeat"];
 const AT_START = ["Metadata", "FindCoordinator", "JoinGroup", "InitProducerId"];
@@ -84,8 +81,8 @@ export async function exploreModel(
   };
   const clock = { nowMs: () => world.timeMs, wallMs: () => world.timeMs };
   const reporters = new Reporters(config.reporters);
-  const run = (each: RunOptions, guide?: Guide) => world.run(each, guide);
-  const exploration = new Exploration({ run, directory, reporters, clock }, config, state);
+  const trial = world.trial.bind(world);
+  const exploration = new Exploration({ trial, directory, reporters, clock }, config, state);
   await exploration.run();
   return {
     report: reportOf(state, "out", exploration.notices),
@@ -104,62 +101,58 @@ class World {
     this.#model = model;
   }
 
-  async run(options: RunOptions, guide?: Guide): Promise<GuidedRun> {
-    const { plan, reporters = [] } = options;
-    const target = targetOf(options);
-    const [history, traffic, findings] = [[] as string[], new Traffic(), [] as Finding[]];
-    const emit = (notify: (reporter: Reporter) => void): void => reporters.forEach(notify);
-    const send = (apis: readonly string[]): void => this.#send(apis, traffic, guide);
-    const bursts = [...splitAtPauses(parsePlan("plan", plan).steps)];
-    const next = () => bursts.shift() ?? guide?.nextSteps() ?? null;
-    let burst = next();
+  async trial(
+    { target }: RunConfig,
+    { strategy, readers = [] }: TrialContext,
+  ): Promise<TrialResult> {
+    const [history, results, findings] = [[] as string[], [] as object[], [] as Finding[]];
+    const append = (fact: RunFact): void => {
+      for (const reader of [strategy, ...readers]) reader.read({ ...fact, timeMs: this.timeMs });
+    };
+    const send = (apis: readonly string[]): void => this.#send(apis, append);
+    const next = () => strategy.next(30_000).flatMap(({ steps }) => steps);
+    let steps = next();
     this.runs.push(history);
     this.#runningCount += 1;
     await Promise.resolve();
     const hasStarted = this.#model.starts?.(this.#runningCount, this.runs.length) ?? true;
     if (hasStarted) send([...AT_START, "ListOffsets", ...STEADY, ...STEADY]);
     findings.push(...this.#harmOf(history));
-    for (
-      ;
-      hasStarted && burst !== null;
-      burst = findings.some(({ kind }) => kind !== "duplicated") ? null : next()
-    ) {
-      parsePlan("point", { version: 1, steps: burst });
-      emit((each) => each.onNextSteps?.([]));
-      for (const step of burst) {
-        const name = nameOf(step);
-        const metTraffic = this.#model.misses?.(name) !== true;
-        emit((each) =>
-          each.onStepEnd?.({
-            name,
-            metTraffic,
-            steps: [name],
-            isSkipped: this.#model.skips?.(name) || undefined,
-          }),
-        );
-        if (!metTraffic) continue;
+    while (hasStarted && steps.length > 0) {
+      parsePlan("point", { version: 1, steps });
+      append({ kind: "step-begin", names: [] });
+      for (const name of steps.map(nameOf)) {
+        const outcome = this.#outcomeOf(name);
+        append({ kind: "step-end", name, steps: [], outcome });
+        results.push({ name, steps: [name], isSkipped: outcome === "nothing-to-test" });
+        if (outcome === "missed") continue;
         history.push(name);
         findings.push(...this.#harmOf(history));
-        if (this.#model.crashes?.(name) === true) guide?.onCrash();
+        if (this.#model.crashes?.(name) === true) append({ kind: "crash" });
         send(PROVOKED[name.split(" ").at(-1)!] ?? []);
       }
       this.timeMs += 3_000;
+      send(["Fetch"]);
       await Promise.resolve();
+      steps = findings.some(({ kind }) => kind !== "duplicated") ? [] : next();
     }
-    emit((each) => each.onPhase?.("stopping"));
+    append({ kind: "phase", phase: "stopping" });
     send(["LeaveGroup"]);
     this.#runningCount -= 1;
     return {
-      report: { ...reportWith(findings, hasStarted, history), target },
-      traffic,
+      report: { ...reportWith(findings, hasStarted, results), target },
       capabilities: TARGET_CAPABILITIES[target.kind],
     };
+  }
+
+  #outcomeOf(step: string): StepOutcome {
+    if (this.#model.misses?.(step) === true) return "missed";
+    return this.#model.skips?.(step) === true ? "nothing-to-test" : "hit";
   }
 
   #harmOf(history: readonly string[]): Finding[] {
     const harm = this.#model.harm?.(history) ?? null;
     const times = { startMs: this.timeMs, endMs: this.timeMs };
-    const fix = { text: "Retry.", configs: [] };
     return harm === null
       ? []
       : [
@@ -168,14 +161,14 @@ class World {
             severity: "error",
             count: 1,
             fault: null,
-            fix,
+            causeCode: "unsent-during-fault",
             ...times,
             ...harm,
           } as Finding,
         ];
   }
 
-  #send(apis: readonly string[], traffic: Traffic, guide: Guide | undefined): void {
+  #send(apis: readonly string[], append: (fact: RunFact) => void): void {
     for (const api of apis) {
       const request = {
         ...{ api, apiVersion: 9, clientId: "app", correlationId: 1, fault: null, errors: null },
@@ -185,13 +178,7 @@ class World {
         transactionalIds: [],
         sender: { port: 1, acks: api === "Produce" ? -1 : null, timeoutMs: 30_000 },
       };
-      traffic.read({
-        kind: "request",
-        process: "application",
-        request,
-        timeMs: request.timestampMs,
-      });
-      guide?.onRequest(request);
+      append({ kind: "request", process: "application", request });
       this.timeMs += 10;
     }
   }
@@ -200,7 +187,7 @@ class World {
 function reportWith(
   findings: readonly Finding[],
   hasStarted: boolean,
-  history: readonly string[],
+  scenarios: readonly object[],
 ): RunReport {
   const failures = hasStarted ? [] : ["The command exited with code 1."];
   return {
@@ -213,7 +200,7 @@ function reportWith(
       exitCode: failures.length,
       isInterrupted: false,
       failures,
-      scenarios: [{ steps: history }],
+      scenarios,
     },
   } as unknown as RunReport;
 }

@@ -49,7 +49,11 @@ test("without a status line, progress is printed every thirty seconds", () => {
 
 test("a failure is printed when it is found, and again when it is shrunk", () => {
   const { screen, reporter } = setUp(true);
-  reporter.onFailure!({ ...FAILURE, isShrunk: false, points: ["Produce to \u001B[2J"] });
+  reporter.onFailure!({
+    ...FAILURE,
+    replays: { count: 0, failed: 0 },
+    points: ["Produce to \u001B[2J"],
+  });
   reporter.onFailure!(FAILURE);
   expect(screen.lines).toEqual([
     String.raw`holdfast: [0 s] Failure 1: 12 acknowledged records lost (Produce to \u{1b}[2J)`,

@@ -1,0 +1,68 @@
+import type { RunEvent, StepOutcome } from "../../timeline/run-events.ts";
+import type { Point, Strategy } from "../strategies/strategy.ts";
+import type { SearchPoint } from "./point.ts";
+import { RequestSample } from "./survey.ts";
+
+/** A point, and what the timeline of its trial shows about it. Times are in ms since the epoch. */
+export interface Attempt {
+  readonly point: SearchPoint;
+  /** Null if the trial ended before the point began. */
+  startMs: number | null;
+  /** One for each step that has ended. */
+  readonly outcomes: StepOutcome[];
+  readonly requests: RequestSample;
+  /** Whether the application has exited with an error. */
+  hasCrashed: boolean;
+  /** When the application worked again, and all input so far had reached the sink. Null if it never did. */
+  recoveredMs: number | null;
+}
+
+/**
+ * The strategy of an exploration: plays the points that `take` supplies, until that returns null. It plans none,
+ * because a point that misses in this trial gets another.
+ */
+export class Attempts implements Strategy {
+  readonly named = [];
+  readonly fromSets = [];
+  readonly all: Attempt[] = [];
+  readonly #take: (earlier: readonly Attempt[]) => SearchPoint | null;
+  /** Null before the first point and after the last. */
+  #current: Attempt | null = null;
+  #nowMs = 0;
+
+  constructor(take: (earlier: readonly Attempt[]) => SearchPoint | null) {
+    this.#take = take;
+  }
+
+  read(event: RunEvent): void {
+    this.#nowMs = event.timeMs;
+    const attempt = this.#current;
+    if (attempt === null) return;
+    if (event.kind === "step-begin") attempt.startMs ??= event.timeMs;
+    else if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
+    else if (event.kind === "crash") attempt.hasCrashed = true;
+    else if (event.kind === "request" && event.request.timestampMs >= (attempt.startMs ?? Infinity))
+      attempt.requests.add(event.request);
+  }
+
+  planned(): readonly Point[] {
+    return [];
+  }
+
+  next(): readonly Point[] {
+    if (this.#current !== null) this.#current.recoveredMs = this.#nowMs;
+    else if (this.all.length > 0) return [];
+    const point = this.#take(this.all);
+    this.#current = point && {
+      point,
+      startMs: null,
+      outcomes: [],
+      requests: new RequestSample(),
+      hasCrashed: false,
+      recoveredMs: null,
+    };
+    if (this.#current === null) return [];
+    this.all.push(this.#current);
+    return [this.#current.point];
+  }
+}

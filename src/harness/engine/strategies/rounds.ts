@@ -1,0 +1,134 @@
+import { must } from "../../../base/assert.ts";
+import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
+import { Traffic } from "../../checks/traffic.ts";
+import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
+import {
+  requestTimeoutOf,
+  type Selected,
+  selectScenarios,
+  writersFor,
+} from "../../faults/rounds.ts";
+import type { Scenario } from "../../faults/types.ts";
+import type { RunEvent } from "../../timeline/run-events.ts";
+import type { RunConfig } from "../config.ts";
+import type { Point, Strategy } from "./strategy.ts";
+
+/** The range of the pause after a scenario, once the application works again. */
+const FIRST_ROUND_PAUSE = { minMs: 200, maxMs: 700 };
+const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
+
+/** A point of a round, which is one scenario with its aim. */
+type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
+
+/** The strategy of a run: plays each chosen scenario once in a round. A round grows as new traffic appears. */
+export class Rounds implements Strategy {
+  readonly named: readonly PlanStep[];
+  readonly fromSets: readonly string[];
+  /** The number of rounds before the current one. */
+  count = 0;
+  readonly #config: RunConfig;
+  readonly #selected: readonly Selected[];
+  readonly #random: SeededRandom;
+  readonly #traffic = new Traffic();
+  #order: readonly Selected[];
+  /** The ids of the points that this round has begun. */
+  readonly #begun = new Set<string>();
+  /** For APIs whose requests have ceased, the last one. Waiting for them again is of no use. */
+  readonly #ceased = new Map<string, number>();
+
+  /** `names` may be those of sets. */
+  constructor(names: readonly string[], seed: number, config: RunConfig) {
+    const leftOut = [...config.unsupportedScenarios, ...(config.options.skip ?? [])];
+    const selected = selectScenarios(names, config.scenarios, config.situation).filter(
+      ({ name }) => !leftOut.includes(name),
+    );
+    this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
+    this.fromSets = selected.flatMap(({ name, isNamed }) => (isNamed ? [] : name));
+    this.#config = config;
+    this.#selected = selected;
+    this.#order = selected;
+    this.#random = new SeededRandom(seed);
+  }
+
+  /** The number of points that this round has begun, and the number that it has left for the traffic so far. */
+  get progress(): { readonly begun: number; readonly left: number } {
+    return { begun: this.#begun.size, left: this.#open().length };
+  }
+
+  read(event: RunEvent): void {
+    this.#traffic.read(event);
+    if (event.kind !== "step-end" || event.outcome !== "missed") return;
+    for (const api of this.#scenarioOf(event.name).apis) this.#ceased.set(api, this.#lastMsOf(api));
+  }
+
+  /**
+   * For a service with a sink, a set plans only for requests that recur, unlike the writes that a consumer makes at
+   * its start. The others are tried too, because one may be the first of a slow series.
+   */
+  planned(): readonly Point[] {
+    const { isService, options } = this.#config;
+    const hasSink = isService && (options.expect ?? []).length > 0;
+    const recurs = (name: string): boolean =>
+      this.#traffic.intervalOf(this.#scenarioOf(name).apis)?.isSteady === true;
+    return this.#selected
+      .filter(({ name, isNamed }) => isNamed || !hasSink || recurs(name))
+      .flatMap((selected) => this.#pointsOf(selected));
+  }
+
+  /** A command that runs once may be short, so brief scenarios follow each other without a pause. */
+  next(recoveryTimeoutMs: number): readonly Point[] {
+    const { isService, options } = this.#config;
+    const open = this.#open();
+    const isHurried = !isService && options.repeat !== true && this.count === 0;
+    const end = open.findIndex(
+      ({ steps: [{ scenario }] }) => !isHurried || this.#scenarioOf(scenario).isBrief !== true,
+    );
+    const points = end === -1 ? open : open.slice(0, end + 1);
+    const { minMs, maxMs } = this.count === 0 ? FIRST_ROUND_PAUSE : LATER_PAUSE;
+    return points.map(({ id, steps: [aim] }, index) => {
+      this.#begun.add(id);
+      const timeoutMs = requestTimeoutOf(this.#traffic, this.#scenarioOf(aim.scenario).apis);
+      const step = {
+        ...aim,
+        seed: this.#random.uint32(),
+        timeoutMs: Math.ceil(Math.min(timeoutMs, recoveryTimeoutMs)),
+        ...(options.outageMs !== undefined && { outageMs: options.outageMs }),
+        ...(index === points.length - 1 && {
+          pauseMs: minMs + randomBelow(this.#random, maxMs - minMs),
+        }),
+      };
+      return { id, steps: [step] };
+    });
+  }
+
+  /** Begins another round, in a random order. */
+  beginRound(): void {
+    this.count += 1;
+    this.#begun.clear();
+    this.#order = shuffled(this.#random, this.#selected);
+  }
+
+  #open(): ScenarioPoint[] {
+    const isAlive = (api: string): boolean => this.#lastMsOf(api) > (this.#ceased.get(api) ?? 0);
+    return this.#order
+      .filter(({ name }) => this.#scenarioOf(name).apis.some(isAlive))
+      .flatMap((selected) => this.#pointsOf(selected))
+      .filter(({ id }) => !this.#begun.has(id));
+  }
+
+  /** The id has no topic, because a writer's busiest topic may change during the run. */
+  #pointsOf({ name, topicFilter }: Selected): ScenarioPoint[] {
+    return writersFor(this.#scenarioOf(name), this.#traffic, topicFilter).map((writer) => ({
+      id: writer === null ? name : `${name} ${writer.isAcksAll ? "with" : "without"} acks=all`,
+      steps: [{ scenario: name, topic: writer?.topic }],
+    }));
+  }
+
+  #lastMsOf(api: string): number {
+    return this.#traffic.intervalOf([api])?.lastMs ?? 0;
+  }
+
+  #scenarioOf(name: string): Scenario {
+    return must(this.#config.scenarios.get(name), "the scenario must exist");
+  }
+}

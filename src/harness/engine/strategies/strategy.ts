@@ -1,0 +1,36 @@
+import type { PlanStep } from "../../faults/plan.ts";
+import { stepNameOf } from "../../faults/target-limits.ts";
+import type { StepIdentity } from "../../timeline/run-events.ts";
+import type { EventReader } from "../../timeline/writer.ts";
+
+/** A fault point: a few steps that follow each other without a gap, and are tested as one. */
+export interface Point {
+  readonly id: string;
+  readonly steps: readonly PlanStep[];
+}
+
+/**
+ * Chooses the points of a trial: `Rounds` for a run, `FixedPlan` for a replay or a plan, and `Attempts` for an
+ * exploration. A strategy learns about the application only from the trial's timeline.
+ */
+export interface Strategy extends EventReader {
+  /** The steps that the user has asked for by name. */
+  readonly named: readonly PlanStep[];
+  /** The other scenarios that it may play, as members of a set such as `default`. */
+  readonly fromSets: readonly string[];
+  /** Returns the points that must hit, as far as they are known (rule `recorded-hit`). */
+  planned(): readonly Point[];
+  /**
+   * Returns the points to play next, or none if it has none for now. It is called before the application starts, and
+   * whenever it has recovered. The application may make no progress for `recoveryTimeoutMs`.
+   */
+  next(recoveryTimeoutMs: number): readonly Point[];
+}
+
+/** Returns the steps of a point, each with its identity on the timeline. */
+export function identifiedStepsOf({
+  id,
+  steps,
+}: Point): (StepIdentity & { readonly step: PlanStep })[] {
+  return steps.map((step, index) => ({ id: `${id} #${index + 1}`, name: stepNameOf(step), step }));
+}

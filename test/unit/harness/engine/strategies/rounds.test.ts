@@ -1,0 +1,141 @@
+import { describe, expect, test } from "vitest";
+import { configOf } from "../../../../../src/harness/engine/config.ts";
+import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
+import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
+import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
+import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
+
+function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1) {
+  const rounds = new Rounds(faults.split(","), seed, configOf({ command: ["app"], ...options }));
+  let timeMs = 1_000_000;
+  const append = (fact: RunFact): void => rounds.read({ ...fact, timeMs });
+  /** Sends `count` requests, one each second. */
+  const send = (api: string, { topic = "orders", acks = -1, count = 1 } = {}): void => {
+    for (let index = 0; index < count; index += 1) {
+      timeMs += 1_000;
+      const request = {
+        ...{ api, apiVersion: 1, clientId: "app", correlationId: 1, fault: null, errors: null },
+        ...{ timestampMs: timeMs, groups: [], transactionalIds: [] },
+        topics: [{ topic, partitions: [0] }],
+        sender: { port: 1, acks, timeoutMs: 0 },
+      };
+      append({ kind: "request", process: "application", request });
+    }
+  };
+  const next = () => rounds.next(45_000).flatMap(({ steps }) => steps as ScenarioStep[]);
+  /** Plays the rest of the round, and returns each scenario with its topic. */
+  const finishRound = (outcome: StepOutcome = "hit"): string[] => {
+    const played: string[] = [];
+    for (let steps; (steps = next()).length > 0;) {
+      for (const { scenario, topic = "" } of steps) {
+        played.push(`${scenario} ${topic}`.trim());
+        append({ kind: "step-end", name: scenario, steps: [], outcome });
+      }
+    }
+    return played;
+  };
+  return { rounds, append, send, next, finishRound };
+}
+
+describe("a round", () => {
+  test("has only the scenarios for a consumer's requests, and grows when it commits", () => {
+    const { send, rounds, finishRound } = setUp("default");
+    send("Fetch");
+    send("Heartbeat");
+    expect(finishRound()).toEqual(["leader-crash", "rebalance-storm"]);
+    send("OffsetCommit");
+    expect(finishRound()).toEqual(["coordinator-failover"]);
+    expect(rounds.planned()).toHaveLength(3);
+  });
+
+  test("aims at a careless writer too, although a careful one writes first and more", () => {
+    const { send, finishRound } = setUp("unreplicated-tail");
+    send("Produce", { topic: "in", count: 5 });
+    send("Produce", { topic: "out", acks: 1 });
+    expect(finishRound()).toEqual(["unreplicated-tail in", "unreplicated-tail out"]);
+  });
+
+  test.for([
+    [{}, []],
+    [{ minInsyncReplicas: 1 }, []],
+    [{ minInsyncReplicas: 1, flushMessages: null }, ["isr-shrink-power-loss rare"]],
+    [{ isUncleanElectionEnabled: true }, ["unclean-election rare"]],
+    [{ isUncleanElectionEnabled: true, replicationFactor: 1 }, []],
+  ] as const)("for a written topic with %j adds %j", ([config, expected]) => {
+    const { send, append, finishRound } = setUp("default");
+    const safe = {
+      replicationFactor: 3,
+      minInsyncReplicas: 2,
+      flushMessages: 1,
+      isUncleanElectionEnabled: false,
+    };
+    send("Produce", { topic: "busy", count: 5 });
+    send("Produce", { topic: "rare" });
+    finishRound();
+    append({ kind: "topic-config", topic: "busy", config: safe });
+    append({ kind: "topic-config", topic: "rare", config: { ...safe, ...config } });
+    expect(finishRound()).toEqual(expected);
+  });
+
+  test("begins without a gap up to the first long scenario for a short command", () => {
+    const { send, next } = setUp("default", {});
+    send("Produce");
+    const steps = next();
+    expect(steps.map(({ scenario, pauseMs }) => [scenario, pauseMs !== undefined])).toEqual([
+      ["lost-ack", false],
+      ["retriable-errors", false],
+      ["leader-move", false],
+      ["unreplicated-tail", true],
+    ]);
+  });
+
+  test("writes the length of an outage into its steps, for a replay", () => {
+    const { send, next } = setUp("long-outage", { outageMs: 700 });
+    send("Produce");
+    expect(next()).toMatchObject([{ outageMs: 700 }]);
+  });
+
+  test("does not wait again for requests that have ceased, although it has planned for them", () => {
+    const { send, rounds, finishRound } = setUp("lost-ack,zombie-leader,coordinator-failover");
+    send("Produce");
+    expect(finishRound("missed")).toEqual(["lost-ack orders"]);
+    expect(rounds.planned()).toHaveLength(2);
+  });
+
+  test("after the first has every scenario once, in an order that the seed determines", () => {
+    const secondRoundOf = (seed: number): string[] => {
+      const { send, rounds, finishRound } = setUp("all", {}, seed);
+      send("Produce");
+      const first = finishRound();
+      rounds.beginRound();
+      const second = finishRound();
+      expect(second.toSorted()).toEqual(first.toSorted());
+      return second;
+    };
+    expect(secondRoundOf(7)).toEqual(secondRoundOf(7));
+    expect(secondRoundOf(7)).not.toEqual(secondRoundOf(8));
+  });
+});
+
+test("recorded-hit: for a service with a sink, a set plans only for requests that recur", () => {
+  const { rounds, send } = setUp("default", { feed: "topic:in", expect: ["file:out"] });
+  const plannedIds = () => rounds.planned().map(({ id }) => id);
+  send("Produce");
+  expect(plannedIds()).toEqual([]);
+  send("Produce", { count: 5 });
+  expect(plannedIds()).toContain("lost-ack with acks=all");
+});
+
+test("the option skip leaves a scenario out of a set", () => {
+  expect(setUp("default").rounds.fromSets).toContain("lost-ack");
+  expect(setUp("default", { skip: ["lost-ack"] }).rounds.fromSets).not.toContain("lost-ack");
+});
+
+test.for(["kafka", "staging:9093"])(
+  "a set has only the scenarios that the target %s can do",
+  (target) => {
+    const { fromSets } = setUp("all", { target, service: true }).rounds;
+    expect(fromSets).toContain("lost-ack");
+    expect(fromSets).not.toContain("full-disk");
+  },
+);
