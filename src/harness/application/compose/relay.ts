@@ -1,8 +1,6 @@
-import { once } from "node:events";
-import { connect, createServer, type Server, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { Address } from "../../../base/address.ts";
-import { must } from "../../../base/assert.ts";
-import { ignore } from "../../../base/ignore.ts";
+import { TcpRelay } from "../../wire/tcp-relay.ts";
 
 /**
  * Forwards the containers' TCP connections to the brokers, which listen only on the loopback interface.
@@ -14,8 +12,7 @@ export class Relay {
   /** The names of the clients that have ever connected. */
   readonly clients = new Set<string>();
   readonly #nameOf: (address: string) => Promise<string | null>;
-  readonly #servers: Server[] = [];
-  readonly #sockets = new Set<Socket>();
+  readonly #relay = new TcpRelay();
   /** The last connection from each of the relay's ports. At most one entry per port bounds its size. */
   readonly #connections = new Map<number, { client: string | null; upstream: Socket }>();
 
@@ -28,17 +25,19 @@ export class Relay {
    * Listens, and resolves with the port. Each connection goes to the next of `brokers` that accepts it, so a client
    * with a single bootstrap address gets past a node that is down, and on its next attempt past one that hangs.
    */
-  async listen({ host, port }: Address, brokers: () => readonly Address[]): Promise<number> {
+  listen(address: Address, brokers: () => readonly Address[]): Promise<number> {
     let connectionCount = 0;
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+    return this.#relay.listen(address, async (socket) => {
       const all = brokers();
       const first = connectionCount++ % all.length;
-      void this.#forward(this.#track(client), [...all.slice(first), ...all.slice(0, first)]);
+      const client = await this.#nameOf(socket.remoteAddress ?? "");
+      if (client !== null) this.clients.add(client);
+      return {
+        upstreams: [...all.slice(first), ...all.slice(0, first)],
+        onConnect: (upstream) =>
+          void this.#connections.set(upstream.localPort ?? 0, { client, upstream }),
+      };
     });
-    await once(server.listen(port, host), "listening");
-    this.#servers.push(server.on("error", ignore));
-    const address = server.address();
-    return must(typeof address === "object" ? address : null, "a TCP server has a port").port;
   }
 
   /** Returns the client whose connection reaches, or last reached, a broker from this port. */
@@ -52,46 +51,7 @@ export class Relay {
       .map(([port]) => port);
   }
 
-  close(): void {
-    for (const server of this.#servers.splice(0)) server.close();
-    for (const socket of this.#sockets) socket.destroy();
+  close(): Promise<void> {
+    return this.#relay.close();
   }
-
-  async #forward(client: Socket, brokers: readonly Address[]): Promise<void> {
-    const name = await this.#nameOf(client.remoteAddress ?? "");
-    if (name !== null) this.clients.add(name);
-    const upstream = await this.#connectToAny(brokers);
-    if (upstream === null || client.destroyed) {
-      for (const socket of [client, upstream]) reset(socket);
-      return;
-    }
-    this.#connections.set(upstream.localPort ?? 0, { client: name, upstream });
-    client.on("error", () => reset(upstream)).pipe(upstream);
-    upstream.on("error", () => reset(client)).pipe(client);
-  }
-
-  async #connectToAny(brokers: readonly Address[]): Promise<Socket | null> {
-    for (const { host, port } of brokers) {
-      // Without an explicit bind, the system may use one port for connections to different brokers.
-      const options = { host, port, localAddress: host, allowHalfOpen: true, noDelay: true };
-      const socket = this.#track(connect(options));
-      const isConnected = await once(socket, "connect").then(
-        () => true,
-        () => false,
-      );
-      if (isConnected) return socket;
-    }
-    return null;
-  }
-
-  #track(socket: Socket): Socket {
-    this.#sockets.add(socket);
-    return socket.on("error", ignore).on("close", () => this.#sockets.delete(socket));
-  }
-}
-
-/** Node cannot reset a socket that is sending its FIN. */
-function reset(socket: Socket | null): void {
-  if (socket?.writable === true) socket.resetAndDestroy();
-  else socket?.destroy();
 }

@@ -189,7 +189,7 @@ export class ComposeStack implements Deployment {
   /** Removes everything that the run has created, and notifies if that fails. */
   async close(onNotice: (sentence: string) => void): Promise<void> {
     this.#closed.abort();
-    this.#relay.close();
+    await this.#relay.close();
     await this.#lateStart;
     if ((await this.#remove?.()) !== false) return;
     onNotice(

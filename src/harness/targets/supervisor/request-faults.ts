@@ -17,7 +17,7 @@ import type { FaultRegistry } from "./faults.ts";
 import { asHoldfastNode } from "./holdfast-node.ts";
 import type { SupervisedNode } from "./node.ts";
 import { nodeRuleOf, RequestFault } from "./request-fault.ts";
-import type { LostRequest } from "./request-gate.ts";
+import type { LostRequest } from "../../wire/request-gate.ts";
 
 const DEFAULT_LIMIT = 10_000;
 

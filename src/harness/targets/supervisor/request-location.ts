@@ -9,8 +9,12 @@ import {
   type TriggerApi,
 } from "../../faults/target.ts";
 import type { CoordinatorKey } from "../../control/api/types.ts";
-import type { GatedRequest } from "./request-gate.ts";
+import type { GatedRequest } from "../../wire/request-gate.ts";
+import type { SupervisedNode } from "./node.ts";
 import type { PartitionId, Snapshot } from "./snapshot.ts";
+
+/** A request that a node of the cluster holds. */
+export type NodeRequest = GatedRequest<SupervisedNode>;
 
 type Server = (typeof TRIGGER_APIS)[TriggerApi];
 
@@ -22,7 +26,7 @@ const FIRST_FOLLOWER_FETCH_VERSION = 11;
  * returns the node's own view, which decides that. It costs a round trip, so it is called last.
  */
 export async function locate(
-  request: GatedRequest,
+  request: NodeRequest,
   query: RequestQuery,
   takeView: () => Promise<Snapshot>,
 ): Promise<Omit<HeldRequest, "id"> | null> {
@@ -55,7 +59,7 @@ export async function locate(
 
 /** Returns the partition for which the request's node serves it, or null if there is none. */
 function locationOf(
-  request: GatedRequest,
+  request: NodeRequest,
   server: Server,
   query: RequestQuery,
   snapshot: Snapshot,
@@ -82,31 +86,31 @@ function locationOf(
   return { topic, partition, leader, replicas };
 }
 
-export function names(topics: GatedRequest["topics"], { topic, partition }: PartitionId): boolean {
+export function names(topics: NodeRequest["topics"], { topic, partition }: PartitionId): boolean {
   return topics.some((each) => each.topic === topic && each.partitions.includes(partition));
 }
 
 /** Returns the partitions that a request names. */
-export function partitionsIn({ topics }: GatedRequest): PartitionId[] {
+export function partitionsIn({ topics }: NodeRequest): PartitionId[] {
   return topics.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => ({ topic, partition })),
   );
 }
 
-function isExcluded(request: GatedRequest, server: Server, query: RequestQuery): boolean {
+function isExcluded(request: NodeRequest, server: Server, query: RequestQuery): boolean {
   if (request.clientId === query.exceptClientId) return true;
   if (query.hasSeveralPartitions === true && partitionsIn(request).length < 2) return true;
   const isForCoordinator = server === "group" || server === "transaction";
   return isForCoordinator && query.group !== undefined && !request.groups.includes(query.group);
 }
 
-function coordinatorKeyOf(server: Server, request: GatedRequest): CoordinatorKey {
+function coordinatorKeyOf(server: Server, request: NodeRequest): CoordinatorKey {
   const [[group = ""], [transactionalId = ""]] = [request.groups, request.transactionalIds];
   return server === "group" ? { group } : { transactionalId };
 }
 
 /** Returns the partition of an internal topic whose leader must serve a request to a coordinator. */
-function coordinatorTopicsOf(key: CoordinatorKey, snapshot: Snapshot): GatedRequest["topics"] {
+function coordinatorTopicsOf(key: CoordinatorKey, snapshot: Snapshot): NodeRequest["topics"] {
   const id = snapshot.findCoordinatorPartition(key);
   return id instanceof Pending ? [] : [{ topic: id.topic, partitions: [id.partition] }];
 }

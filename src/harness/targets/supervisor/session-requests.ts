@@ -11,9 +11,10 @@ import {
 } from "../../faults/target.ts";
 import { type Operations, parseInput } from "../../control/api/operations.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
+import type { SupervisedNode } from "./node.ts";
 import type { ReservedFault } from "./request-faults.ts";
-import type { GatedRequest, GateQueue } from "./request-gate.ts";
-import { locate, names, partitionsIn } from "./request-location.ts";
+import type { GateQueue } from "../../wire/request-gate.ts";
+import { locate, names, type NodeRequest, partitionsIn } from "./request-location.ts";
 import { unlessAborted, unlessTimeout } from "./session-waits.ts";
 import { Snapshot } from "./snapshot.ts";
 
@@ -29,7 +30,7 @@ const clock = new SystemClock();
 
 export interface SessionRequestsDependencies {
   readonly cluster: Operations;
-  readonly gate: GateQueue;
+  readonly gate: GateQueue<SupervisedNode>;
   /** Throws INVALID_ARGUMENT if no request can get the fault. */
   readonly reserveFault: (rule: RequestFaultRule) => Promise<ReservedFault>;
   /** Aborts when the cluster closes. */
@@ -40,7 +41,7 @@ export interface SessionRequestsDependencies {
 export class SessionRequests {
   readonly #dependencies: SessionRequestsDependencies;
   readonly #cancelled: AbortSignal;
-  readonly #requests: GatedRequest[] = [];
+  readonly #requests: NodeRequest[] = [];
   /** The last view of each node, by its id. */
   readonly #views = new Map<number, { readonly snapshot: Snapshot; readonly takenMs: number }>();
   /** The connections that have fetched from a follower, each with the partition and its leader at that time. */
@@ -55,7 +56,7 @@ export class SessionRequests {
   }
 
   /** The requests that `next` has returned, by id. */
-  get all(): readonly GatedRequest[] {
+  get all(): readonly NodeRequest[] {
     return this.#requests;
   }
 
@@ -65,7 +66,7 @@ export class SessionRequests {
   }
 
   /** Throws INVALID_ARGUMENT unless `next` has returned the request. */
-  get({ id }: HeldCall): GatedRequest {
+  get({ id }: HeldCall): NodeRequest {
     const request = this.#requests[id];
     if (request !== undefined) return request;
     throw new ClusterError(
@@ -165,7 +166,7 @@ export class SessionRequests {
     return this.#dependencies.reserveFault(parseInput("injectRequestFault", rule));
   }
 
-  async #viewOf(node: GatedRequest["node"]): Promise<Snapshot> {
+  async #viewOf(node: SupervisedNode): Promise<Snapshot> {
     // An external node reuses its own view for as long as that has the request's topics.
     const last = this.#repeated === null || "watch" in node ? undefined : this.#views.get(node.id);
     if (last !== undefined && clock.nowMs() < last.takenMs + VIEW_REUSE_MS) return last.snapshot;
@@ -179,7 +180,7 @@ export class SessionRequests {
 /** Returns the part of a request that an error is for. */
 function targetOf(
   { api, topic, partition }: HeldRequest,
-  gated: GatedRequest,
+  gated: NodeRequest,
   { scope }: FailureOptions,
 ): Pick<RequestFaultRule, "topic" | "partition"> {
   if (scope === "partition")
@@ -188,6 +189,6 @@ function targetOf(
 }
 
 /** Whether a repeated fault is for one partition, which the request does not name. */
-function isSpared({ topics }: GatedRequest, { topic = "", partition }: RequestFaultRule): boolean {
+function isSpared({ topics }: NodeRequest, { topic = "", partition }: RequestFaultRule): boolean {
   return partition !== undefined && !names(topics, { topic, partition });
 }

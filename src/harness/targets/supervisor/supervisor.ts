@@ -40,7 +40,7 @@ import { asProcessNode, isProcessNode, type ProcessNode } from "./process-node.t
 import { checkApi } from "./request-fault.ts";
 import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
-import { RequestGate } from "./request-gate.ts";
+import { RequestGate } from "../../wire/request-gate.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, invalidState, nodeWithId, Selection, withProcesses } from "./selectors.ts";
 import { Snapshot } from "./snapshot.ts";

@@ -4,11 +4,11 @@ import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { Capability } from "../../faults/faults.ts";
 import type { ClientExpiry, SessionOptions, Target, TargetSession } from "../../faults/target.ts";
 import type { SupervisedNode } from "./node.ts";
-import type { RequestGate } from "./request-gate.ts";
+import type { RequestGate } from "../../wire/request-gate.ts";
 import { ClusterSession, type SessionDependencies } from "./target-session.ts";
 
 type TargetDependencies = Omit<SessionDependencies, "gate"> & {
-  readonly gate: RequestGate;
+  readonly gate: RequestGate<SupervisedNode>;
 };
 
 /** The session whose turn it is, and the one that overlaps with it. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RequestGate } from "../../../../../src/harness/targets/supervisor/request-gate.ts";
+import { RequestGate } from "../../../../src/harness/wire/request-gate.ts";
 
 function setUp() {
   const sent: unknown[] = [];

@@ -1,11 +1,18 @@
-import { SystemClock } from "../../../base/clock.ts";
-import type { RequestRecord, RequestRule } from "../../../intercept/faults/rules.ts";
-import type { BrokerMessage } from "../../../server/process/parent.ts";
-import type { SupervisedNode } from "./node.ts";
+import { SystemClock } from "../../base/clock.ts";
+import type { RequestRecord, RequestRule } from "../../intercept/faults/rules.ts";
+import type { BrokerMessage, NodeCallInput } from "../../server/process/parent.ts";
 
 const clock = new SystemClock();
 
-type GateNode = Pick<SupervisedNode, "send"> & { readonly info: { readonly pid: number | null } };
+/** A process that holds requests when it is told to. */
+export interface GateNode {
+  /** Null while the node has no process. */
+  readonly info: { readonly pid: number | null };
+  send<Name extends "holdRequests" | "releaseRequest">(
+    name: Name,
+    input: NodeCallInput<Name>,
+  ): void;
+}
 
 /** A request that a node has held until its process ended. It is missing from the node's request log. */
 export interface LostRequest {
@@ -23,7 +30,7 @@ interface Hold extends LostRequest {
 }
 
 /** A client request that waits in a node, before it has any effect. */
-export interface GatedRequest<Node = SupervisedNode> extends RequestRecord {
+export interface GatedRequest<Node> extends RequestRecord {
   readonly node: Node;
   readonly holdId: number;
   /** Resolves when the request has been released and has succeeded or failed, or when its node restarts. */
@@ -36,7 +43,7 @@ export interface GatedRequest<Node = SupervisedNode> extends RequestRecord {
  *
  * A request passes two queues, so that two sessions can hold and release requests independently.
  */
-export class RequestGate<Node extends GateNode = SupervisedNode> {
+export class RequestGate<Node extends GateNode> {
   /** The queue of a session that overlaps with another. A request passes it first. */
   readonly overlapping: GateQueue<Node>;
   /** The queue of the sessions that open one at a time. */
@@ -97,7 +104,7 @@ export class RequestGate<Node extends GateNode = SupervisedNode> {
 }
 
 /** The requests that one session holds. */
-export class GateQueue<Node extends GateNode = SupervisedNode> {
+export class GateQueue<Node extends GateNode> {
   readonly #onApisChanged: () => void;
   readonly #passOn: (request: GatedRequest<Node>, rule?: RequestRule) => void;
   #apis: readonly string[] = [];
