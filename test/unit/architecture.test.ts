@@ -33,7 +33,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "timeline < wire, faults < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
   "src/harness/checks":
-    "cause.ts, warning.ts, types.ts, doubt.ts, deliveries.ts, traffic.ts < evidence < findings < .",
+    "deliveries.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < kafka, security < external < supervisor",

@@ -2,9 +2,10 @@ import { Command, Option } from "commander";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import type { AuditOptions, FindingKind, Guarantee } from "../../harness/checks/types.ts";
 import type { AuditReport } from "../../harness/report/types.ts";
+import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { formatSummary } from "../../harness/report/summary.ts";
 import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
-import { VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
+import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags } from "../common/flags.ts";
 import { hasColor, printDiagnostic, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
@@ -52,7 +53,7 @@ async function audit(options: Options): Promise<void> {
   const text = formatSummary(report, { color: hasColor() });
   printResult({ json: report, text }, options.json === true);
   if (options.report !== undefined) await save(report, options.report);
-  process.exitCode = VERDICT_EXIT_CODES[report.verdict];
+  process.exitCode = exitCodeOfVerdict(report.verdict, breakdownsIn(report).length > 0);
 }
 
 /** The options of the run's own audit apply, unless others are given. */

@@ -12,11 +12,16 @@ export const EXIT_CODES = {
 } as const;
 
 /** The exit code of each verdict. */
-export const VERDICT_EXIT_CODES: Readonly<Record<Verdict, number>> = {
+const VERDICT_EXIT_CODES: Readonly<Record<Verdict, number>> = {
   passed: EXIT_CODES.success,
   failed: EXIT_CODES.violation,
   inconclusive: EXIT_CODES.inconclusive,
 };
+
+/** Returns the exit code of a run, an exploration or an audit. Harm counts even if the run broke. */
+export function exitCodeOfVerdict(verdict: Verdict, isBroken: boolean): number {
+  return isBroken && verdict !== "failed" ? EXIT_CODES.failure : VERDICT_EXIT_CODES[verdict];
+}
 
 /** Returns the exit code of a command that failed with this error. */
 export function exitCodeOf(code: ClusterErrorCode): number {

@@ -20,7 +20,7 @@ import { type Replay, retargeted } from "../../harness/engine/replay.ts";
 import { replayRun } from "../../harness/engine/run.ts";
 import { processesOf } from "../../harness/application/processes/spec.ts";
 import { readSavedRun } from "../../harness/engine/saved-run.ts";
-import { EXIT_CODES, VERDICT_EXIT_CODES } from "../common/exit-codes.ts";
+import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
   hasColor,
@@ -81,10 +81,7 @@ export async function mergeInTerminal(
   const { mergeExplorations } = await import("../../harness/engine/explore/explore.ts");
   const report = await mergeExplorations(directories, destination);
   printExploration(terminalOf(isJson), report, reportPathsOf(destination).html);
-  process.exitCode = exitCodeOfEnding({
-    verdict: report.verdict,
-    isBroken: report.end === "broke",
-  });
+  process.exitCode = exitCodeOfVerdict(report.verdict, report.end === "broke");
 }
 
 /** Says what it is about to run, and runs a saved plan. `given` supplies the options that were not saved. */
@@ -147,7 +144,9 @@ async function runUntilSignal(
   try {
     const ending = await work(signal);
     const isCutShort = ending.isInterrupted && ending.verdict !== "failed";
-    process.exitCode = isCutShort ? signalExitCode() : exitCodeOfEnding(ending);
+    process.exitCode = isCutShort
+      ? signalExitCode()
+      : exitCodeOfVerdict(ending.verdict, ending.isBroken);
   } catch (error) {
     if (!signal.aborted || error !== signal.reason) throw error;
     process.exitCode = signalExitCode();
@@ -155,10 +154,6 @@ async function runUntilSignal(
     // A user's scenario may have left a timer or a socket behind.
     exitAfterOutput();
   }
-}
-
-function exitCodeOfEnding({ verdict, isBroken }: Ending): number {
-  return isBroken && verdict !== "failed" ? EXIT_CODES.failure : VERDICT_EXIT_CODES[verdict];
 }
 
 /** Throws if the directory holds an exploration, and names its saved runs. */

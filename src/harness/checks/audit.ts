@@ -5,16 +5,17 @@ import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Observations } from "../timeline/observations.ts";
-import { Arrivals } from "./evidence/arrivals.ts";
+import type { Arrivals } from "./evidence/arrivals.ts";
 import { Evidence } from "./evidence/evidence.ts";
-import { type CodedFinding, Findings, type Incident } from "./findings/findings.ts";
+import { Findings, type Incident } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import type { AuditOptions, Timeline, Verdict } from "./types.ts";
-import { Coverage, type FaultCoverage } from "./coverage.ts";
+import type { AuditOptions, Doubt, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
+import { type CheckedRun, readRun } from "./run.ts";
+import { verdictOf } from "./verdict.ts";
 
 /** The options of an audit, and what a run has observed if there is one. */
 export interface AuditRequest extends AuditOptions {
@@ -41,31 +42,25 @@ export async function runChecks(
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
+  const run = observations && readRun(evidence, observations);
+  const { arrivals = null, output = [] } = run ?? {};
   const producerResults = auditProducers(evidence, collected, {
     mustBeUnique: needsUniquePayloads(options, observations),
-    haveProducersFinished: observations?.hasCommandSucceeded === true,
+    haveProducersFinished: run?.liveness.hasCommandSucceeded === true,
     suspectsPerPass,
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
-  const { arrivals, runDoubts } = auditRun(evidence, observations, options, collected);
+  const runDoubts = auditRun(evidence, run, options, collected);
   const findings = collected.finish((incident) => isFailing(incident, options, arrivals));
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
-  const { doubts: faultDoubts, ...covered } = auditFaults(source, observations, findings);
-  const doubts = [
-    ...faultDoubts,
-    ...findDoubts(evidence, options, observations, results),
-    ...runDoubts,
-  ];
-  const withoutError = doubts.length === 0 ? "passed" : "inconclusive";
-  const verdict: Verdict = findings.some(({ severity }) => severity === "error")
-    ? "failed"
-    : withoutError;
+  const doubts = [...runDoubts, ...findDoubts(evidence, options, run, results)];
+  const verdict = verdictOf({ findings, doubts });
   return {
     verdict,
     ok: verdict === "passed",
     scope: arrivals === null ? ("brokers" as const) : ("end-to-end" as const),
     doubts,
-    ...covered,
+    ...(run && { coverage: run.coverage.result }),
     findings,
     warnings: findWarnings(
       evidence,
@@ -88,21 +83,8 @@ export async function runChecks(
     timeline: timelineOf(evidence),
     evidence,
     arrivals,
+    output,
   };
-}
-
-/** A run that has ended early has left faults out, but the reason for its end says more than that. */
-function auditFaults(
-  source: AuditSource,
-  observations: Observations | undefined,
-  findings: readonly CodedFinding[],
-): { readonly coverage?: FaultCoverage; readonly doubts: readonly CodedDoubt[] } {
-  if (observations === undefined) return { doubts: [] };
-  const coverage = new Coverage();
-  for (const event of source.runEvents()) coverage.read(event);
-  const hasEndedEarly =
-    observations.doubts.length > 0 || findings.some(({ kind }) => kind === "stalled");
-  return { coverage: coverage.result, doubts: hasEndedEarly ? [] : coverage.doubts() };
 }
 
 /** Whether duplicates fail the audit, and only equal payloads can show them. */
@@ -155,22 +137,20 @@ function auditConsumers(evidence: Evidence, findings: Findings): Set<string> {
   return uncheckedGroups;
 }
 
-/** Adds the findings that follow from a run's observations. `arrivals` is null without a run or a sink. */
+/** Adds the findings that need a run. Returns the doubts about it. */
 function auditRun(
   evidence: Evidence,
-  observed: Observations | undefined,
+  run: CheckedRun | undefined,
   { failOn = [] }: AuditOptions,
   findings: Findings,
-): { readonly arrivals: Arrivals | null; readonly runDoubts: readonly CodedDoubt[] } {
-  if (observed === undefined) return { arrivals: null, runDoubts: [] };
-  const { delivery } = observed;
-  const arrivals = delivery === null ? null : new Arrivals(delivery, observed, evidence.logs);
-  const { excusedIndexes, stalls, doubts } = findInterference(evidence, observed, arrivals);
+): readonly (Doubt | CodedDoubt)[] {
+  if (run === undefined) return [];
+  const { liveness, arrivals } = run;
+  const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
   arrivals?.excuse(excusedIndexes);
-  const observations = { ...observed, stalls };
   for (const { onRun } of Object.values(CHECKS))
-    onRun?.(evidence, { observations, arrivals, failOn }, findings);
-  return { arrivals, runDoubts: doubts };
+    onRun?.(evidence, { stalls, pauses: liveness.pauses, arrivals, failOn }, findings);
+  return [...run.doubts, ...doubts];
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Stall } from "../timeline/observations.ts";
+import type { Pause, Stall } from "./liveness/types.ts";
 import type { TopicDurability } from "../timeline/source.ts";
 
 /** The error of a request that failed, or null if it got no response. */
@@ -57,6 +57,7 @@ export type Cause =
       "committed-without-result": object;
       // stalled
       stall: { stalls: readonly Stall[] };
+      pause: { pause: Pause };
       // skipped
       "offsets-reused": object;
       "sought-past": object;
@@ -142,6 +143,7 @@ export type GeneralChange =
   | "keep-order"
   | "find-wait"
   | "follow-failover"
+  | "shorten-pause"
   | "verify-transactions";
 
 /** The changes that prevent a finding. report/advice-table.ts has the words for each. */

@@ -1,7 +1,7 @@
 import type { Interval, TrafficView, Writer } from "../faults/rounds.ts";
 import type { TopicFilter } from "../faults/types.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
-import type { RunEvent } from "../timeline/run-events.ts";
+import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
 
 /** Stands for the instances whose connection had closed before its owner was found. */
 export const UNKNOWN_PROCESS = "the application";
@@ -13,13 +13,6 @@ const MEMBER_APIS: ReadonlySet<string> = new Set([
   "ConsumerGroupHeartbeat",
 ]);
 const COMMIT_APIS: ReadonlySet<string> = new Set(["OffsetCommit", "TxnOffsetCommit"]);
-/** The errors with which a broker says that it does not serve a partition, group or transactional id. */
-const MISDIRECTED: ReadonlySet<string> = new Set([
-  "NOT_LEADER_OR_FOLLOWER",
-  "FENCED_LEADER_EPOCH",
-  "NOT_COORDINATOR",
-  "COORDINATOR_LOAD_IN_PROGRESS",
-]);
 /** Requests of one API are steady once there have been this many, over at least this time. */
 const STEADY = { count: 5, spanMs: 1_000 };
 
@@ -76,8 +69,10 @@ export class Traffic implements TrafficView {
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
   /** The longest timeout that a client has announced. */
   maxTimeoutMs = 0;
-  /** Called with each request that the right leader or coordinator has served. */
-  onServed: ((request: RequestLogEntry) => void) | null = null;
+  /** The last measurement of each group. Only groups that have committed have one. */
+  readonly lags = new Map<string, GroupLagEvent>();
+  /** The max of each group's `committedBacklog`. */
+  readonly #committedBacklogs = new Map<string, number>();
   readonly #apis = new Map<string, Occurrences>();
   /** The number of writes by topic, for those with acks=all and those without. */
   readonly #writtenTopics = new Map<boolean, Map<string, number>>();
@@ -87,6 +82,14 @@ export class Traffic implements TrafficView {
     return [...this.processes.values()].some(
       ({ writes, fetches }) => writes.count + fetches.count > 0,
     );
+  }
+
+  /**
+   * A number that grows while the application's groups work off records from before the run, which come before its
+   * input. It is bounded, so other clients' records cannot prolong a wait for ever.
+   */
+  get backlogProgress(): number {
+    return [...this.#committedBacklogs.values()].reduce((sum, each) => sum + each, 0);
   }
 
   get writtenTopics(): Set<string> {
@@ -118,6 +121,11 @@ export class Traffic implements TrafficView {
     else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
       this.#addWriter(event);
+    } else if (event.kind === "group-lag") {
+      const { group, committedBacklog = 0 } = event;
+      this.lags.set(group, event);
+      if (committedBacklog > (this.#committedBacklogs.get(group) ?? 0))
+        this.#committedBacklogs.set(group, committedBacklog);
     }
   }
 
@@ -162,7 +170,6 @@ export class Traffic implements TrafficView {
     if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
     if (request.api === "Produce") this.#addWrite(request, process);
     if (request.errors === null) this.#addArrival(request, process);
-    if (isServed(request)) this.onServed?.(request);
   }
 
   #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
@@ -222,8 +229,4 @@ export class Traffic implements TrafficView {
 
 function hasAny({ apis }: GroupTraffic, wanted: ReadonlySet<string>): boolean {
   return [...apis].some((api) => wanted.has(api));
-}
-
-function isServed({ errors, sender }: RequestLogEntry): boolean {
-  return errors === null ? sender.acks === 0 : !errors.some((error) => MISDIRECTED.has(error));
 }

@@ -28,6 +28,8 @@ export interface Doubt {
   readonly reason: string;
   /** The option or change that settles it, as a sentence. */
   readonly remedy: string;
+  /** Set if the run could not be carried out for this reason. Without an error, it then exits with 1. */
+  readonly isBreakdown?: true | undefined;
 }
 
 /** The options of an audit. */

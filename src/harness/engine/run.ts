@@ -1,7 +1,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { FEED_CLIENT_ID, type Observations, type OutputLine } from "../timeline/observations.ts";
+import { FEED_CLIENT_ID, type Observations } from "../timeline/observations.ts";
 import type { Doubt } from "../checks/types.ts";
 import type { AuditReport } from "../report/types.ts";
 import { SystemClock } from "../../base/clock.ts";
@@ -14,7 +14,7 @@ import { withFilePaths } from "../targets/security/files.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { fileReporters } from "../report/files.ts";
 import type { Reporter, RunDetails, RunPhase, RunReport } from "../report/reporter.ts";
-import { runReportOf } from "../report/verdict.ts";
+import { breakdownsIn } from "../report/verdict.ts";
 import { withRunWarnings } from "../report/warnings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Capability } from "../faults/faults.ts";
@@ -25,8 +25,9 @@ import { configOf, type RunConfig } from "./config.ts";
 import { inputTopicOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import type { RunOptions } from "./options.ts";
+import { outputRecorderOf } from "./output-recorder.ts";
 import { aimedAt } from "./phases/aim.ts";
-import { conclude, concludeShared } from "./phases/conclusion.ts";
+import { nothingArrived } from "./phases/baseline.ts";
 import { FaultPhase } from "./phases/faults.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
@@ -43,20 +44,24 @@ import {
 } from "./replay.ts";
 import { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
-import { type Redact, redactObservations, redactorOf } from "./secrets.ts";
+import { type Redact, redacting, redactObservations, redactorOf } from "./secrets.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
-import { type EventReader, runEventsPathOf, TimelineWriter } from "../timeline/writer.ts";
+import type { RunBeginEvent } from "../timeline/run-events.ts";
+import {
+  type EventReader,
+  type EventSink,
+  runEventsPathOf,
+  TimelineWriter,
+} from "../timeline/writer.ts";
 
 /** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
 const START_TIMEOUT_MS = { holdfast: 120_000, kafka: 300_000, external: 120_000 };
 /** The time limit for each request of the feed and of the readers. */
 const REQUEST_TIMEOUT_MS = 10_000;
 const PROGRESS_INTERVAL_MS = 500;
-/** The application's output that is kept for traces. */
-const OUTPUT = { maxLineCount: 20_000, maxLineLength: 500, maxRedactedLength: 8_000 };
 const MAX_NOTICE_COUNT = 100;
 
 const clock = new SystemClock();
@@ -186,7 +191,6 @@ class Run {
   /** Set if other clients may use the cluster. */
   readonly #shared: SharedCluster | undefined;
   readonly #redact: Redact;
-  readonly #output: OutputLine[] = [];
   readonly #notices: string[] = [];
   #phase: RunPhase = "starting";
 
@@ -199,10 +203,10 @@ class Run {
     this.#reporters = reporters;
     this.#redact = redactorOf(options, variablesOf(dependencies));
     this.#interrupted = options.signal ?? new AbortController().signal;
-    const timeline = new TimelineWriter(runEventsPathOf(dataDir), clock);
+    this.#timeline = new TimelineWriter(runEventsPathOf(dataDir), clock);
+    const timeline = redacting(this.#timeline, this.#redact);
     for (const reader of [strategy, ...readers]) timeline.follow(reader);
-    this.#timeline = timeline;
-    const application = this.#newApplication();
+    const application = this.#newApplication(timeline);
     const tracker = new DeliveryTracker({
       timeline,
       options,
@@ -219,7 +223,8 @@ class Run {
       tracker,
       client: connect(SUPERVISOR_CLIENT_ID),
     });
-    const recovery = new Recovery(state, options);
+    const recovery = new Recovery(state, timeline);
+    timeline.append(descriptionOf(config, dependencies));
     this.#faults = new FaultPhase(
       {
         timeline,
@@ -246,9 +251,7 @@ class Run {
       },
       config,
     );
-    this.#application = application;
-    this.#tracker = tracker;
-    this.#monitor = state;
+    [this.#application, this.#tracker, this.#monitor] = [application, tracker, state];
   }
 
   execute(): Promise<TrialResult> {
@@ -262,12 +265,11 @@ class Run {
     const exit = await this.#exercise(seed);
     // Without a time limit, a signal is the regular way to end a run.
     const isInterrupted = this.#interrupted.aborted && durationMs !== Infinity;
-    const failures = this.#failuresOf(exit, isInterrupted);
     const steps = this.#faults.played;
     await directory?.save({ version: PLAN_VERSION, ...(catchUp && { catchUp }), steps });
     this.#enter("auditing");
     const redact = this.#redact;
-    const observations = redactObservations(await this.#observe(failures), redact);
+    const observations = redactObservations(await this.#observe(), redact);
     const { failOn, guarantee } = options;
     const audit = await owned.auditAndSave(
       { failOn, guarantee },
@@ -275,7 +277,7 @@ class Run {
       observations,
     );
     const notices = [...(this.#dependencies.replay?.notices ?? []), ...this.#notices];
-    const report = runReportOf(withRunWarnings(audit, notices.map(redact)), {
+    const details: RunDetails = {
       command: processesOf(options)[0]?.[1].command.map(redact) ?? [],
       seed,
       faults: [...new Set(this.#faults.names)],
@@ -284,10 +286,11 @@ class Run {
       exitStatus: redact(exit.status),
       exitCode: exit.code,
       isInterrupted,
-      failures: failures.map(redact),
+      failures: breakdownsIn(audit),
       ...this.#replayDetailsOf(audit),
-    });
+    };
     const capabilities = await owned.target.capabilities();
+    const report = { ...withRunWarnings(audit, notices.map(redact)), run: details };
     return { report, capabilities };
   }
 
@@ -304,11 +307,13 @@ class Run {
     };
   }
 
-  #newApplication(): Application {
+  #newApplication(timeline: EventSink): Application {
     const { owned, reporters, clientEnvironment, stack } = this.#dependencies;
     const { bootstrapServers, controlUrl } = owned.cluster;
     const { options } = this.#config;
+    const recordLine = outputRecorderOf(timeline, this.#redact, clock);
     return new Application({
+      timeline,
       options,
       bootstrapServers,
       deployment: stack,
@@ -316,7 +321,10 @@ class Run {
         ...clientEnvironment,
         HOLDFAST_CONTROL_URL: controlUrl,
       },
-      onLine: (line) => this.#onLine(line),
+      onLine: (line) => {
+        this.#tracker.onOutput(line);
+        recordLine(line);
+      },
       onOutput: (text, stream) => reporters.emit((each) => each.onOutput?.(text, stream)),
       onNotice: (sentence) => this.#notify(sentence),
       onCrash: () => this.#timeline.append({ kind: "crash" }),
@@ -328,8 +336,12 @@ class Run {
   async #exercise(seed: number | null): Promise<ApplicationExit> {
     const application = this.#application;
     const { bootstrapServers } = this.#dependencies.owned.cluster;
-    const forwardSignal = (): void =>
-      application.requestStop(signalNameOf(this.#interrupted) ?? "SIGTERM");
+    const onInterruption = (): void => {
+      const signal = signalNameOf(this.#interrupted);
+      const isRegularEnd = this.#config.durationMs === Infinity;
+      this.#timeline.append({ kind: "interruption", signal, isRegularEnd });
+      application.requestStop(signal ?? "SIGTERM");
+    };
     let progress = { cancel: (): void => undefined };
     const reportProgress = (): void => {
       this.#reportProgress();
@@ -344,16 +356,17 @@ class Run {
       await this.#tracker.prepare();
       this.#reporters.emit((each) => each.onBegin?.({ seed, bootstrapServers }));
       for (const sentence of this.#dependencies.stack?.notices ?? []) this.#notify(sentence);
-      this.#interrupted.addEventListener("abort", forwardSignal);
       progress = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
-      if (!this.#interrupted.aborted) await this.#phases.run(this.#interrupted);
+      this.#interrupted.addEventListener("abort", onInterruption);
+      if (this.#interrupted.aborted) onInterruption();
+      else await this.#phases.run(this.#interrupted);
     } finally {
-      this.#interrupted.removeEventListener("abort", forwardSignal);
       progress.cancel();
       this.#enter("stopping");
       await this.#tracker.stopFeed();
       await application.stop();
       await this.#monitor.stop();
+      this.#interrupted.removeEventListener("abort", onInterruption);
       this.#faults.recordPlan();
     }
     const exit = await application.exited;
@@ -361,62 +374,19 @@ class Run {
     return exit;
   }
 
-  /** Returns the reasons why the run broke. */
-  #failuresOf({ status, code, hasStarted }: ApplicationExit, isInterrupted: boolean): string[] {
-    const failures = [...this.#phases.failures];
-    const signal = signalNameOf(this.#interrupted);
-    if (isInterrupted)
-      failures.push(`The run was interrupted${signal === null ? "" : ` by ${signal}`}.`);
-    if (code !== 0) failures.push(`The command ${status}.`);
-    const { processes, isActive, unusedGroups } = this.#monitor.traffic;
-    if (!hasStarted || isActive || unusedGroups.length > 0) return failures;
-    if ([...processes.values()].some(({ lastWrite }) => lastWrite !== null)) {
-      return [...failures, "The command sent records, but the brokers acknowledged none of them."];
-    }
-    const problem =
-      processes.size > 0
-        ? "The command connected, but neither produced nor consumed a record."
-        : (this.#dependencies.stack?.neverConnected ??
-          "The command never connected to the brokers in KAFKA_BOOTSTRAP_SERVERS.");
-    const { protocol } = this.#dependencies.owned.cluster.security;
-    const hint = `The brokers require ${protocol}: use the KAFKA_* variables or HOLDFAST_CLIENT_PROPERTIES.`;
-    return [...failures, protocol === "PLAINTEXT" ? problem : `${problem} ${hint}`];
-  }
-
-  async #observe(failures: readonly string[]): Promise<Observations> {
+  async #observe(): Promise<Observations> {
     const delivery = await this.#tracker.finish();
-    const phases = this.#phases;
-    const conclusion = conclude(phases, this.#monitor, delivery, this.#config.options);
-    const { stalls, doubts, hasRecoveryEnded } =
-      this.#shared === undefined
-        ? conclusion
-        : concludeShared(conclusion, this.#shared.doubts(this.#monitor.traffic), delivery);
-    const hasCommandEnded = !this.#config.isService && phases.hasRecoveryEnded;
-    return {
-      delivery,
-      stalls,
-      hasRecoveryEnded,
-      hasFetched: this.#monitor.traffic.firstFetchesMs.size > 0,
-      hasCommandSucceeded: hasCommandEnded && failures.length === 0,
-      output: this.#output.slice(-OUTPUT.maxLineCount),
-      doubts: [
-        ...failures.map((reason) => ({ reason, remedy: "Remove that cause, and run it again." })),
-        ...(this.#dependencies.doubts ?? []),
-        ...(this.#dependencies.stack?.doubts() ?? []),
-        ...doubts,
-      ],
-    };
-  }
-
-  #onLine(line: OutputLine): void {
-    this.#tracker.onOutput(line);
-    // The redaction of the observations would not recognize the beginning of a secret.
-    const text =
-      line.text.length > OUTPUT.maxLineLength
-        ? this.#redact(line.text.slice(0, OUTPUT.maxRedactedLength))
-        : line.text;
-    this.#output.push({ ...line, text: text.slice(0, OUTPUT.maxLineLength) });
-    if (this.#output.length >= 2 * OUTPUT.maxLineCount) this.#output.splice(0, OUTPUT.maxLineCount);
+    const doubts = [...this.#phases.doubts];
+    if (
+      doubts.length === 0 &&
+      delivery?.sinks.every(({ indexes }) => indexes.length === 0) === true
+    ) {
+      const sinkError = delivery.sinks.find(({ error }) => error !== null)?.error ?? null;
+      const progress = { ...this.#monitor.delivery, accepted: delivery.ids.length, sinkError };
+      doubts.push(nothingArrived(progress, this.#config.options));
+    }
+    const { doubts: known = [], stack } = this.#dependencies;
+    return { delivery, doubts: [...known, ...(stack?.doubts() ?? []), ...doubts] };
   }
 
   #notify(sentence: string): void {
@@ -427,7 +397,7 @@ class Run {
 
   #reportProgress(): void {
     const { feed, accepted: source, expect = [] } = this.#config.options;
-    const { delivery, lags } = this.#monitor;
+    const [{ delivery }, { lags }] = [this.#monitor, this.#monitor.traffic];
     const progress = {
       phase: this.#phase,
       waitingFor: ["baseline", "recovery"].includes(this.#phase) ? this.#phases.waitingFor : null,
@@ -445,6 +415,28 @@ class Run {
     this.#timeline.append({ kind: "phase", phase });
     this.#reporters.emit((each) => each.onPhase?.(phase));
   }
+}
+
+function descriptionOf(
+  { options, isService, startTimeoutMs, commandTimeoutMs }: RunConfig,
+  { owned, stack }: RunDependencies,
+): RunBeginEvent {
+  // JSON has no Infinity.
+  const finite = (timeoutMs: number): number => Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
+  const { feed, expect = [], recoveryTimeoutMs } = options;
+  return {
+    kind: "run-begin",
+    isService,
+    hasFeed: feed !== undefined,
+    inputTopic: inputTopicOf(feed),
+    hasSink: expect.length > 0,
+    isClusterShared: isExternal(options),
+    securityProtocol: owned.cluster.security.protocol,
+    containerAddress: stack?.brokerAddress ?? null,
+    startTimeoutMs: finite(startTimeoutMs),
+    recoveryTimeoutMs: recoveryTimeoutMs === undefined ? null : finite(recoveryTimeoutMs),
+    commandTimeoutMs: finite(commandTimeoutMs),
+  };
 }
 
 /** Adds the feed to the control of the application, and lets it drain before an instance gets SIGTERM. */

@@ -1,5 +1,7 @@
 // Keeps passwords out of the report files, which users share.
 import type { Observations } from "../timeline/observations.ts";
+import type { TimelineWriter } from "../timeline/writer.ts";
+import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
@@ -55,9 +57,9 @@ export function commandConfigRedactorOf(options: RunOptions): Redact {
   return hiderOf(commandConfigSecretsOf(options));
 }
 
-/** Hides the secrets in the texts that the audit quotes: the output, and the commands and URLs of the options. */
+/** Hides the secrets in the texts that the audit quotes: the commands and URLs of the options. */
 export function redactObservations(observations: Observations, redact: Redact): Observations {
-  const { delivery, output, doubts } = observations;
+  const { delivery, doubts } = observations;
   return {
     ...observations,
     delivery: delivery && {
@@ -69,9 +71,25 @@ export function redactObservations(observations: Observations, redact: Redact): 
         error: sink.error === null ? null : redact(sink.error),
       })),
     },
-    output: output.map((line) => ({ ...line, text: redact(line.text) })),
     doubts: doubts.map((doubt) => ({ ...doubt, reason: redact(doubt.reason) })),
   };
+}
+
+/** Returns a view of a timeline that hides the secrets in the errors that events quote. */
+export function redacting(
+  timeline: TimelineWriter,
+  redact: Redact,
+): Pick<TimelineWriter, "append" | "follow"> {
+  return {
+    append: (fact) => timeline.append(redactFact(fact, redact)),
+    follow: (reader) => timeline.follow(reader),
+  };
+}
+
+export function redactFact(fact: RunFact, redact: Redact): RunFact {
+  if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
+  if (fact.kind === "application-exit") return { ...fact, status: redact(fact.status) };
+  return "error" in fact && fact.error !== null ? { ...fact, error: redact(fact.error) } : fact;
 }
 
 /** Whether nothing is left of a secret but its quotes. */

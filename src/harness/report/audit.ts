@@ -12,8 +12,7 @@ export async function auditCluster(
   request: AuditRequest = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
-  const { evidence, arrivals, ...results } = await runChecks(source, request, limits);
-  const output = request.observations?.output ?? [];
+  const { evidence, arrivals, output, ...results } = await runChecks(source, request, limits);
   const traced = traceFindings(evidence, results.findings, arrivals, output);
   return {
     ...results,

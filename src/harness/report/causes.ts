@@ -1,5 +1,5 @@
 import type { Cause, FlushPolicy } from "../checks/cause.ts";
-import type { Stall } from "../timeline/observations.ts";
+import type { Stall } from "../checks/liveness/types.ts";
 import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
 const NOT_SAMPLED =
@@ -99,6 +99,7 @@ const WORDS: WordsByCode<Cause, string> = {
 
   stall: ({ stalls }) =>
     `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
+  pause: () => "The pause exceeded the recovery timeout, and ended without any help.",
 
   "offsets-reused": () =>
     "The group had read other records at these offsets. The log was then truncated and the " +

@@ -113,6 +113,14 @@ export function describeFinding({ tally, ...finding }: TalliedFinding, trace: Tr
 }
 
 function describeStall({ count, explanation: { cause } }: Facts): string {
+  if (cause.code === "pause") {
+    const { lastProgressMs, endMs, downNode } = cause.pause;
+    const subject =
+      downNode === undefined
+        ? "go on after a fault"
+        : `turn away from node ${downNode}, which was down`;
+    return `The application took ${Math.round((endMs - lastProgressMs) / 1000)} s to ${subject}.`;
+  }
   const stalls = cause.code === "stall" ? cause.stalls : [];
   const { topic = null, downNode } = stalls[0] ?? {};
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));

@@ -49,7 +49,7 @@ ${section("About this audit", [card(renderAbout(report, run))])}
 }
 
 function renderVerdict(
-  { verdict, headline, failures, reproduction, scope }: Conclusion,
+  { verdict, label, headline, reproduction, scope }: Conclusion,
   groups: readonly FindingGroup[],
   report: AuditReport,
   run: RunDetails | undefined,
@@ -69,10 +69,10 @@ function renderVerdict(
   });
   const doubts = report.doubts.map(renderDoubt);
   return markup`<header class="verdict ${verdict}">
-<span class="badge">${verdict}</span> <span class="muted">${context}</span>
+<span class="badge">${label}</span> <span class="muted">${context}</span>
 <h1>${headline}</h1>
 ${[reproduction, scope].map((line) => line !== null && markup`<p>${prose(line)}</p>`)}
-${list([...failures, ...doubts, ...fixes])}
+${list([...doubts, ...fixes])}
 </header>`;
 }
 

@@ -3,7 +3,7 @@ import type { AuditReport } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
-import { conclusionOf, groupFindings, titlesOf } from "./verdict.ts";
+import { groupFindings, titlesOf } from "./verdict.ts";
 
 export interface TestCase {
   readonly name: string;
@@ -41,7 +41,7 @@ export function renderJunit(report: AuditReport, run?: RunDetails): string {
     kind: "audit",
     durationMs: report.timeline.endMs - report.timeline.startMs,
     properties: {
-      verdict: conclusionOf(report, run).verdict,
+      verdict: report.verdict,
       scope: report.scope,
       target: report.target.name,
       profile: report.target.kind === "holdfast" ? report.profile : undefined,

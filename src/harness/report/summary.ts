@@ -83,7 +83,7 @@ function formatLines(lines: readonly Line[], hasColor: boolean): string {
 }
 
 function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
-  const { verdict, headline, failures, reproduction, scope } = conclusionOf(report, run);
+  const { verdict, label, headline, reproduction, scope } = conclusionOf(report, run);
   const { totals, timeline } = report;
   const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
     (name) => `${formatCount(totals[name])} ${name}`,
@@ -91,9 +91,8 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
   const duration = formatSeconds(timeline.endMs - timeline.startMs);
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
-    { text: `${verdict.toUpperCase()}: ${headline}`, style: verdict },
+    { text: `${label.toUpperCase()}: ${headline}`, style: verdict },
     ...[reproduction, scope].flatMap((line) => (line === null ? [] : { text: `  ${line}` })),
-    ...failures.map(bullet),
     ...report.doubts.flatMap(doubtLines),
     ...(totals.accepted === undefined
       ? []

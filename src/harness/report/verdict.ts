@@ -3,7 +3,7 @@ import type { Verdict } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
 import { keyOfFix } from "./advice.ts";
 import { FINDING_WORDS } from "./findings.ts";
-import type { RunDetails, RunReport } from "./reporter.ts";
+import type { RunDetails } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
 import { countOf } from "./text.ts";
@@ -13,8 +13,8 @@ export interface Conclusion {
   readonly verdict: Verdict;
   /** The most important fact, such as "12 acknowledged records lost". */
   readonly headline: string;
-  /** Why the run broke, without repeating the headline. */
-  readonly failures: readonly string[];
+  /** The word before the headline: the verdict, or `broken` for a run that broke without a finding. */
+  readonly label: Verdict | "broken";
   /** The line that limits a pass to what was broken. Null for the other verdicts. */
   readonly scope: string | null;
   /** For a replay, whether it has reproduced the failure. */
@@ -33,25 +33,23 @@ export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[]
   return findings.filter(({ severity }) => severity === "error");
 }
 
-/** Joins an audit with its run. A run that broke cannot pass. */
-export function runReportOf(report: AuditReport, run: RunDetails): RunReport {
-  const verdict = report.ok && run.failures.length > 0 ? "inconclusive" : report.verdict;
-  return { ...report, verdict, ok: verdict === "passed", run };
+/** Returns the reasons why the run of an audit broke. */
+export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] {
+  return doubts.flatMap(({ reason, isBreakdown }) => (isBreakdown === true ? reason : []));
 }
 
 export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {
-  const { verdict } = run === undefined ? report : runReportOf(report, run);
-  const failures = run?.failures ?? [];
+  const { verdict } = report;
   const reproduction =
-    run?.reproduction === undefined
-      ? null
-      : describeReproduction(run.reproduction, { ...report, verdict });
-  const common = { verdict, failures, reproduction, scope: null };
+    run?.reproduction === undefined ? null : describeReproduction(run.reproduction, report);
+  const common = { verdict, label: verdict, reproduction, scope: null };
   if (verdict === "passed")
     return { ...common, headline: passingHeadline(report), scope: describeScope(report) };
   if (verdict === "failed") return { ...common, headline: titlesOf(errorsIn(report)) };
-  const [failure = "Data loss is neither shown nor ruled out", ...others] = failures;
-  return { ...common, headline: failure.replace(/\.$/, ""), failures: others };
+  const [breakdown] = breakdownsIn(report);
+  return breakdown === undefined
+    ? { ...common, headline: "Data loss is neither shown nor ruled out" }
+    : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
 }
 
 /** Groups the findings, and keeps their order. */
@@ -76,7 +74,8 @@ export function titlesOf(findings: readonly Finding[]): string {
     const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
     const rest = totalOf(group) - counted;
     if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;
-    return kind === "stalled" ? "application stalled" : [];
+    if (kind !== "stalled") return [];
+    return errorsIn({ findings: group }).length > 0 ? "application stalled" : "application paused";
   });
   return titles.join(", ");
 }

@@ -9,20 +9,8 @@ export const FEED_CLIENT_ID = "holdfast-feed";
 export interface Observations {
   /** Null if the run had no `expect`. */
   readonly delivery: Delivery | null;
-  readonly stalls: readonly Stall[];
-  /** The application's last lines of output, oldest first. Their number is bounded. */
-  readonly output: readonly OutputLine[];
-  /** The run's own reasons why it cannot pass, such as a planned fault that never hit. */
+  /** The run's own reasons why it cannot pass, such as a baseline in which nothing arrived. */
   readonly doubts: readonly Doubt[];
-  /**
-   * Whether the application had its full time to recover. If not, as after Ctrl-C, an id that has not
-   * arrived may still have been on its way.
-   */
-  readonly hasRecoveryEnded: boolean;
-  /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
-  readonly hasFetched?: boolean;
-  /** Whether the application is a command, and has exited with 0. It has then reported no failure by its exit code. */
-  readonly hasCommandSucceeded?: boolean;
 }
 
 /** Which ids the application has accepted, and which have arrived. The lists are parallel, to stay small. */
@@ -61,30 +49,6 @@ export interface SinkContents {
   readonly lanes: readonly number[];
   /** For a `topic:` sink, the offset of each record. Its partition is its lane. Otherwise empty. */
   readonly offsets: readonly number[];
-}
-
-/** A process that made no progress for the whole recovery timeout, with a healthy cluster and work pending. */
-export interface Stall {
-  /** The name of the process, such as "application" or "worker#2". */
-  readonly process: string;
-  /** The pending work: inputs that have not arrived, records that a group has not read, or a write that failed. */
-  readonly pending: "inputs" | "records" | "write";
-  /** The number of pending records, or 1 for a write. */
-  readonly count: number;
-  readonly topic: string | null;
-  readonly group: string | null;
-  readonly lastRequest: {
-    readonly api: string;
-    readonly clientId: string;
-    readonly timeMs: number;
-    /** The names of the errors in the response, or null if it had none. */
-    readonly errors: readonly string[] | null;
-  } | null;
-  readonly lastProgressMs: number;
-  /** The node that was down meanwhile, although its partitions had new leaders. The stall may have ended with its return. */
-  readonly downNode?: number | undefined;
-  /** When the run stopped waiting. */
-  readonly endMs: number;
 }
 
 /** A line that a process of the application has written. */

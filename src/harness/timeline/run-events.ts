@@ -6,7 +6,17 @@ export type RunEvent = RunFact & { readonly timeMs: number };
 
 /** An event before it has its time. */
 export type RunFact =
+  | RunBeginEvent
   | PhaseEvent
+  | WaitBeginEvent
+  | WaitEndEvent
+  | InterruptionEvent
+  | EngineErrorEvent
+  | ClusterHealthEvent
+  | ProcessEvent
+  | NotReadyEvent
+  | ApplicationExitEvent
+  | OutputEvent
   | FaultsChosenEvent
   | StepPlannedEvent
   | StepBeginEvent
@@ -16,8 +26,32 @@ export type RunFact =
   | WriteHeldEvent
   | TopicConfigEvent
   | GroupLagEvent
+  | GroupMembersEvent
+  | InputRejectedEvent
   | InputEvent
   | SinkReadEvent;
+
+/** The first event: what the options say about the application and its cluster. */
+export interface RunBeginEvent {
+  readonly kind: "run-begin";
+  /** Whether the application runs until it is stopped. Otherwise it is a command, which ends by itself. */
+  readonly isService: boolean;
+  readonly hasFeed: boolean;
+  /** The topic of a `topic:` feed. */
+  readonly inputTopic: string | null;
+  readonly hasSink: boolean;
+  /** Whether other clients may use the cluster. */
+  readonly isClusterShared: boolean;
+  /** Such as `PLAINTEXT` or `SASL_SSL`. */
+  readonly securityProtocol: string;
+  /** The address at which the containers of a Compose project reach the brokers. */
+  readonly containerAddress: string | null;
+  readonly startTimeoutMs: number;
+  /** Null if it follows from the application's own timeouts. */
+  readonly recoveryTimeoutMs: number | null;
+  /** How long a command may run on after the last fault. */
+  readonly commandTimeoutMs: number;
+}
 
 /** The run has entered a phase. */
 export interface PhaseEvent {
@@ -30,6 +64,83 @@ export interface PhaseEvent {
     | "stopping"
     | "auditing"
     | "finished";
+}
+
+/**
+ * The run has begun to wait for the application. For `recovery` and `catch-up`, a fault has ended and the cluster is
+ * healthy. For `end`, the faults are over and the input has stopped.
+ */
+export type WaitBeginEvent = { readonly kind: "wait-begin" } & WaitGoal;
+export type WaitGoal = { readonly goal: "recovery" | "catch-up" | "end" } | FailoverGoal;
+
+/** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
+export interface FailoverGoal {
+  readonly goal: "failover";
+  readonly downNode: number;
+  readonly api: string;
+  /** Whether the request went to a group's coordinator, to a transaction's, or to a partition's leader. */
+  readonly server: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly groups: readonly string[];
+  readonly transactionalIds: readonly string[];
+  readonly isAcksAll: boolean;
+}
+
+/** The run has stopped waiting. */
+export interface WaitEndEvent {
+  readonly kind: "wait-end";
+}
+
+/** The user has asked the run to end. */
+export interface InterruptionEvent {
+  readonly kind: "interruption";
+  /** The operating system's signal, if there was one. */
+  readonly signal: string | null;
+  /** Whether the run has no time limit, and so has no other way to end. */
+  readonly isRegularEnd: boolean;
+}
+
+/** An error has kept the run from injecting its faults or from watching the application. */
+export interface EngineErrorEvent {
+  readonly kind: "engine-error";
+  readonly error: string;
+}
+
+/** The cluster has reported its problems, after a wait for the application had run out. */
+export interface ClusterHealthEvent {
+  readonly kind: "cluster-health";
+  readonly problems: readonly string[];
+}
+
+/** An instance of the application has been started, or has exited. */
+export interface ProcessEvent {
+  readonly kind: "process-start" | "process-exit";
+  readonly process: string;
+}
+
+/** A readiness check has not succeeded within the start timeout. */
+export interface NotReadyEvent {
+  readonly kind: "not-ready";
+  readonly problem: string;
+}
+
+/** No process of the application runs any more, and none will be restarted. */
+export interface ApplicationExitEvent {
+  readonly kind: "application-exit";
+  /** Such as "exited with code 1". */
+  readonly status: string;
+  /** 0 if the application succeeded, or exited on request. */
+  readonly code: number;
+  readonly hasStarted: boolean;
+}
+
+/** A process of the application has written a line. Long lines are truncated, and most lines of a flood are left out. */
+export interface OutputEvent {
+  readonly kind: "output";
+  readonly process: string;
+  readonly stream: "stdout" | "stderr";
+  readonly text: string;
 }
 
 /** The options have chosen the faults of the run. The lists have names of scenarios and kinds of fault. */
@@ -117,6 +228,22 @@ export interface GroupLagEvent {
   readonly pending: number;
   /** The sum of its committed offsets. */
   readonly committed: number;
+  /** On a shared cluster, a sum that grows while the group works off the records from before the run. */
+  readonly committedBacklog?: number | undefined;
+}
+
+/** A group of the application on a shared cluster has been found stable, with these members. */
+export interface GroupMembersEvent {
+  readonly kind: "group-members";
+  readonly group: string;
+  /** `client` is the client id and the host. */
+  readonly members: readonly { readonly memberId: string; readonly client: string }[];
+}
+
+/** The application has not accepted an input, for another reason than the input before. */
+export interface InputRejectedEvent {
+  readonly kind: "input-rejected";
+  readonly error: string;
 }
 
 /** The application has accepted an input. The inputs of a timeline are numbered from 0, in this order. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect } from "vitest";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
-import { PRODUCER, reportIn, test } from "./support.ts";
+import { auditSaved, PRODUCER, reportIn, test, verdictIn } from "./support.ts";
 
 // `exited` waits until stdout is closed. A test in which the producer has `--child` therefore
 // finishes only if that child process, which shares stdout, has been ended too.
@@ -72,6 +72,7 @@ describe.concurrent("holdfast run", () => {
       [{ reason: textWith("was cut off"), remedy: textWith("--service") }],
     ]);
     expect(stdout).toMatch(/^INCONCLUSIVE: /m);
+    expect(await auditSaved(folder)).toEqual({ code, ...verdictIn(report) });
   });
 
   test("passes Ctrl-C on, and still restores the cluster, audits and reports", async ({
@@ -116,6 +117,7 @@ describe.concurrent("holdfast run", () => {
     expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("No request")]);
     expect([code, report.verdict]).toEqual([1, "inconclusive"]);
     expect(report.run).toMatchObject({ exitCode, failures: [textWith(reason)] });
-    expect(stdout).toMatch(new RegExp(`^INCONCLUSIVE: .*${reason}`, "m"));
+    expect(stdout).toMatch(new RegExp(`^BROKEN: .*${reason}`, "m"));
+    expect(await auditSaved(folder)).toEqual({ code, ...verdictIn(report) });
   });
 });

@@ -115,7 +115,7 @@ describe.concurrent("holdfast run --scenario", () => {
       expect([code, report.run.failures]).toEqual([1, [textWith(failure!)]]);
       // A node that is still down would leave the evidence incomplete, which is a further doubt.
       expect(report.doubts).toHaveLength(1);
-      expect(stdout).toContain(`INCONCLUSIVE: The faults could not be completed. ${failure}`);
+      expect(stdout).toContain(`BROKEN: The faults could not be completed. ${failure}`);
     },
   );
 });

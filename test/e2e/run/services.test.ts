@@ -5,7 +5,15 @@ import { describe, expect } from "vitest";
 import { run, type RunOptions, type RunPhase, type Scenario } from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { textWith } from "../../support/cli.ts";
-import { kindsOf, PIPELINE_WORDS, PRODUCER_WORDS, reportIn, test } from "./support.ts";
+import {
+  auditSaved,
+  kindsOf,
+  PIPELINE_WORDS,
+  PRODUCER_WORDS,
+  reportIn,
+  test,
+  verdictIn,
+} from "./support.ts";
 
 const PIPELINE = {
   nodes: 1,
@@ -40,24 +48,34 @@ describe.concurrent("a described service", () => {
     expect(pidsIn(pids).map(isAlive)).toEqual([false, false, false, false]);
   });
 
-  test("is stalled, and has lost nothing, if it deadlocks after a fault", async () => {
+  test("is stalled, and has lost nothing, if it deadlocks after a fault", async ({ folder }) => {
     const command = [...PIPELINE_WORDS, "--deadlock"];
     const faults = ["retriable-errors"];
-    const report = await run({ ...PIPELINE, command, faults, recoveryTimeoutMs: 3_000 });
+    const report = await run({
+      ...PIPELINE,
+      command,
+      faults,
+      recoveryTimeoutMs: 3_000,
+      report: join(folder, "holdfast-report"),
+    });
     expect([report.verdict, kindsOf(report)]).toEqual(["failed", ["stalled"]]);
     expect(report.findings[0]?.fault).toMatchObject({ scenario: "retriable-errors" });
+    // Rule `pure-verdict`.
+    expect(await auditSaved(folder)).toEqual({ code: 3, ...verdictIn(report) });
   });
 
-  test("shows how long the recovery waits for a record that never arrives", async () => {
+  test("shows how long the recovery waits for a record that never arrives", async ({ folder }) => {
     const waits = new Set<string>();
     const report = await run({
       ...PIPELINE,
       command: [...PIPELINE_WORDS, "--write-behind"],
       recoveryTimeoutMs: 3_000,
+      report: join(folder, "holdfast-report"),
       reporters: [{ onProgress: (each) => void waits.add(`${each.phase}: ${each.waitingFor}`) }],
     });
     expect(kindsOf(report)).toContain("missing");
     expect(waits).toContain("recovery: the last records, until 3.0 s pass without progress");
+    expect(await auditSaved(folder)).toEqual({ code: 3, ...verdictIn(report) });
   });
 
   test("meets all faults itself, and its driver none", async () => {

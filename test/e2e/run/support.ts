@@ -4,6 +4,7 @@ import { join, relative, resolve } from "node:path";
 import { onTestFinished, test as plainTest } from "vitest";
 import type { AuditReport, ExplorationReport, FindingKind, RunReport } from "../../../src/index.ts";
 import { killProcessesIn } from "../../support/child-processes.ts";
+import { holdfast } from "../../support/cli.ts";
 
 /** The command of the sample producer, as words and as a line. */
 export const PRODUCER_WORDS = [process.execPath, resolve("test/e2e/run/sample-producer.mjs")];
@@ -32,6 +33,16 @@ export const SECURED_PIPELINE_WORDS = [
   process.execPath,
   resolve("test/e2e/run/sample-secured-pipeline.mjs"),
 ];
+
+/** Resolves with the exit code of `holdfast audit --from`, and with the parts of its report that make up the verdict. */
+export async function auditSaved(folder: string, directory = "holdfast-report") {
+  const { code, stdout } = await holdfast(`audit --from ${directory} --json`, { folder });
+  return { code, ...verdictIn(JSON.parse(stdout) as AuditReport) };
+}
+
+export function verdictIn({ verdict, doubts, findings }: AuditReport) {
+  return { verdict, doubts, findings };
+}
 
 export function kindsOf({ findings }: AuditReport): FindingKind[] {
   return [...new Set(findings.map(({ kind }) => kind))];

@@ -111,10 +111,10 @@ export class ComposeStack implements Deployment {
     );
   }
 
-  /** The failure of a run in which no request has arrived. */
-  get neverConnected(): string {
+  /** The address at which the containers reach the brokers. */
+  get brokerAddress(): string {
     const { hosts, ports } = this.#plan.kafka;
-    return `No container connected to ${hosts[0]}:${ports.join(" or ")}. Check the application's bootstrap servers, and that no firewall keeps containers from reaching this machine.`;
+    return `${hosts[0]}:${ports.join(" or ")}`;
   }
 
   /**

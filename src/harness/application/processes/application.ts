@@ -1,4 +1,5 @@
 import type { OutputLine } from "../../timeline/observations.ts";
+import type { EventSink } from "../../timeline/writer.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
@@ -31,6 +32,7 @@ const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [250, 4_000];
 const clock = new SystemClock();
 
 export interface ApplicationDependencies {
+  readonly timeline: EventSink;
   readonly options: ApplicationOptions;
   readonly bootstrapServers: string;
   /** The variables with which a client connects, and the run's own. */
@@ -60,8 +62,6 @@ export class Application {
   readonly names: readonly string[];
   /** The means by which scenarios inject faults into the instances. */
   readonly control: ApplicationControl = { instanceAt: (port) => this.#controlAt(port) };
-  /** How often a service has exited by itself and was restarted. */
-  restartCount = 0;
   readonly #dependencies: ApplicationDependencies;
   readonly #env: Environment;
   readonly #instances: readonly Instance[];
@@ -90,6 +90,9 @@ export class Application {
     this.names = this.#targets.map(({ spec }) => spec.name);
     this.#isRepeating = options.repeat === true;
     this.exited = new Promise((resolve) => (this.#onExited = resolve));
+    void this.exited.then((exit) =>
+      dependencies.timeline.append({ kind: "application-exit", ...exit }),
+    );
   }
 
   /** While true, exits of a service do not count as "keeps exiting". */
@@ -128,7 +131,7 @@ export class Application {
       for (const instance of instances) {
         const reason = await instance.waitUntilReady(deadlineMs - clock.nowMs(), signal);
         if (reason === null) continue;
-        return `The process "${instance.spec.name}" was not ready within ${timeoutMs / 1_000} s: ${reason}. Correct its readiness check, or raise --start-timeout.`;
+        return `The process "${instance.spec.name}" was not ready within ${timeoutMs / 1_000} s: ${reason}.`;
       }
       return null;
     };
@@ -195,7 +198,7 @@ export class Application {
   }
 
   #instanceOf(spec: InstanceSpec, isAlone: boolean): Instance {
-    const { options, onLine, onOutput, onNotice } = this.#dependencies;
+    const { timeline, options, onLine, onOutput, onNotice } = this.#dependencies;
     const { stdio = "pipe", feed } = options;
     const passOn = (text: string, stream: Stream): void => {
       onOutput(text, stream);
@@ -203,6 +206,7 @@ export class Application {
     };
     const unfedStdin = isAlone && stdio !== "pipe" ? "inherit" : "ignore";
     return new Instance(spec, {
+      timeline,
       stdin: feed === "stdin" && !spec.isDriver ? "pipe" : unfedStdin,
       ...(isAlone && { onText: passOn }),
       onLine: (text, stream) => {
@@ -242,7 +246,6 @@ export class Application {
         return this.#fail(spec, { ...exit, status, code: exit.code === 0 ? 1 : exit.code });
       }
       onNotice(`The process "${spec.name}" ${exit.status}, and was restarted.`);
-      this.restartCount += 1;
       if (exit.code !== 0) onCrash?.();
       return Math.min(MIN_BACKOFF_MS * 2 ** (exitCount - 1), MAX_BACKOFF_MS);
     };

@@ -1,5 +1,6 @@
 import { SystemClock } from "../../../base/clock.ts";
 import { sleep } from "../../../client/wait.ts";
+import type { EventSink } from "../../timeline/writer.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
 import { probeHttp, probeTcp } from "./readiness.ts";
@@ -20,6 +21,7 @@ const READY_COMMAND_TIMEOUT_MS = 10_000;
 const clock = new SystemClock();
 
 export interface InstanceDependencies extends ExecutionOptions {
+  readonly timeline: EventSink;
   readonly onNotice: (sentence: string) => void;
   /** Called before a restart after an exit that was not requested, with the ports that the process has used. */
   readonly expireClients: ((clientPorts: readonly number[]) => Promise<void>) | null;
@@ -126,9 +128,12 @@ export class Instance {
   async #runOnce(): Promise<ApplicationExit | null> {
     const { signal } = this.#stopped;
     const startMs = clock.nowMs();
+    const [{ timeline }, process] = [this.#dependencies, this.spec.name];
+    timeline.append({ kind: "process-start", process });
     const execution = this.#spawn();
     void this.#samplePorts(execution);
     const outcome = await execution.exited;
+    timeline.append({ kind: "process-exit", process });
     const exit = exitOf(outcome, execution.stopSignal);
     const fault = this.#fault;
     if (fault?.isDown !== true) {

@@ -1,4 +1,4 @@
-import type { Delivery, Observations, SinkContents } from "../../timeline/observations.ts";
+import type { Delivery, SinkContents } from "../../timeline/observations.ts";
 import { getOrCreate } from "./collections.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { IdMatcher } from "./id-matcher.ts";
@@ -31,13 +31,13 @@ export class Arrivals {
   readonly foreignOnlyCount: number;
   /** The most recently accepted id that is in a sink, or -1. */
   readonly newestArrived: number;
-  /** Whether an absent id is known to be absent for good: all sinks were read after a full recovery. */
-  readonly isFinal: boolean;
+  /** Whether an absent id is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
+  isFinal: boolean;
   #matcher: IdMatcher | undefined;
   /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
   readonly #ledgerIds: number[] = [];
 
-  constructor(delivery: Delivery, { hasRecoveryEnded }: Observations, logs: LogIndexes) {
+  constructor(delivery: Delivery, logs: LogIndexes) {
     this.delivery = delivery;
     const hasArrived = new Uint8Array(delivery.ids.length);
     for (const { indexes } of delivery.sinks) for (const index of indexes) hasArrived[index] = 1;
@@ -54,7 +54,7 @@ export class Arrivals {
     this.foreignOnlyCount = this.arrivedCount - isOwn.reduce((sum, each) => sum + each, 0);
     const readable = ownSinks.filter(({ error }) => error === null);
     this.sinks = readable.map((sink) => compare(delivery, sink));
-    this.isFinal = hasRecoveryEnded && readable.length === delivery.sinks.length;
+    this.isFinal = readable.length === delivery.sinks.length;
   }
 
   /** Removes the absent ids that other clients may have kept from the sinks. */

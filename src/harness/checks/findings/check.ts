@@ -1,4 +1,4 @@
-import type { Observations } from "../../timeline/observations.ts";
+import type { Pause, Stall } from "../liveness/types.ts";
 import type { FindingKind } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
@@ -26,7 +26,8 @@ export interface Check {
 
 /** A run's observations of the application from the outside. */
 export interface RunEvidence {
-  readonly observations: Observations;
+  readonly stalls: readonly Stall[];
+  readonly pauses: readonly Pause[];
   /** Null if the run had no sink. */
   readonly arrivals: Arrivals | null;
   readonly failOn: readonly FindingKind[];

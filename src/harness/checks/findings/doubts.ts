@@ -1,4 +1,4 @@
-import type { Observations } from "../../timeline/observations.ts";
+import type { LivenessResult } from "../liveness/liveness.ts";
 import type { AuditOptions, Doubt, FindingKind } from "../types.ts";
 import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
@@ -19,6 +19,12 @@ export interface CheckResults {
   readonly arrivals: Arrivals | null;
 }
 
+/** What the checks of a run have found before. */
+interface RunResults {
+  readonly liveness: LivenessResult;
+  readonly doubts: readonly (Doubt | CodedDoubt)[];
+}
+
 /** Returns the kinds of finding that the options turn into errors. */
 export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): FindingKind[] {
   const kinds = new Set(failOn);
@@ -31,17 +37,15 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
 export function findDoubts(
   evidence: Evidence,
   options: AuditOptions,
-  observations: Observations | undefined,
+  run: RunResults | undefined,
   results: CheckResults,
 ): (Doubt | CodedDoubt)[] {
   const { source } = evidence;
   const { arrivals } = results;
-  const observed = observations?.doubts ?? [];
   return [
-    ...observed,
-    ...doubtTraffic(evidence, observations, arrivals),
+    ...doubtTraffic(evidence, run, arrivals),
     // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
-    ...(observations === undefined ? doubtUnresolved(results.unresolvedCount) : []),
+    ...(run === undefined ? doubtUnresolved(results.unresolvedCount) : []),
     ...source.incomplete.map((problem) => ({ code: "incomplete-evidence", problem }) as const),
     ...(arrivals === null
       ? [
@@ -49,7 +53,7 @@ export function findDoubts(
           ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
           ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
         ]
-      : doubtArrivals(options, arrivals, observed)),
+      : doubtArrivals(options, arrivals, run?.doubts ?? [])),
     ...doubtCommits(options, results.uncheckedGroups),
     ...doubtForeignInput(evidence, options, arrivals !== null),
   ];
@@ -57,13 +61,13 @@ export function findDoubts(
 
 function doubtTraffic(
   { source, producers, consumers }: Evidence,
-  observations: Observations | undefined,
+  run: RunResults | undefined,
   arrivals: Arrivals | null,
 ): CodedDoubt[] {
   if (consumers.deliveredCount > 0) return [];
   // A run has watched its application connect, which may then stop at a fault before its first write.
-  if (observations !== undefined) {
-    return observations.hasFetched && arrivals === null ? [{ code: "nothing-received" }] : [];
+  if (run !== undefined) {
+    return run.liveness.hasFetched && arrivals === null ? [{ code: "nothing-received" }] : [];
   }
   return producers.sentCount === 0 && source.incomplete.length === 0
     ? [{ code: "no-traffic" }]
@@ -74,11 +78,14 @@ function doubtTraffic(
 function doubtArrivals(
   options: AuditOptions,
   arrivals: Arrivals,
-  observed: readonly Doubt[],
+  observed: RunResults["doubts"],
 ): Doubt[] {
   const { delivery, absent, isFinal, sinks } = arrivals;
   const unreadable = delivery.sinks.flatMap(({ error }) =>
-    error === null || observed.some(({ reason }) => reason === error)
+    error === null ||
+    observed.some((each) =>
+      "code" in each ? each.code === "recovery-unobserved" : each.reason === error,
+    )
       ? []
       : { reason: error, remedy: "Check that this --expect can be read, and run again." },
   );

@@ -44,15 +44,15 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
 
 function addAbsentIds(
   evidence: Evidence,
-  { observations, failOn }: RunEvidence,
+  { stalls, failOn }: RunEvidence,
   arrivals: Arrivals,
   findings: Findings,
 ): void {
   const { delivery, absent, newestArrived } = arrivals;
   const sightings = new Sightings(evidence, arrivals);
   const missing = new MissingRecords(evidence, arrivals, findings);
-  const [stall] = observations.stalls;
-  const pending = stall && tallyOfStall(evidence, observations, stall, findings);
+  const stall = stalls.find(({ downNode }) => downNode === undefined);
+  const pending = stall && tallyOfStall(evidence, stalls, stall, findings);
   const isPending = (index: number, journey: Journey, { known }: Place): boolean =>
     known?.incident.kind !== "lost" &&
     (index > newestArrived || sightings.isAwaitingCommit(journey));

@@ -1,4 +1,4 @@
-import type { Observations, Stall } from "../../timeline/observations.ts";
+import type { Stall } from "../liveness/types.ts";
 import type { AuditOptions } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import { getOrCreate } from "../evidence/collections.ts";
@@ -22,7 +22,7 @@ export interface Interference {
 /** Finds the absent ids and the stalls that other clients may have caused. */
 export function findInterference(
   evidence: Evidence,
-  { stalls }: Observations,
+  { stalls }: Pick<Interference, "stalls">,
   arrivals: Arrivals | null,
 ): Interference {
   const excusedIndexes = new Set<number>();

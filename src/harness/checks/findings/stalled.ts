@@ -1,19 +1,22 @@
-import type { Observations, Stall } from "../../timeline/observations.ts";
+import type { Pause, Stall } from "../liveness/types.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Findings, Tally } from "./findings.ts";
 import { faultNear } from "./nearby-fault.ts";
 import { generalFix } from "./fix.ts";
 
-/** Reports the stalls that the run has observed. With final arrivals, `findMissing` counts the pending ids. */
+/** Reports the stalls and pauses that the liveness check has found. With final arrivals, `findMissing` counts the pending ids. */
 export function findStalled(
   evidence: Evidence,
-  { observations, arrivals }: RunEvidence,
+  { stalls, pauses, arrivals }: RunEvidence,
   findings: Findings,
 ): void {
-  for (const stall of observations.stalls) {
-    const tally = tallyOfStall(evidence, observations, stall, findings);
-    if (arrivals?.isFinal !== true || stall.downNode !== undefined)
+  for (const pause of pauses) addPause(evidence, pause, findings);
+  for (const stall of stalls) {
+    const tally = tallyOfStall(evidence, stalls, stall, findings);
+    // Work that has waited for a node is no longer pending once the node is back.
+    if (arrivals?.isFinal !== true && stall.downNode === undefined)
       tally.count = Math.max(tally.count, stall.count);
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
   }
@@ -22,11 +25,11 @@ export function findStalled(
 /** Returns the finding of a stall. Processes that wait with the same work share one, so that it is counted once. */
 export function tallyOfStall(
   evidence: Evidence,
-  observations: Observations,
+  all: readonly Stall[],
   { pending, topic, group, downNode }: Stall,
   findings: Findings,
 ): Tally {
-  const stalls = observations.stalls.filter(
+  const stalls = all.filter(
     (each) =>
       each.pending === pending &&
       each.topic === topic &&
@@ -35,10 +38,7 @@ export function tallyOfStall(
   );
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
   const clientIds = new Set(stalls.map(({ lastRequest }) => lastRequest?.clientId ?? null));
-  const fault =
-    faultNear(evidence, lastProgressMs) ??
-    evidence.cluster.faults.findLast(({ startMs }) => startMs <= lastProgressMs) ??
-    null;
+  const fault = faultBefore(evidence, lastProgressMs);
   return findings.tally({
     kind: "stalled",
     severity: "error",
@@ -52,4 +52,27 @@ export function tallyOfStall(
       fix: generalFix(downNode === undefined ? "find-wait" : "follow-failover"),
     },
   });
+}
+
+/** A pause that ends is a warning with its length (rule `slow-is-not-stalled`). */
+function addPause(evidence: Evidence, pause: Pause, findings: Findings): void {
+  const fault = faultBefore(evidence, pause.lastProgressMs);
+  const tally = findings.tally({
+    kind: "stalled",
+    severity: "warning",
+    isEndToEnd: true,
+    log: null,
+    clientId: null,
+    group: null,
+    explanation: { fault, cause: { code: "pause", pause }, fix: generalFix("shorten-pause") },
+  });
+  tally.addRanges([], pause.lastProgressMs, pause.endMs);
+}
+
+function faultBefore(evidence: Evidence, timeMs: number): LedgerFault | null {
+  return (
+    faultNear(evidence, timeMs) ??
+    evidence.cluster.faults.findLast(({ startMs }) => startMs <= timeMs) ??
+    null
+  );
 }

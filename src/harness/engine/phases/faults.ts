@@ -15,14 +15,12 @@ import { withStartTimeout } from "../strategies/fixed-plan.ts";
 import { Rounds } from "../strategies/rounds.ts";
 import { identifiedStepsOf, type Point, type Strategy } from "../strategies/strategy.ts";
 import type { LiveState } from "./monitor.ts";
-import type { Recovery, Setback } from "./recovery.ts";
+import type { Recovery } from "./recovery.ts";
 
 /** How long a group may take to commit for the first time. Kafka Streams commits every 30 seconds. */
 const FIRST_COMMIT_MS = 35_000;
 /** How long a plan with `catchUp` first lets the application work. Most clients commit every 5 seconds. */
 const WARM_UP_MS = 6_500;
-/** How long to wait for a command between faults. Unlike a service, it may have nothing more to send. */
-const COMMAND_PROGRESS_MS = 15_000;
 /** The max time for which a slow recovery extends the pause after it. */
 const MAX_EXTRA_PAUSE_MS = 10_000;
 /** How long a command must have fetched without writing to count as a consumer. */
@@ -174,10 +172,10 @@ export class FaultPhase {
   }
 
   /**
-   * Plays until the plan or the rounds are complete, or until `signal` aborts. Resolves with the setback if a
-   * service does not work again after a fault. Rejects if a step fails. It may be called again if `hasMore`.
+   * Plays until the plan or the rounds are complete, or until `signal` aborts, or until the application
+   * does not recover from a fault. Rejects if a step fails. It may be called again if `hasMore`.
    */
-  async play(signal: AbortSignal): Promise<Setback | null> {
+  async play(signal: AbortSignal): Promise<void> {
     this.#endMs ??= clock.wallMs() + this.#config.durationMs;
     if (this.#config.catchUp && this.#config.isService) await this.#warmUp(signal);
     while (!signal.aborted) {
@@ -186,13 +184,11 @@ export class FaultPhase {
       await this.#releaseFirstWrite();
       if (playing === null) {
         if (await this.#waitForMore(signal)) continue;
-        return null;
+        return;
       }
       await playing;
-      const setback = await this.#waitForProgress(signal);
-      if (setback !== null) return setback;
+      if (!(await this.#waitForRecovery(signal))) return;
     }
-    return null;
   }
 
   /** Starts no further step, and resolves when the cluster has been restored. */
@@ -279,20 +275,15 @@ export class FaultPhase {
     return this.#hasTimeLeft();
   }
 
-  async #waitForProgress(signal: AbortSignal): Promise<Setback | null> {
-    const { isService } = this.#config;
-    const startMs = clock.nowMs();
-    const setback = await this.#dependencies.recovery.waitForProgress(
-      signal,
-      isService ? undefined : COMMAND_PROGRESS_MS,
-    );
-    if (isService && setback !== null) return setback;
-    if (isService && this.#config.catchUp)
-      return this.#dependencies.recovery.waitUntilCaughtUp(signal);
+  /** Resolves with whether the next fault may follow. */
+  async #waitForRecovery(signal: AbortSignal): Promise<boolean> {
+    const [{ catchUp, isService }, startMs] = [this.#config, clock.nowMs()];
+    const { recovery } = this.#dependencies;
+    if (!(await recovery.waitAfterFault(catchUp && isService, signal))) return false;
     // A client that backs off further after each fault would otherwise get ever less done.
     if ((this.#rounds?.count ?? 0) > 0)
       await sleep(Math.min(clock.nowMs() - startMs, MAX_EXTRA_PAUSE_MS), signal);
-    return null;
+    return true;
   }
 
   /** Only the first round is played to its end after the duration. */

@@ -8,7 +8,7 @@ import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryProgress, DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { RunFact } from "../../timeline/run-events.ts";
-import type { SharedCluster } from "./shared-cluster.ts";
+import { type SharedCluster, stableMembersOf } from "./shared-cluster.ts";
 import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";
 
@@ -24,49 +24,32 @@ export interface MonitorDependencies {
   readonly timeline: Pick<TimelineWriter, "append" | "follow">;
   /** Returns the path of each node's request log. A later call may add paths at the end. */
   readonly requestLogPaths: () => readonly string[];
-  readonly application: Pick<Application, "instanceAt" | "names" | "restartCount">;
-  readonly tracker: Pick<DeliveryTracker, "poll" | "countPending">;
+  readonly application: Pick<Application, "instanceAt" | "names">;
+  readonly tracker: Pick<DeliveryTracker, "poll">;
   /** A client whose requests get no faults. The monitor closes it. */
   readonly client: ClusterClient;
   /** Set if other clients may use the cluster. */
   readonly shared?: SharedCluster | undefined;
 }
 
-/** How far a consumer group is behind. */
-export interface GroupLag {
-  /** The number of records beyond its committed offsets. */
-  readonly pending: number;
-  /** The sum of its committed offsets. */
-  readonly committed: number;
-  /** When the measurement began, in ms since the epoch. */
-  readonly timeMs: number;
-}
-
 /** The live state of the application, on which the phases of a run base their decisions. */
 export interface LiveState extends EventSink {
   readonly traffic: Traffic;
   readonly delivery: DeliveryProgress & { readonly timeMs: number };
-  /** By group. Only groups that have committed have a lag. */
-  readonly lags: ReadonlyMap<string, GroupLag>;
   /** The time in ms since the epoch. */
   readonly nowMs: number;
-  /** How often the application has exited by itself and was restarted. */
-  readonly restartCount: number;
   /**
    * A number that grows while the application's groups work off records from before the run, which come before its
    * input. It is bounded, so other clients' records cannot prolong a wait for ever.
    */
   readonly backlogProgress: number;
-  /** Returns how many of the first `count` accepted ids have not arrived. */
-  countPending(count: number): number;
   /** Resolves with true once `condition` holds, or with false when `signal` aborts. */
   until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean>;
 }
 
-/** Keeps the live state current. Each source is polled on its own, so that a slow sink delays no other. */
+/** Polls the brokers and the sinks, and appends what it finds to the timeline. Each source is polled on its own, so that a slow sink delays no other. */
 export class Monitor implements LiveState {
   readonly traffic = new Traffic();
-  readonly lags = new Map<string, GroupLag>();
   delivery: LiveState["delivery"] = {
     accepted: 0,
     arrived: 0,
@@ -77,10 +60,7 @@ export class Monitor implements LiveState {
     sinkError: null,
     timeMs: 0,
   };
-  backlogProgress = 0;
   readonly #dependencies: MonitorDependencies;
-  /** The max of each group's `committedBacklog`. */
-  readonly #committedBacklogs = new Map<string, number>();
   readonly #tails: RequestLogTail[] = [];
   readonly #stopped = new AbortController();
   readonly #loops: Promise<unknown>;
@@ -105,16 +85,12 @@ export class Monitor implements LiveState {
     return clock.wallMs();
   }
 
-  get restartCount(): number {
-    return this.#dependencies.application.restartCount;
+  get backlogProgress(): number {
+    return this.traffic.backlogProgress;
   }
 
   append(fact: RunFact): void {
     this.#dependencies.timeline.append(fact);
-  }
-
-  countPending(count: number): number {
-    return this.#dependencies.tracker.countPending(count);
   }
 
   /** Rejects if the state can no longer be kept current, which would otherwise look like a stall. */
@@ -168,7 +144,10 @@ export class Monitor implements LiveState {
 
   async #readDelivery(): Promise<void> {
     const timeMs = clock.wallMs();
+    const { feedError: lastError } = this.delivery;
     this.delivery = { ...(await this.#dependencies.tracker.poll()), timeMs };
+    const { feedError: error } = this.delivery;
+    if (error !== null && error !== lastError) this.append({ kind: "input-rejected", error });
   }
 
   async #readTopicConfigs(): Promise<void> {
@@ -186,28 +165,18 @@ export class Monitor implements LiveState {
 
   async #readLags(): Promise<void> {
     const { client, shared } = this.#dependencies;
-    for (const { name, topics } of this.traffic.committingGroups) {
-      const timeMs = clock.wallMs();
-      const lag = await groupLag(client, name, [...topics], shared?.lagScope(this.traffic));
-      if (lag === null) continue;
-      const { pending, committed, committedBacklog = 0 } = lag;
-      this.#dependencies.timeline.append({
-        kind: "group-lag",
-        group: name,
-        startMs: timeMs,
-        pending,
-        committed,
-      });
-      this.lags.set(name, { pending, committed, timeMs });
-      const gain = committedBacklog - (this.#committedBacklogs.get(name) ?? 0);
-      if (gain <= 0) continue;
-      this.#committedBacklogs.set(name, committedBacklog);
-      this.backlogProgress += gain;
+    for (const { name: group, topics } of this.traffic.committingGroups) {
+      const startMs = clock.wallMs();
+      const lag = await groupLag(client, group, [...topics], shared?.lagScope(this.traffic));
+      if (lag !== null) this.append({ kind: "group-lag", group, startMs, ...lag });
     }
   }
 
   async #readMembers(): Promise<void> {
     const { client, shared } = this.#dependencies;
-    await shared?.readMembers(client, this.traffic, this.#stopped.signal);
+    for (const group of shared === undefined ? [] : this.traffic.groups.values()) {
+      const members = await stableMembersOf(client, group, this.#stopped.signal);
+      if (members !== null) this.append({ kind: "group-members", group: group.name, members });
+    }
   }
 }

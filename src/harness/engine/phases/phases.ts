@@ -1,6 +1,5 @@
-import type { Observations, Stall } from "../../timeline/observations.ts";
 import type { Doubt } from "../../checks/types.ts";
-import { SystemClock } from "../../../base/clock.ts";
+import { SystemClock, type Timer } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { errorBodyOf } from "../../../client/errors.ts";
 import type { RunPhase } from "../../report/reporter.ts";
@@ -11,7 +10,7 @@ import type { Application } from "../../application/processes/application.ts";
 import { waitForBaseline } from "./baseline.ts";
 import type { FaultPhase } from "./faults.ts";
 import type { LiveState } from "./monitor.ts";
-import type { Recovery, Setback } from "./recovery.ts";
+import type { Recovery } from "./recovery.ts";
 
 /** How long a command may run on after the last fault before a notice says why the run is waiting. */
 const NOTICE_DELAY_MS = 5_000;
@@ -31,14 +30,9 @@ export interface PhaseDependencies {
 }
 
 /** Takes an application through the baseline, the faults and the recovery. It leaves the application running. */
-export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasRecoveryEnded"> {
-  readonly stalls: Stall[] = [];
+export class Phases {
+  /** Why the application did not work even without faults. */
   readonly doubts: Doubt[] = [];
-  /** The reasons why the run broke. */
-  readonly failures: string[] = [];
-  hasRecoveryEnded = false;
-  /** Whether the faults ran their course, so that one that has not hit was not merely left out. */
-  hasTriedAllFaults = false;
   /** The event for which the baseline or the recovery is waiting, or last waited. */
   waitingFor = "the application to start";
   readonly #dependencies: PhaseDependencies;
@@ -51,7 +45,7 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
 
   /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */
   async run(interrupted: AbortSignal): Promise<void> {
-    const { application, faults, enter } = this.#dependencies;
+    const { application, state, faults, enter } = this.#dependencies;
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, interrupted]);
     void application.exited.then(() => ended.abort());
@@ -59,28 +53,37 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
     enter("baseline");
     try {
       try {
-        await (this.#config.isService ? this.#runService(signal) : this.#runCommand(signal));
+        if (!(await this.#start(signal))) return;
+        do await this.#injectFaults(signal);
+        while (!signal.aborted && (await this.#waitForEnd(signal)));
       } finally {
         await faults.stop();
       }
-      // A command that has ended by itself has had all the time that it wanted.
-      if (!this.#config.isService)
-        this.hasRecoveryEnded = ended.signal.aborted && !interrupted.aborted;
     } catch (error) {
-      this.failures.push(`The faults could not be completed. ${errorBodyOf(error).message}`);
+      state.append({ kind: "engine-error", error: errorBodyOf(error).message });
     } finally {
       // This ends the waits that are left, and with them their timers.
       ended.abort();
     }
   }
 
-  async #runService(signal: AbortSignal): Promise<void> {
+  /** Starts the application, and resolves with whether the faults can begin. */
+  async #start(signal: AbortSignal): Promise<boolean> {
     const { application, tracker, state, faults } = this.#dependencies;
     const config = this.#config;
     await faults.arm();
     const deadlineMs = clock.wallMs() + config.startTimeoutMs;
     const problem = await application.start(config.startTimeoutMs, signal);
-    if (problem !== null) return void this.failures.push(problem);
+    if (problem !== null) {
+      state.append({ kind: "not-ready", problem });
+      return false;
+    }
+    // A command may be short, so it gets no baseline.
+    if (!config.isService) {
+      this.waitingFor = "the command to produce or fetch";
+      await faults.waitForFirstRequest(deadlineMs, signal);
+      return true;
+    }
     // A fault at the first start may delay a consumer's position. Input must not begin before it has one.
     const faultMs = await faults.waitForArmedSteps();
     const onWait = (subject: string): void => void (this.waitingFor = subject);
@@ -92,84 +95,50 @@ export class Phases implements Pick<Observations, "stalls" | "doubts" | "hasReco
       signal,
       onWait,
     });
-    if (doubt !== null) return void this.doubts.push(doubt);
-    if (!state.traffic.isActive) return;
-    const setback = await this.#injectFaults(signal);
-    this.hasTriedAllFaults = setback === null && !signal.aborted;
-    if (!signal.aborted) await this.#recover(signal, setback);
+    if (doubt !== null) this.doubts.push(doubt);
+    return doubt === null && state.traffic.isActive;
   }
 
-  /** `earlier` is the setback that has ended the faults, if any. */
-  async #recover(signal: AbortSignal, earlier: Setback | null): Promise<void> {
-    const { application, tracker, recovery, enter } = this.#dependencies;
-    this.waitingFor = `the last records, until ${formatSeconds(recovery.timeoutMs)} pass without progress`;
-    enter("recovery");
-    await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
-    const setback = await recovery.waitUntilDrained(signal, earlier);
-    if (setback !== null && !(await this.#isClusterHealthy())) return;
-    this.stalls.push(...(setback?.stalls ?? []));
-    this.doubts.push(...(setback?.doubts ?? []));
-    this.hasRecoveryEnded = setback?.isSinkUnreadable !== true && !signal.aborted;
-  }
-
-  /** The application is not to blame for a lack of progress if a node has failed by itself. */
-  async #isClusterHealthy(): Promise<boolean> {
-    const problems = await this.#dependencies.clusterProblems();
-    if (problems.length === 0) return true;
-    this.doubts.push({
-      reason: `The application did not recover, but the cluster was not healthy either. ${problems.join(" ")}`,
-      remedy: "Run it again. If that recurs, keep the nodes' logs with --data-dir.",
-    });
-    return false;
-  }
-
-  async #runCommand(signal: AbortSignal): Promise<void> {
-    const { application, faults } = this.#dependencies;
-    const { startTimeoutMs } = this.#config;
-    await faults.arm();
-    await application.start(startTimeoutMs, signal);
-    this.waitingFor = "the command to produce or fetch";
-    await faults.waitForFirstRequest(clock.wallMs() + startTimeoutMs, signal);
-    this.hasTriedAllFaults = true;
-    do await this.#injectFaults(signal);
-    while (await this.#waitForCommand(signal));
-  }
-
-  /** Lets a command run on after the faults. Resolves with true if its new traffic calls for more of them. */
-  async #waitForCommand(signal: AbortSignal): Promise<boolean> {
-    const { application, faults, state, enter, notify } = this.#dependencies;
-    const { commandTimeoutMs } = this.#config;
-    const [limit, startMs] = [formatSeconds(commandTimeoutMs), clock.wallMs()];
-    const isStillRunningAfter = async (durationMs: number): Promise<boolean> =>
-      (await state.until((nowMs) => faults.hasMore || nowMs > startMs + durationMs, signal)) &&
-      !faults.hasMore;
-    this.waitingFor = "the command to exit";
-    if (!signal.aborted) enter("recovery");
-    application.stopRepeating();
-    const isRepeated = this.#config.options.repeat === true;
-    if (!isRepeated && (await isStillRunningAfter(Math.min(NOTICE_DELAY_MS, commandTimeoutMs)))) {
-      notify(
-        `The faults are over, and the command may run on for ${limit} (--timeout). If it never ends by itself, pass --service.`,
-      );
-    }
-    if (await isStillRunningAfter(commandTimeoutMs)) {
-      this.doubts.push({
-        reason: `The command was cut off: it had not ended ${limit} after the last fault.`,
-        remedy:
-          "Pass --service if it runs until it is stopped, or raise --timeout to let it finish.",
-      });
-    }
-    return faults.hasMore && !signal.aborted;
-  }
-
-  async #injectFaults(signal: AbortSignal): Promise<Setback | null> {
+  async #injectFaults(signal: AbortSignal): Promise<void> {
     const { application, faults, enter } = this.#dependencies;
     enter("faults");
     application.isUnderFaults = true;
     try {
-      return await faults.play(signal);
+      await faults.play(signal);
     } finally {
       application.isUnderFaults = false;
     }
+  }
+
+  /** Stops the input, and lets the application finish. Resolves with true if a command's new traffic calls for more faults. */
+  async #waitForEnd(signal: AbortSignal): Promise<boolean> {
+    const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
+    const { isService } = this.#config;
+    const hasMore = (): boolean => !isService && faults.hasMore;
+    this.waitingFor = isService
+      ? `the last records, until ${formatSeconds(recovery.timeoutMs)} pass without progress`
+      : "the command to exit";
+    enter("recovery");
+    application.stopRepeating();
+    await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
+    const notice = this.#explainLongCommand();
+    const hasRunOut = await recovery.waitForEnd(hasMore, signal).finally(() => notice?.cancel());
+    // The application is not to blame for a lack of progress if a node has failed by itself.
+    if (hasRunOut)
+      state.append({
+        kind: "cluster-health",
+        problems: await this.#dependencies.clusterProblems(),
+      });
+    return hasMore() && !signal.aborted;
+  }
+
+  /** A service that is not described as one looks like a run that hangs. */
+  #explainLongCommand(): Timer | undefined {
+    const { isService, commandTimeoutMs, options } = this.#config;
+    if (isService || options.repeat === true) return undefined;
+    const sentence = `The faults are over, and the command may run on for ${formatSeconds(commandTimeoutMs)} (--timeout). If it never ends by itself, pass --service.`;
+    return clock.after(Math.min(NOTICE_DELAY_MS, commandTimeoutMs), () =>
+      this.#dependencies.notify(sentence),
+    );
   }
 }

@@ -1,5 +1,5 @@
 // Tells the run's own work from that of other clients, on a cluster that Holdfast has not started.
-import type { Doubt } from "../../checks/types.ts";
+import type { GroupMembersEvent } from "../../timeline/run-events.ts";
 import type { StartOffset } from "../../timeline/job.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import type { ClusterClient } from "../../../client/cluster-client.ts";
@@ -9,7 +9,6 @@ import { APIS } from "../../../protocol/apis.ts";
 import type { GroupTraffic, Traffic } from "../../checks/traffic.ts";
 
 const DESCRIBE_TIMEOUT_MS = 2_000;
-const MAX_NAMED_MEMBERS = 3;
 
 interface Member {
   readonly memberId: string;
@@ -22,8 +21,6 @@ export class SharedCluster {
   /** The records of the feed, if it writes to a topic. */
   readonly #fed: RecordPositions | null;
   #startOffsets = new Map<string, readonly StartOffset[]>();
-  /** The members of each of the application's groups when it was last stable. */
-  readonly #members = new Map<string, readonly Member[]>();
 
   constructor(fed: RecordPositions | null) {
     this.#fed = fed;
@@ -53,35 +50,21 @@ export class SharedCluster {
       },
     };
   }
+}
 
-  /** Reads the members of the application's groups. Never rejects. */
-  async readMembers(
-    client: ClusterClient,
-    { groups }: Traffic,
-    signal: AbortSignal,
-  ): Promise<void> {
-    for (const group of groups.values()) {
-      if (group.memberIds.size === 0) continue;
-      // A group that cannot be described now is tried again by the next call.
-      const described = await describe(client, group, signal).catch(() => undefined);
-      if (described?.groupState === "Stable") this.#members.set(group.name, described.members);
-    }
-  }
-
-  /** Doubts the run if a group has a member whose requests have not passed the proxy. That member gets part of the input. */
-  doubts({ groups }: Traffic): Doubt[] {
-    return [...this.#members].flatMap(([name, members]) => {
-      const others = members.filter(({ memberId }) => !groups.get(name)?.memberIds.has(memberId));
-      if (others.length === 0) return [];
-      const examples = others
-        .slice(0, MAX_NAMED_MEMBERS)
-        .map(({ clientId, clientHost }) => `${clientId} at ${clientHost.replace(/^\//, "")}`);
-      return {
-        reason: `Group ${JSON.stringify(name)} has members outside this run (${examples.join(", ")}), which share its partitions.`,
-        remedy: "Stop them, or give the application a group.id of its own.",
-      };
-    });
-  }
+/** Resolves with the members of a group, or with null if it is not stable or cannot be described now. */
+export async function stableMembersOf(
+  client: ClusterClient,
+  group: GroupTraffic,
+  signal: AbortSignal,
+): Promise<GroupMembersEvent["members"] | null> {
+  if (group.memberIds.size === 0) return null;
+  const described = await describe(client, group, signal).catch(() => undefined);
+  if (described?.groupState !== "Stable") return null;
+  return described.members.map(({ memberId, clientId, clientHost }) => ({
+    memberId,
+    client: `${clientId} at ${clientHost.replace(/^\//, "")}`,
+  }));
 }
 
 function describe(client: ClusterClient, { name, apis }: GroupTraffic, signal: AbortSignal) {

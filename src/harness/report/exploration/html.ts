@@ -23,6 +23,7 @@ import {
   fixesOf,
   formatDuration,
   headlineOf,
+  labelOf,
   limitsOf,
   originOf,
 } from "./text.ts";
@@ -71,7 +72,7 @@ function renderVerdict(report: ExplorationReport): Markup {
       markup`<a href="#failure-${number}">Failure ${number}</a>: ${title}${point !== undefined && markup` <span class="muted">at ${point}</span>`}`,
   );
   return markup`<header class="verdict ${verdict}">
-<span class="badge">${verdict}</span> <span class="muted">Holdfast exploration of <code>${command.join(" ")}</code>, ${countOf(runCount, "run")} in ${formatDuration(elapsedMs)} on ${report.target.name}, ${describeExtent(report)}</span>
+<span class="badge">${labelOf(report)}</span> <span class="muted">Holdfast exploration of <code>${command.join(" ")}</code>, ${countOf(runCount, "run")} in ${formatDuration(elapsedMs)} on ${report.target.name}, ${describeExtent(report)}</span>
 <h1>${headlineOf(report)}</h1>
 ${limitsOf(report).map((sentence) => markup`<p>${prose(sentence)}</p>`)}
 ${list([...links, ...doubts.map(renderDoubt)])}

@@ -16,6 +16,7 @@ import {
   formatDuration,
   formatStates,
   headlineOf,
+  labelOf,
   limitsOf,
   originOf,
 } from "./text.ts";
@@ -27,7 +28,7 @@ const MAX_LISTED_POINTS = 3;
 export function formatExploration(report: ExplorationReport, hasColor = false): string {
   const { verdict, points, runCount, elapsedMs } = report;
   const verdictLines: Line[] = [
-    { text: `${verdict.toUpperCase()}: ${headlineOf(report)}`, style: verdict },
+    { text: `${labelOf(report).toUpperCase()}: ${headlineOf(report)}`, style: verdict },
     ...limitsOf(report).map((sentence) => ({ text: `  ${sentence}` })),
     ...report.doubts.flatMap(doubtLines),
     { text: `  Points: ${formatStates(points) || "none"}` },

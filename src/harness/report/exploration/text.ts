@@ -31,6 +31,11 @@ const ENDINGS: Readonly<Record<ExplorationReport["end"], string | null>> = {
   unsupported: "The target cannot do the faults that were named",
 };
 
+/** The word before the headline. */
+export function labelOf({ verdict, end }: ExplorationReport): string {
+  return end === "broke" && verdict !== "failed" ? "broken" : verdict;
+}
+
 /** The most important fact, with the scope of a pass. */
 export function headlineOf({ verdict, scope, end, points, failures }: ExplorationReport): string {
   const [first] = failures;

@@ -74,7 +74,7 @@ function stallSteps({ incident }: Tally): TraceStep[] {
     const progress = { kind: "stall", timeMs: lastProgressMs, text } as const;
     if (lastRequest === null) return [progress];
     return [
-      { kind: "attempt", timeMs: lastRequest.timeMs, text: describeLastRequest(stall) },
+      { kind: "attempt", timeMs: lastRequest.timestampMs, text: describeLastRequest(stall) },
       progress,
     ];
   });
@@ -156,7 +156,8 @@ function outcomeOf(
   const sentences = describeLogs(evidence, subject);
   if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
   if (delivery !== null && index !== undefined) sentences.push(describeArrivals(delivery, index));
-  if (kind === "stalled") sentences.push("The run stopped waiting for progress.");
+  if (subject.tally.incident.explanation.cause.code === "stall")
+    sentences.push("The run stopped waiting for progress.");
   if (kind === "reordered") sentences.push("A later record is ahead of it.");
   return [...new Set(sentences)].join(" ");
 }

@@ -4,30 +4,25 @@ import {
   FEED_CLIENT_ID,
   type Observations,
   type SinkContents,
-  type Stall,
 } from "../../../../src/harness/timeline/observations.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
+import type { RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import { Script } from "./support/script.ts";
+import { eventsOfRun, ScriptedRun } from "./support/scripted-run.ts";
 
 const IDS = ["101", "102", "103", "104"];
 const FED = { clientId: FEED_CLIENT_ID };
-const STALL: Stall = {
-  process: "worker#2",
-  pending: "inputs",
-  count: 99,
-  topic: "orders",
-  group: "billing",
-  lastRequest: { api: "Heartbeat", clientId: "reader", timeMs: 1100, errors: ["NOT_COORDINATOR"] },
-  lastProgressMs: 1100,
-  endMs: 31_100,
-};
 
 /** A run that accepted `IDS` in one lane, and found those with these indexes in a file. */
 function observed(
   indexes: number[],
-  changes: Partial<Observations> & { sink?: Partial<SinkContents>; input?: Partial<Delivery> } = {},
-): { observations: Observations } {
+  changes: Partial<Observations> & {
+    sink?: Partial<SinkContents>;
+    input?: Partial<Delivery>;
+    runEvents?: RunEvent[];
+  } = {},
+): { observations: Observations; runEvents: RunEvent[] } {
   const lanes = indexes.map(() => 0);
   const sink = {
     name: "file:out",
@@ -48,16 +43,8 @@ function observed(
     sinks: [sink],
     ...changes.input,
   };
-  return {
-    observations: {
-      delivery,
-      stalls: [],
-      output: [],
-      doubts: [],
-      hasRecoveryEnded: true,
-      ...changes,
-    },
-  };
+  const { sink: _sink, input: _input, runEvents = eventsOfRun(), ...others } = changes;
+  return { observations: { delivery, doubts: [], ...others }, runEvents };
 }
 
 function linesOf({ findings }: AuditReport): string[] {
@@ -216,7 +203,7 @@ describe("missing", () => {
     ["a sink cannot be read", { sink: { error: "The query failed." } }, "The query failed."],
     [
       "the recovery was cut short",
-      { hasRecoveryEnded: false },
+      { runEvents: eventsOfRun().slice(0, -1) },
       "3 accepted records had not arrived",
     ],
   ])("is inconclusive if %s", async (_, changes, reason) => {
@@ -245,17 +232,49 @@ describe("stalled", () => {
     const script = pipeline();
     script.fault("move-coordinator");
     const report = await script.audit(
-      observed([1], { stalls: [STALL, { ...STALL, process: "worker#1" }] }),
+      observed([1], { runEvents: eventsOfRun({ isStalled: true }) }),
     );
     expect(linesOf(report)).toEqual(["error missing committed 1 101", "error stalled 2 103 104"]);
     const { message, cause, fault } = report.findings[1]!;
-    expect(message).toContain('"worker#2" and "worker#1" made no progress for 30 s');
+    expect(message).toContain('"worker#2" made no progress for 31 s');
     expect(cause).toContain("Heartbeat, which failed with NOT_COORDINATOR");
     expect(fault?.kind).toBe("move-coordinator");
   });
 
+  test.for([
+    {
+      seconds: 46,
+      headline: /^Every accepted record arrived.*application paused$/,
+      message: "took 46 s",
+    },
+    { seconds: Infinity, headline: /^application stalled$/, message: "with work pending" },
+  ])(
+    "counts no record as pending that has arrived after $seconds seconds with a dead node",
+    async ({ seconds, headline, message }) => {
+      const run = new ScriptedRun({}, 1_100);
+      const request = {
+        api: "Fetch",
+        server: "leader",
+        topic: "orders",
+        partition: 0,
+        isAcksAll: false,
+      };
+      run.accept(0);
+      run.wait(
+        { goal: "failover", downNode: 2, groups: [], transactionalIds: [], ...request },
+        (second) => (second === seconds ? run.send("Fetch") : undefined),
+      );
+      run.wait("end", () => run.deliver());
+      const report = await pipeline().audit(observed([0, 1, 2, 3], { runEvents: run.events }));
+      expect(conclusionOf(report).headline).toMatch(headline);
+      expect(report.findings[0]!.message).toContain(message);
+    },
+  );
+
   test("has the run's own count if there is no sink", async () => {
-    const report = await pipeline().audit(observed([], { delivery: null, stalls: [STALL] }));
+    const report = await pipeline().audit(
+      observed([], { delivery: null, runEvents: eventsOfRun({ isStalled: true, hasSink: false }) }),
+    );
     expect([report.scope, linesOf(report)]).toEqual(["brokers", ["error stalled 99"]]);
   });
 });
@@ -332,8 +351,11 @@ describe("traces", () => {
     const script = pipeline();
     script.fault("application-crash");
     const line = { timeMs: script.nowMs + 1, process: "worker", stream: "stderr" as const };
-    const output = [{ ...line, text: "Cannot store value of 102" }];
-    const { findings } = await script.audit(observed([0, 2, 3], { output }));
+    const runEvents: RunEvent[] = [
+      ...eventsOfRun(),
+      { kind: "output", ...line, text: "Cannot store value of 102" },
+    ];
+    const { findings } = await script.audit(observed([0, 2, 3], { runEvents }));
     const { record, steps, outcome } = findings[0]!.trace;
     expect(record).toBe("id 102");
     expect(steps.map(({ text }) => text)).toEqual([

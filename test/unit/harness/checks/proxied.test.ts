@@ -5,7 +5,6 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import {
   FEED_CLIENT_ID,
   type Observations,
-  type Stall,
 } from "../../../../src/harness/timeline/observations.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { hideForeignRecords } from "../../../../src/harness/checks/evidence/foreign-records.ts";
@@ -13,6 +12,7 @@ import { openEvidence, saveEvidence } from "../../../../src/harness/timeline/sav
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { batchBaseOffset, batchRecordCount } from "../../../../src/protocol/records/batch.ts";
 import { Script } from "./support/script.ts";
+import { eventsOfRun } from "./support/scripted-run.ts";
 
 const FED = { clientId: FEED_CLIENT_ID };
 const FOREIGN = { isForeign: true };
@@ -295,17 +295,6 @@ describe("other clients' records", () => {
 });
 
 describe("other members of the group", () => {
-  const STALL: Stall = {
-    process: "app",
-    pending: "inputs",
-    count: 1,
-    topic: "orders",
-    group: "billing",
-    lastRequest: null,
-    lastProgressMs: 1100,
-    endMs: 31_100,
-  };
-
   /** The feed has written three ids at offsets 3 to 5, and the application has committed the first. */
   function consuming(): Script {
     const script = staging();
@@ -316,21 +305,15 @@ describe("other members of the group", () => {
     return script;
   }
 
-  function arrived(indexes: number[], { stalls = [] as Stall[], offsets = [] as number[] } = {}) {
+  function arrived(indexes: number[], { isStalled = false, offsets = [] as number[] } = {}) {
     const topic = offsets.length === 0 ? null : "orders";
     const sinks = [
       { name: "sink", topic, error: null, indexes, lanes: indexes.map(() => 0), offsets },
     ];
     const input = { ids: ["101", "102", "103"], acceptedMs: [1002, 1003, 1004], lanes: [0, 0, 0] };
     const delivery = { source: "stdin", inputTopic: null, offsets: [], sinks, ...input };
-    const observations: Observations = {
-      delivery,
-      stalls,
-      output: [],
-      doubts: [],
-      hasRecoveryEnded: true,
-    };
-    return { observations };
+    const observations: Observations = { delivery, doubts: [] };
+    return { observations, runEvents: eventsOfRun({ isStalled }) };
   }
 
   test.each([
@@ -362,7 +345,7 @@ describe("other members of the group", () => {
     async ({ partitions, verdict }) => {
       const script = consuming();
       script.join({ generationId: 2, partitions });
-      const report = await script.audit(arrived([0], { stalls: [STALL] }));
+      const report = await script.audit(arrived([0], { isStalled: true }));
       expect(report).toMatchObject({ verdict, totals: { accepted: 3, arrived: 1 } });
       if (verdict === "inconclusive") expect(report.doubts[0]?.reason).toContain('group "billing"');
     },

@@ -46,7 +46,7 @@ test("the observations are saved with the evidence", async () => {
   const directory = await RunDirectory.prepare(path, configOf({ command }));
   await directory.save(plan);
   const doubts = [{ reason: "No fault hit.", remedy: "Use --repeat." }];
-  const observations = { delivery: null, stalls: [], output: [], doubts, hasRecoveryEnded: true };
+  const observations = { delivery: null, doubts };
   saveEvidence({ source: new Script().source(), options: {}, observations }, directory.evidence);
   expect(openSavedEvidence(path).observations).toEqual(observations);
 });

@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
 import { jaasConfig, propertiesText } from "../../../../src/harness/control/api/client-config.ts";
-import { redactObservations, redactorOf } from "../../../../src/harness/engine/secrets.ts";
+import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
+import {
+  redactFact,
+  redactObservations,
+  redactorOf,
+} from "../../../../src/harness/engine/secrets.ts";
 import { propertiesFile } from "../../../support/properties-file.ts";
 
 const redact = redactorOf(
@@ -55,14 +60,17 @@ test("no text of the observations keeps a secret", () => {
   const redacted = redactObservations(
     {
       delivery: { ...lists, source: text, inputTopic: null, ids: [], acceptedMs: [], sinks },
-      stalls: [],
-      output: [{ timeMs: 0, process: "application", stream: "stderr", text }],
       doubts: [{ reason: text, remedy: "" }],
-      hasRecoveryEnded: true,
     },
     redact,
   );
-  expect(JSON.stringify(redacted)).not.toContain("hunter22");
+  const facts = [redactFact({ kind: "engine-error", error: text }, redact)];
+  const recordLine = outputRecorderOf({ append: (fact) => void facts.push(fact) }, redact, {
+    nowMs: () => 0,
+  });
+  recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
+  expect(JSON.stringify([redacted, facts])).not.toContain("hunter22");
+  expect(facts).toHaveLength(2);
 });
 
 test.for(['p"a\\ss wörd', "pw1"])(

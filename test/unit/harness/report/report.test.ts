@@ -22,6 +22,9 @@ const FAILED_RUN = { ...RUN, failures: ["The command never connected."] };
 const INCONCLUSIVE = auditReport({
   doubts: [{ reason: "The ledger of node 2 is unreadable.", remedy: "Audit again." }],
 });
+const BROKEN = auditReport({
+  doubts: [{ reason: "The command never connected.", remedy: "Run it again.", isBreakdown: true }],
+});
 const IDLE = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 };
 
 describe("the summary", () => {
@@ -70,7 +73,7 @@ describe("the summary", () => {
       RUN,
     ],
     ["FAILED: 24 acknowledged records lost", auditReport({ findings: [LOST, LOST] }), FAILED_RUN],
-    ["INCONCLUSIVE: The command never connected", auditReport(), FAILED_RUN],
+    ["BROKEN: The command never connected", BROKEN, FAILED_RUN],
     ["INCONCLUSIVE: Data loss is neither shown nor ruled out", INCONCLUSIVE, RUN],
   ])("opens with %s", (verdict, report, run) => {
     expect(formatSummary(report, { run }).split("\n")[0]).toBe(verdict);
@@ -162,7 +165,7 @@ describe("the HTML page", () => {
 test("writeReports creates the directory, and report.json of a failed run is not ok", async () => {
   const parent = await mkdtemp(join(tmpdir(), "holdfast-report-"));
   onTestFinished(() => rm(parent, { recursive: true }));
-  const report = auditReport();
+  const report = BROKEN;
   const paths = await writeReports(join(parent, "a", "b"), report, FAILED_RUN);
   expect(JSON.parse(await readFile(paths.json, "utf8"))).toEqual({
     ...report,

@@ -100,13 +100,25 @@ export class Feeder {
         });
       } else {
         dueMs = Math.max(dueMs, nowMs - MAX_BURST_MS) + 1_000 / (rate ?? DEFAULT_RATE);
-        if (this.isPaused || (rate === null && this.#isBehind() && nowMs - lastSentMs < TRICKLE_MS))
+        if (
+          this.isPaused ||
+          (rate === null && this.#isBehind() && nowMs - lastSentMs < this.#trickleMs())
+        )
           continue;
         lastSentMs = nowMs;
         this.#send();
         if (this.#sentCount % INPUTS_PER_TICK === 0) await eventLoopTick();
       }
     }
+  }
+
+  /** A slow application gets half of what it handles. Otherwise each recovery would leave a larger backlog for the next. */
+  #trickleMs(): number {
+    const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
+    if (oldest === undefined || newest === undefined || newest.arrived === oldest.arrived)
+      return TRICKLE_MS;
+    const gapMs = (newest.timeMs - oldest.timeMs) / (newest.arrived - oldest.arrived);
+    return Math.max(TRICKLE_MS, 2 * gapMs);
   }
 
   /** Counts only the ids after the newest arrival, so that lost ids never slow the feed down. */

@@ -18,6 +18,7 @@ function setUp(options: RunOptions) {
   const [lines, notices]: [string[], string[]] = [[], []];
   const expired: number[] = [];
   const application = new Application({
+    timeline: { append: () => undefined },
     options,
     bootstrapServers: "b:1",
     env: { DIR: directory },

@@ -1,5 +1,6 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
 import type { AuditRequest } from "../../../../../src/harness/checks/audit.ts";
+import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/harness/report/audit.ts";
 import type { AuditReport } from "../../../../../src/harness/report/types.ts";
 import { hideForeignRecords } from "../../../../../src/harness/checks/evidence/foreign-records.ts";
@@ -352,8 +353,12 @@ export class Script {
     };
   }
 
-  async audit(options: AuditRequest = {}): Promise<AuditReport> {
-    return auditCluster(await hideForeignRecords(this.source()), options);
+  async audit({
+    runEvents = [],
+    ...options
+  }: AuditRequest & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
+    const source = { ...this.source(), runEvents: () => runEvents };
+    return auditCluster(await hideForeignRecords(source), options);
   }
 
   /** Returns each finding as a line such as "error lost orders-0 3 at 2-4". */

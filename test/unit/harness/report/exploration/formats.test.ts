@@ -65,7 +65,7 @@ describe("the summary", () => {
   test.for<[string, ExplorationReport]>([
     ["PASSED: Every accepted record arrived at 2 fault points (end to end)", PASSED_EXPLORATION],
     ["INCONCLUSIVE: The budget ran out, with 1 of 6 fault points untried", UNFINISHED],
-    ["INCONCLUSIVE: The application could not be run", { ...UNFINISHED, end: "broke", points: [] }],
+    ["BROKEN: The application could not be run", { ...UNFINISHED, end: "broke", points: [] }],
     [
       "FAILED: The application fails without any fault: 12 acknowledged records lost",
       FAILED_WITHOUT_FAULTS,

@@ -1,0 +1,64 @@
+import type { ApplicationExitEvent, RunEvent } from "../../timeline/run-events.ts";
+import type { Breakdown, Idleness, LivenessDoubt } from "./types.ts";
+import type { Work } from "./work.ts";
+
+/** Checks that a run was carried out: that its application started and used Kafka, and that nothing ended it early. */
+export class Completion {
+  /** Whether the application has ended before the run asked it to. */
+  hasEndedByItself = false;
+  readonly #work: Work;
+  readonly #breakdowns: Breakdown[] = [];
+  #notReady: string | null = null;
+  #isStopping = false;
+  #exit: ApplicationExitEvent | null = null;
+
+  constructor(work: Work) {
+    this.#work = work;
+  }
+
+  read(event: RunEvent): void {
+    if (event.kind === "phase") this.#isStopping ||= event.phase === "stopping";
+    else if (event.kind === "not-ready") this.#notReady = event.problem;
+    else if (event.kind === "engine-error")
+      this.#breakdowns.push({ cause: "engine-failed", error: event.error });
+    else if (event.kind === "interruption") {
+      this.#isStopping = true;
+      if (!event.isRegularEnd)
+        this.#breakdowns.push({ cause: "interrupted", signal: event.signal });
+    } else if (event.kind === "application-exit") {
+      this.#exit = event;
+      this.hasEndedByItself = !this.#isStopping;
+    }
+  }
+
+  /** The reasons why the run broke come first. */
+  doubts(): LivenessDoubt[] {
+    const [exit, { run, traffic }] = [this.#exit, this.#work];
+    const breakdowns = [...this.#breakdowns];
+    const doubts = traffic.unusedGroups.map(({ name }): LivenessDoubt => ({
+      code: "unused-group",
+      group: name,
+    }));
+    if (exit !== null && exit.code !== 0)
+      breakdowns.push({ cause: "application-failed", status: exit.status });
+    // Running out of time to start is inconclusive (rule `slow-is-not-stalled`).
+    if (this.#notReady !== null) doubts.push({ code: "not-ready", problem: this.#notReady });
+    if (exit?.hasStarted === true && !traffic.isActive && doubts.length === 0) {
+      const idleness = this.#idleness();
+      if (run.isService && breakdowns.length === 0) doubts.push({ code: "not-started", idleness });
+      else breakdowns.push({ cause: "application-idle", idleness });
+    }
+    return [
+      ...breakdowns.map((breakdown) => ({ code: "run-broke", breakdown }) as const),
+      ...doubts,
+    ];
+  }
+
+  #idleness(): Idleness {
+    const { securityProtocol, containerAddress } = this.#work.run;
+    const processes = [...this.#work.traffic.processes.values()];
+    const hasWritten = processes.some(({ lastWrite }) => lastWrite !== null);
+    const withoutWrite = processes.length > 0 ? "connection" : "nothing";
+    return { reached: hasWritten ? "write" : withoutWrite, securityProtocol, containerAddress };
+  }
+}

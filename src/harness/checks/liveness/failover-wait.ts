@@ -1,0 +1,104 @@
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { FailoverGoal, RunEvent } from "../../timeline/run-events.ts";
+import type { Pause, Stall, WaitStatus } from "./types.ts";
+import { RETRY_TIMEOUT_FACTOR, type Work } from "./work.ts";
+
+/** The errors with which a broker says that it does not serve a partition, group or transactional id. */
+const MISDIRECTED: ReadonlySet<string> = new Set([
+  "NOT_LEADER_OR_FOLLOWER",
+  "FENCED_LEADER_EPOCH",
+  "NOT_COORDINATOR",
+  "COORDINATOR_LOAD_IN_PROGRESS",
+]);
+
+/**
+ * A wait, while a node stays down, until its successor serves a request like the one that the node held. Output alone
+ * would not show that, because the partitions of the other nodes keep supplying it.
+ */
+export class FailoverWait {
+  readonly pauses: Pause[] = [];
+  readonly #work: Work;
+  readonly #goal: FailoverGoal;
+  readonly #beginMs: number;
+  readonly #timeoutMs: number;
+  #isServed = false;
+  /** The oldest pending input, and since when it has been that. */
+  #oldest: { readonly input: number; readonly sinceMs: number };
+  /** The offsets of each group with a lag, and since when it has had both. */
+  readonly #lagging = new Map<string, { readonly committed: number; readonly sinceMs: number }>();
+
+  constructor(work: Work, goal: FailoverGoal, beginMs: number) {
+    this.#work = work;
+    this.#goal = goal;
+    this.#beginMs = beginMs;
+    // A client may leave a failed commit to its next regular one.
+    const gapMs = goal.groups.length > 0 ? (work.traffic.intervalOf([goal.api])?.maxGapMs ?? 0) : 0;
+    this.#timeoutMs = work.timeoutMs + gapMs;
+    this.#oldest = { input: work.oldestPending, sinceMs: beginMs };
+  }
+
+  read(event: RunEvent): void {
+    const { timeMs } = event;
+    if (event.kind === "request" && !this.#isServed && this.#isAwaited(event.request)) {
+      this.#isServed = true;
+      if (timeMs > this.#beginMs + this.#timeoutMs) this.pauses.push(this.#pauseUntil(timeMs));
+    } else if (event.kind === "group-lag") {
+      const { group, pending, committed } = event;
+      if (pending === 0) this.#lagging.delete(group);
+      else if (this.#lagging.get(group)?.committed !== committed)
+        this.#lagging.set(group, { committed, sinceMs: timeMs });
+    }
+    const input = this.#work.oldestPending;
+    if (input !== this.#oldest.input) this.#oldest = { input, sinceMs: timeMs };
+  }
+
+  statusAt(nowMs: number): WaitStatus {
+    if (this.#isServed) return { state: "recovered" };
+    const [waitedMs, timeoutMs] = [nowMs - this.#beginMs, this.#timeoutMs];
+    if (waitedMs <= timeoutMs) return { state: "waiting", awaited: "failover" };
+    const stalls = this.#stalls(this.#pauseUntil(nowMs), nowMs - timeoutMs / 2);
+    const { topic, partition, isAcksAll, downNode } = this.#goal;
+    // A command, or a service whose work goes on, need not send such a request again.
+    const { isService, hasSink } = this.#work.run;
+    if (!isService || (stalls.length === 0 && (hasSink || !isAcksAll)))
+      return { state: "recovered", isIdle: true };
+    // No broker sees a client's attempts to reach the dead node, so it counts as retrying (rule `slow-is-not-stalled`).
+    if (waitedMs <= RETRY_TIMEOUT_FACTOR * timeoutMs)
+      return { state: "waiting", awaited: "failover" };
+    if (stalls.length > 0) return { state: "stalled", stalls };
+    return {
+      state: "unknown",
+      doubt: { code: "no-failover-write", partition: `${topic}-${partition}`, downNode },
+    };
+  }
+
+  #pauseUntil(endMs: number): Pause {
+    return { lastProgressMs: this.#beginMs, endMs, downNode: this.#goal.downNode };
+  }
+
+  /** Returns the work that has not moved since `stuckMs`. */
+  #stalls(pause: Pause, stuckMs: number): Stall[] {
+    const [work, { groups, topic }] = [this.#work, this.#goal];
+    const isInputStuck = Math.max(this.#oldest.sinceMs, work.pendingSinceMs) <= stuckMs;
+    if (isInputStuck && work.deliveries.sinkError === null)
+      return [work.stallOfInputs(pause, null)];
+    const isAffected = (group: string): boolean =>
+      groups.includes(group) || work.traffic.groups.get(group)?.topics.has(topic) === true;
+    return [...this.#lagging]
+      .filter(([group, { sinceMs }]) => sinceMs <= stuckMs && isAffected(group))
+      .map(([group]) => work.stallOfGroup(pause, group));
+  }
+
+  #isAwaited(request: RequestLogEntry): boolean {
+    const [goal, { api, timestampMs, errors, sender }] = [this.#goal, request];
+    const isServed =
+      errors === null ? sender.acks === 0 : !errors.some((each) => MISDIRECTED.has(each));
+    if (!isServed || api !== goal.api || timestampMs < this.#beginMs) return false;
+    if (goal.server === "group") return request.groups.some((name) => goal.groups.includes(name));
+    if (goal.server === "transaction")
+      return request.transactionalIds.some((id) => goal.transactionalIds.includes(id));
+    return request.topics.some(
+      ({ topic, partitions }) => topic === goal.topic && partitions.includes(goal.partition),
+    );
+  }
+}

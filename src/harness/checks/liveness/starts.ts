@@ -1,0 +1,43 @@
+import type { RunEvent } from "../../timeline/run-events.ts";
+
+/** One start of a process. It ends with the first Fetch or Produce request, or with an exit. */
+export interface Start {
+  readonly process: string;
+  readonly beginMs: number;
+  endMs: number | null;
+  /** Whether the process has sent any request since. */
+  hasConnected: boolean;
+}
+
+/** Measures how long the application's processes take to start (rule `slow-is-not-stalled`). */
+export class Starts {
+  /** The starts in progress, by process. */
+  readonly open = new Map<string, Start>();
+  /** How long a start may take: the start timeout, and at least twice the longest start so far. */
+  timeoutMs = 0;
+
+  read(event: RunEvent): void {
+    if (event.kind === "run-begin") this.timeoutMs = event.startTimeoutMs;
+    else if (event.kind === "process-start") {
+      const { process, timeMs: beginMs } = event;
+      this.open.set(process, { process, beginMs, endMs: null, hasConnected: false });
+    } else if (event.kind === "process-exit") this.#end(event.process, event.timeMs);
+    else if (event.kind === "request") {
+      const { api, timestampMs } = event.request;
+      const start = this.open.get(event.process);
+      if (start === undefined || timestampMs < start.beginMs) return;
+      start.hasConnected = true;
+      if (api !== "Fetch" && api !== "Produce") return;
+      this.#end(event.process, timestampMs);
+      // An instance that was idle until a rebalance has not been starting all that time.
+      const durationMs = timestampMs - start.beginMs;
+      if (durationMs <= this.timeoutMs) this.timeoutMs = Math.max(this.timeoutMs, 2 * durationMs);
+    }
+  }
+
+  #end(process: string, timeMs: number): void {
+    const start = this.open.get(process);
+    if (start !== undefined) start.endMs = timeMs;
+    this.open.delete(process);
+  }
+}

@@ -1,0 +1,74 @@
+// The answers of the liveness check. All times are in ms since the epoch.
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+
+/**
+ * The state of a wait for the application. Every state but `waiting` ends the wait. `overdue` means that inputs have
+ * not arrived although the application has gone past them, which the check for missing ids reports. `isIdle` means that
+ * the awaited event has not happened, but that no work is known to be stuck either.
+ */
+export type WaitStatus =
+  | { readonly state: "recovered"; readonly isIdle?: true }
+  | { readonly state: "overdue" }
+  | { readonly state: "waiting"; readonly awaited: Awaited }
+  | { readonly state: "stalled"; readonly stalls: readonly Stall[] }
+  | { readonly state: "unknown"; readonly doubt: LivenessDoubt };
+
+/** What a wait lacks: inputs in a sink, new input to test a partition with, a request, a commit, or a command's exit. */
+export type Awaited = "arrival" | "input" | "fetch" | "write" | "commit" | "failover" | "exit";
+
+/** A time in which the application made no progress, although it had work and the cluster could serve it. */
+export interface Pause {
+  readonly lastProgressMs: number;
+  /** When the application went on, or when the run stopped waiting. */
+  readonly endMs: number;
+  /** The node that was down meanwhile, although others had taken over from it. */
+  readonly downNode?: number | undefined;
+}
+
+/** A pause that has not ended by itself. */
+export interface Stall extends Pause {
+  /** The name of the process, such as "application" or "worker#2". */
+  readonly process: string;
+  /** The pending work: inputs that have not arrived, records that a group has not read, or a write that failed. */
+  readonly pending: "inputs" | "records" | "write";
+  /** The number of pending records, or 1 for a write. */
+  readonly count: number;
+  readonly topic: string | null;
+  readonly group: string | null;
+  readonly lastRequest: Pick<RequestLogEntry, "api" | "clientId" | "timestampMs" | "errors"> | null;
+}
+
+/** A reason why it is not known whether the application recovers. */
+export type LivenessDoubt =
+  | { readonly code: "run-broke"; readonly breakdown: Breakdown }
+  | { readonly code: "not-ready"; readonly problem: string }
+  | { readonly code: "not-started"; readonly idleness: Idleness }
+  | { readonly code: "not-restarted"; readonly process: string; readonly waitedMs: number }
+  | { readonly code: "silent-writer"; readonly process: string; readonly waitedMs: number }
+  | { readonly code: "input-rejected"; readonly waitedMs: number; readonly error: string | null }
+  | { readonly code: "no-progress"; readonly waitedMs: number; readonly hasSink: boolean }
+  | { readonly code: "no-failover-write"; readonly partition: string; readonly downNode: number }
+  | { readonly code: "recovery-unobserved"; readonly sinkError: string }
+  | { readonly code: "output-held-back" }
+  | { readonly code: "command-cut-off"; readonly timeoutMs: number }
+  | { readonly code: "cluster-unhealthy"; readonly problems: readonly string[] }
+  | {
+      readonly code: "foreign-members";
+      readonly group: string;
+      readonly clients: readonly string[];
+    }
+  | { readonly code: "unused-group"; readonly group: string };
+
+/** A reason why a run could not be carried out. */
+export type Breakdown =
+  | { readonly cause: "engine-failed"; readonly error: string }
+  | { readonly cause: "interrupted"; readonly signal: string | null }
+  | { readonly cause: "application-failed"; readonly status: string }
+  | { readonly cause: "application-idle"; readonly idleness: Idleness };
+
+/** How far an application has come that has neither fetched nor written successfully, and how it was to connect. */
+export interface Idleness {
+  readonly reached: "nothing" | "connection" | "write";
+  readonly securityProtocol: string;
+  readonly containerAddress: string | null;
+}

@@ -1,0 +1,118 @@
+import { must } from "../../../base/assert.ts";
+import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
+import { Deliveries } from "../deliveries.ts";
+import { type ProcessTraffic, Traffic, UNKNOWN_PROCESS } from "../traffic.ts";
+import { Starts } from "./starts.ts";
+import type { Pause, Stall } from "./types.ts";
+
+/** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
+const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };
+/**
+ * The default of `group.consumer.session.timeout.ms`. A member of the consumer protocol (KIP-848) announces no session
+ * timeout, and on an external cluster nothing removes a killed member sooner.
+ */
+const BROKER_SESSION_TIMEOUT_MS = 45_000;
+/** A client that still retries gets this many recovery timeouts (rule `slow-is-not-stalled`). */
+export const RETRY_TIMEOUT_FACTOR = 2;
+
+/** The work that the application has been given and has done, up to the last event. Each wait compares it with its own begin. */
+export class Work {
+  readonly traffic = new Traffic();
+  readonly deliveries = new Deliveries();
+  readonly starts = new Starts();
+  /** The partitions that have got input. */
+  readonly partitions = new Set<number>();
+  /** Why the last input was rejected, unless a later one was accepted. */
+  feedError: string | null = null;
+  #run: RunBeginEvent | undefined;
+  #oldestPending = 0;
+  #hasHadFault = false;
+  /** The longest time that an input took to arrive before the first fault. */
+  #maxLatencyMs = 0;
+
+  get run(): RunBeginEvent {
+    return must(this.#run, "a run's timeline begins with its description");
+  }
+
+  /** With a feed and a sink, the inputs show all progress. Otherwise the requests must show some of it. */
+  get isFed(): boolean {
+    return this.run.hasFeed && this.run.hasSink;
+  }
+
+  get inputCount(): number {
+    return this.deliveries.acceptedMs.length;
+  }
+
+  /** The number of the oldest input that has not arrived, or `inputCount` if there is none or no sink. */
+  get oldestPending(): number {
+    if (!this.run.hasSink) return this.inputCount;
+    while (this.#oldestPending < this.inputCount && !this.deliveries.isPending(this.#oldestPending))
+      this.#oldestPending += 1;
+    return this.#oldestPending;
+  }
+
+  /** When the oldest input that has not arrived was accepted, or Infinity. */
+  get pendingSinceMs(): number {
+    return this.deliveries.acceptedMs[this.oldestPending] ?? Infinity;
+  }
+
+  /** How long the application may make no progress. */
+  get timeoutMs(): number {
+    const { marginMs, minMs, maxMs } = RECOVERY_TIMEOUT;
+    const { run, traffic } = this;
+    const sessionMs =
+      run.isClusterShared && traffic.intervalOf(["ConsumerGroupHeartbeat"]) !== null
+        ? BROKER_SESSION_TIMEOUT_MS
+        : 0;
+    const clientMs = Math.max(traffic.maxTimeoutMs, sessionMs) + marginMs;
+    const ownMs = Math.max(minMs, clientMs, 2 * this.#maxLatencyMs);
+    return run.recoveryTimeoutMs ?? Math.min(ownMs, maxMs);
+  }
+
+  read(event: RunEvent): void {
+    for (const reader of [this.traffic, this.deliveries, this.starts]) reader.read(event);
+    if (event.kind === "run-begin") this.#run = event;
+    else if (event.kind === "step-begin") this.#hasHadFault = true;
+    else if (event.kind === "input-rejected") this.feedError = event.error;
+    else if (event.kind === "input") {
+      this.partitions.add(event.partition);
+      this.feedError = null;
+    }
+    const { justArrived, acceptedMs } = this.deliveries;
+    for (const input of this.#hasHadFault ? [] : justArrived) {
+      const latencyMs = event.timeMs - (acceptedMs[input] ?? Infinity);
+      this.#maxLatencyMs = Math.max(this.#maxLatencyMs, latencyMs);
+    }
+  }
+
+  /** Describes the pending inputs as a stall of the process whose last Fetch or successful write is the oldest. */
+  stallOfInputs(pause: Pause, group: string | null): Stall {
+    const lastMs = ({ writes, fetches }: ProcessTraffic): number =>
+      Math.max(writes.lastMs, fetches.lastMs);
+    const [process] = [...this.traffic.processes.values()]
+      .filter((each) => each.name !== UNKNOWN_PROCESS && lastMs(each) > 0)
+      .sort((a, b) => lastMs(a) - lastMs(b));
+    let count = 0;
+    for (let input = this.oldestPending; input < this.inputCount; input += 1)
+      if (this.deliveries.isPending(input)) count += 1;
+    const topic = this.run.inputTopic;
+    return { ...pause, ...suspectOf(process), pending: "inputs", count, topic, group };
+  }
+
+  /** Describes the lag of a group as a stall of its first member. */
+  stallOfGroup(pause: Pause, group: string): Stall {
+    const { processes = [], topics = [] } = this.traffic.groups.get(group) ?? {};
+    const [[process], [topic = null]] = [processes, topics];
+    const count = this.traffic.lags.get(group)?.pending ?? 0;
+    return { ...pause, ...suspectOf(process), pending: "records", count, topic, group };
+  }
+
+  stallOfWrite(pause: Pause, { name: process, lastWrite: lastRequest }: ProcessTraffic): Stall {
+    const topic = lastRequest?.topics[0]?.topic ?? null;
+    return { ...pause, process, lastRequest, pending: "write", count: 1, topic, group: null };
+  }
+}
+
+function suspectOf(process: ProcessTraffic | undefined): Pick<Stall, "process" | "lastRequest"> {
+  return { process: process?.name ?? UNKNOWN_PROCESS, lastRequest: process?.lastRequest ?? null };
+}

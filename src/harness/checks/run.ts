@@ -1,0 +1,51 @@
+import type { Observations, OutputLine } from "../timeline/observations.ts";
+import { Coverage } from "./coverage.ts";
+import type { CodedDoubt } from "./doubt.ts";
+import { Arrivals } from "./evidence/arrivals.ts";
+import type { Evidence } from "./evidence/evidence.ts";
+import { Liveness, type LivenessResult } from "./liveness/liveness.ts";
+import type { Doubt } from "./types.ts";
+
+/** The last lines of the application's output that traces can quote. */
+const MAX_OUTPUT_LINES = 20_000;
+
+/** The results of the checks that read the events of a run. */
+export interface CheckedRun {
+  readonly liveness: LivenessResult;
+  readonly coverage: Coverage;
+  /** Null if the run has no sink. */
+  readonly arrivals: Arrivals | null;
+  readonly output: readonly OutputLine[];
+  readonly doubts: readonly (Doubt | CodedDoubt)[];
+}
+
+/** Passes the saved events of a run to the same checks that have read them live (rule `pure-verdict`). */
+export function readRun({ source, logs }: Evidence, observations: Observations): CheckedRun {
+  const [check, coverage] = [new Liveness(), new Coverage()];
+  const output: OutputLine[] = [];
+  for (const event of source.runEvents()) {
+    check.read(event);
+    coverage.read(event);
+    if (event.kind === "output" && output.push(event) >= 2 * MAX_OUTPUT_LINES)
+      output.splice(0, MAX_OUTPUT_LINES);
+  }
+  const arrivals = observations.delivery && new Arrivals(observations.delivery, logs);
+  const liveness = check.result(
+    arrivals && {
+      arrivedCount: arrivals.arrivedCount,
+      absentCount: arrivals.absent.length,
+      isReadable: arrivals.isFinal,
+    },
+  );
+  if (arrivals !== null) arrivals.isFinal &&= liveness.hasRecoveryEnded;
+  const doubts = [...liveness.doubts, ...observations.doubts];
+  // A run that has ended early has left faults out, but the reason for its end says more than that.
+  const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
+  return {
+    liveness,
+    coverage,
+    arrivals,
+    output,
+    doubts: hasEndedEarly ? doubts : coverage.doubts(),
+  };
+}

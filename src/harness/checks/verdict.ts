@@ -1,0 +1,15 @@
+import type { Verdict } from "./types.ts";
+
+/** The results of all checks. A check that has held adds nothing. */
+export interface Results {
+  /** The guarantees that were violated are errors. The other findings are warnings. */
+  readonly findings: readonly { readonly severity: "error" | "warning" }[];
+  /** What is unknown, which includes everything after the point at which a run broke. */
+  readonly doubts: readonly unknown[];
+}
+
+/** Merges the results of the checks. Nothing else decides a verdict (rule `pure-verdict`). */
+export function verdictOf({ findings, doubts }: Results): Verdict {
+  if (findings.some(({ severity }) => severity === "error")) return "failed";
+  return doubts.length > 0 ? "inconclusive" : "passed";
+}

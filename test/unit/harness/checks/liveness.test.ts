@@ -1,0 +1,481 @@
+import { describe, expect, test } from "vitest";
+import { verdictOf } from "../../../../src/harness/checks/verdict.ts";
+import type {
+  FailoverGoal,
+  RunBeginEvent,
+  RunFact,
+} from "../../../../src/harness/timeline/run-events.ts";
+import { ScriptedRun } from "./support/scripted-run.ts";
+
+const RECOVERED = { state: "recovered" };
+const HELD = { stalls: [], doubts: [], hasRecoveryEnded: true };
+const UNDESCRIBED = { hasFeed: false, inputTopic: null, hasSink: false };
+
+/** A pipeline that has worked on three partitions, at the end of a fault. Its recovery timeout is 30 seconds. */
+function pipeline(description: Partial<RunBeginEvent> = {}): ScriptedRun {
+  const run = new ScriptedRun(description);
+  run.append({ kind: "process-start", process: "application" });
+  run.sendSteadily("Fetch");
+  run.accept(0, 1, 2);
+  run.deliver();
+  run.append({ kind: "step-begin", names: ["lost-ack"] });
+  return run;
+}
+
+/** Feeds each partition, and delivers the pending input of those that pass the filter. */
+function work(run: ScriptedRun, filter?: (partition: number, input: number) => boolean): void {
+  run.accept(0, 1, 2);
+  run.deliver(filter);
+}
+
+describe("recover-each-partition", () => {
+  test("needs input from after the fault, from each partition", () => {
+    const run = pipeline();
+    run.accept(0, 1, 2);
+    const status = run.wait("recovery", (second) =>
+      work(run, (partition, input) => input < 6 || partition * 5 < second),
+    );
+    expect([status, run.waitedMs]).toEqual([RECOVERED, 11_000]);
+  });
+
+  test("a stuck partition is a stall although the others deliver, and had nothing pending at first", () => {
+    const run = pipeline();
+    run.lags.set("billing", { pending: 9, committed: 3 });
+    run.wait("recovery", (second) => {
+      run.accept(0, 1, ...(second > 10 ? [2] : []));
+      run.deliver((partition) => partition < 2, { repeatCount: 2 });
+    });
+    // No further fault follows, so no rebalance can cure it.
+    expect([run.liveness.hasRecovered, run.waitedMs]).toEqual([false, 42_000]);
+    run.wait("end");
+    expect(run.waitedMs).toBeLessThan(10_000);
+    expect(run.finish()).toMatchObject({
+      stalls: [{ pending: "inputs", count: 32, topic: "orders", group: "billing" }],
+      doubts: [],
+    });
+  });
+
+  test("a stuck partition is a stall without a group too", () => {
+    const run = pipeline();
+    expect(run.wait("recovery", () => work(run, (partition) => partition < 2)).state).toBe(
+      "stalled",
+    );
+  });
+
+  test("a partition that gets no input owes nothing", () => {
+    const run = pipeline();
+    const status = run.wait("recovery", () => {
+      run.accept(0);
+      run.deliver();
+    });
+    expect(status).toMatchObject(RECOVERED);
+  });
+
+  test("an idle instance owes nothing", () => {
+    const run = pipeline();
+    run.restart("standby");
+    expect([run.wait("recovery", () => work(run)), run.waitedMs]).toEqual([RECOVERED, 1_000]);
+  });
+
+  test("output that only the stop brings about is no recovery", () => {
+    const run = pipeline();
+    run.wait("recovery", () => run.accept(0, 1, 2));
+    run.wait("end");
+    run.deliver();
+    expect(run.finish()).toMatchObject({ stalls: [], doubts: [{ code: "output-held-back" }] });
+  });
+
+  test("a gateway that rejects all input has not recovered because an older id arrives", () => {
+    const run = pipeline({ inputTopic: null });
+    run.accept(-1);
+    run.append({ kind: "input-rejected", error: "HTTP 503" });
+    expect(run.wait("recovery", () => run.deliver())).toMatchObject({
+      doubt: { code: "input-rejected", error: "HTTP 503" },
+    });
+  });
+});
+
+describe("slow-is-not-stalled", () => {
+  /** Restarts a pipeline, which works again after `seconds`. */
+  function restart(run: ScriptedRun, seconds: number) {
+    run.restart();
+    return run.wait("recovery", (second) => {
+      if (second >= seconds) run.send("Fetch");
+      work(run, () => second >= seconds);
+    });
+  }
+
+  test("a restart gets the start timeout, and then twice the longest start", () => {
+    const run = pipeline();
+    expect([restart(run, 35), restart(run, 65), restart(run, 125)]).toEqual([
+      RECOVERED,
+      RECOVERED,
+      RECOVERED,
+    ]);
+    run.wait("end");
+    expect(run.finish()).toMatchObject({ ...HELD, pauses: [] });
+  });
+
+  test("running out of time to start is inconclusive", () => {
+    const run = pipeline();
+    restart(run, Infinity);
+    expect(run.waitedMs).toBe(61_000);
+    run.wait("end");
+    expect(run.finish()).toMatchObject({
+      stalls: [],
+      doubts: [{ code: "not-restarted" }],
+      hasRecoveryEnded: false,
+    });
+  });
+
+  test("a process that exits by itself gets the time to start again", () => {
+    const run = pipeline();
+    const status = run.wait("recovery", (second) => {
+      if (second === 25) run.restart();
+      work(run, () => second >= 75);
+    });
+    expect(status).toEqual(RECOVERED);
+  });
+
+  test("a crash loop is a stall", () => {
+    const run = pipeline();
+    const status = run.wait("recovery", () => {
+      run.restart();
+      run.accept(0);
+    });
+    expect(status.state).toBe("stalled");
+  });
+
+  test.for([
+    { seconds: 50, expected: { stalls: [], pauses: [{}] } },
+    { seconds: Infinity, expected: { stalls: [{ pending: "inputs" }], pauses: [] } },
+  ])(
+    "a client that retries for $seconds seconds gets longer, but not for ever",
+    ({ seconds, expected }) => {
+      const run = pipeline();
+      run.wait("recovery", (second) => {
+        run.send("Produce", { errors: ["NOT_LEADER_OR_FOLLOWER"] });
+        work(run, () => second >= seconds);
+      });
+      expect(run.waitedMs).toBe(Math.min(seconds, 62) * 1_000);
+      run.wait("end");
+      expect(run.finish()).toMatchObject(expected);
+    },
+  );
+
+  test("a stall that ends before the application is stopped was a pause", () => {
+    const run = pipeline();
+    expect(run.wait("recovery", () => run.accept(0, 1, 2)).state).toBe("stalled");
+    run.wait("end", () => run.deliver());
+    expect(run.finish()).toMatchObject({ ...HELD, pauses: [{}] });
+  });
+
+  test("an application that flushes rarely gets twice the delay that it had without faults", () => {
+    const run = new ScriptedRun();
+    run.accept(0);
+    run.tick(40);
+    run.deliver();
+    expect(run.liveness.timeoutMs).toBe(80_000);
+  });
+
+  test("a slow consumer gets as long as it makes progress", () => {
+    const run = pipeline();
+    run.accept(...Array.from({ length: 20 }, () => 0));
+    const status = run.wait("end", (second) => run.deliver((_, input) => input - 2 <= second / 25));
+    expect([status, run.waitedMs]).toEqual([RECOVERED, 500_000]);
+  });
+
+  test.for<[string, (run: ScriptedRun, second: number) => void]>([
+    [
+      "replays old input",
+      (run, second) => run.deliver(() => false, { repeatCount: second % 5 === 0 ? 1 : 0 }),
+    ],
+    [
+      "works off an older backlog",
+      (run, second) =>
+        run.lags.set("billing", { pending: 1, committed: 0, committedBacklog: second }),
+    ],
+  ])("a pipeline that %s makes progress", ([, step]) => {
+    const run = pipeline();
+    run.accept(0);
+    run.wait("recovery", (second) => (second < 100 ? step(run, second) : work(run)));
+    expect([run.liveness.lastStatus, run.waitedMs]).toEqual([RECOVERED, 100_000]);
+  });
+
+  test("on a shared cluster, the timeout exceeds the session of a member of the consumer protocol", () => {
+    const timeoutsMs = [true, false].map((isClusterShared) => {
+      const run = new ScriptedRun({ isClusterShared });
+      run.send("ConsumerGroupHeartbeat", { group: "billing" });
+      return run.liveness.timeoutMs;
+    });
+    expect(timeoutsMs).toEqual([60_000, 30_000]);
+  });
+});
+
+describe("while a node stays down", () => {
+  const WRITE: FailoverGoal = {
+    goal: "failover",
+    downNode: 2,
+    api: "Produce",
+    server: "leader",
+    topic: "invoices",
+    partition: 0,
+    groups: [],
+    transactionalIds: [],
+    isAcksAll: true,
+  };
+  const COMMIT: FailoverGoal = {
+    ...WRITE,
+    api: "OffsetCommit",
+    server: "group",
+    groups: ["billing"],
+    isAcksAll: false,
+  };
+
+  test("the wait ends with the first request that its successor serves", () => {
+    const run = pipeline();
+    expect([
+      run.wait(WRITE, () => run.send("Produce", { topic: "invoices" })),
+      run.waitedMs,
+    ]).toEqual([RECOVERED, 1_000]);
+  });
+
+  test.for([
+    ["writes only elsewhere", { topic: "other" }],
+    ["writes to the wrong broker", { topic: "invoices", errors: ["NOT_LEADER_OR_FOLLOWER"] }],
+  ] as const)("a client that %s has stalled, even if it catches up later", ([, options]) => {
+    const run = pipeline();
+    run.wait(WRITE, () => {
+      run.accept(0);
+      run.send("Produce", options);
+    });
+    run.wait("recovery", () => work(run));
+    expect(run.liveness.hasRecovered).toBe(false);
+    run.wait("end");
+    expect(run.finish()).toMatchObject({
+      stalls: [{ pending: "inputs", downNode: 2 }],
+      doubts: [],
+    });
+  });
+
+  test("an application that delivers everything need not use the partition again", () => {
+    const run = pipeline();
+    expect([run.wait(WRITE, () => work(run)), run.waitedMs]).toEqual([
+      { ...RECOVERED, isIdle: true },
+      31_000,
+    ]);
+  });
+
+  test.for([
+    { seconds: 46, expected: { stalls: [], pauses: [{ downNode: 2 }] } },
+    {
+      seconds: Infinity,
+      expected: { stalls: [{ pending: "records", group: "billing", downNode: 2 }], pauses: [] },
+    },
+  ])(
+    "slow-is-not-stalled: a consumer leaves a dead coordinator after $seconds seconds",
+    ({ seconds, expected }) => {
+      const run = pipeline();
+      run.send("JoinGroup", { group: "billing", timeoutMs: 30_000 });
+      run.lags.set("billing", { pending: 156, committed: 3 });
+      run.wait(COMMIT, (second) => {
+        work(run);
+        if (second === seconds) run.send("OffsetCommit", { group: "billing" });
+      });
+      expect(run.finish()).toMatchObject(expected);
+    },
+  );
+
+  test("a producer without a sink that never writes to the partition again is in doubt", () => {
+    expect(new ScriptedRun(UNDESCRIBED).wait(WRITE)).toMatchObject({
+      doubt: { code: "no-failover-write", partition: "invoices-0" },
+    });
+  });
+});
+
+describe("without a sink", () => {
+  function steady(api: string, description: Partial<RunBeginEvent> = {}): ScriptedRun {
+    const run = new ScriptedRun({ ...UNDESCRIBED, ...description });
+    run.sendSteadily(api, { timeoutMs: 30_000 });
+    return run;
+  }
+
+  test("a producer has recovered when a write succeeds", () => {
+    const run = steady("Produce");
+    const status = run.wait("recovery", (second) =>
+      second === 40 ? run.send("Produce") : undefined,
+    );
+    expect([status, run.waitedMs]).toEqual([RECOVERED, 40_000]);
+  });
+
+  test("a producer has stalled if its last write failed and nothing follows", () => {
+    const run = steady("Produce");
+    run.send("Produce", { errors: null });
+    run.wait("recovery");
+    run.wait("end");
+    expect(run.finish().stalls).toMatchObject([
+      { process: "application", pending: "write", lastRequest: { api: "Produce", errors: null } },
+    ]);
+  });
+
+  test("a producer is only in doubt if it falls silent with nothing known to be pending", () => {
+    expect(steady("Produce").wait("recovery")).toMatchObject({ doubt: { code: "silent-writer" } });
+  });
+
+  test("a command that falls silent may have finished", () => {
+    expect(steady("Produce", { isService: false }).wait("recovery")).toMatchObject(RECOVERED);
+  });
+
+  test("a consumer has stalled if it has a lag and no longer fetches", () => {
+    const run = steady("Fetch");
+    run.send("OffsetCommit", { group: "billing" });
+    run.lags.set("billing", { pending: 7, committed: 3 });
+    expect(run.wait("recovery")).toMatchObject({
+      stalls: [{ pending: "records", count: 7, group: "billing" }],
+    });
+  });
+
+  test("a slow consumer has recovered if it commits, even without a Fetch", () => {
+    const run = steady("Fetch");
+    expect(
+      run.wait("recovery", (committed) => run.lags.set("billing", { pending: 500, committed })),
+    ).toEqual(RECOVERED);
+  });
+});
+
+describe("at the end, an input that has not arrived", () => {
+  function withGap(pending: number, description: Partial<RunBeginEvent> = {}): ScriptedRun {
+    const run = pipeline(description);
+    run.accept(0);
+    run.lags.set("billing", { pending, committed: 3 });
+    return run;
+  }
+
+  test("is a stall if the group stays behind, even if it reprocesses a record for ever", () => {
+    const run = withGap(1);
+    run.wait("end", () => run.deliver(() => false, { repeatCount: 1 }));
+    expect(run.finish().stalls).toMatchObject([{ pending: "inputs", count: 1, group: "billing" }]);
+  });
+
+  test("is left to the check for missing ids if the group has committed past it", () => {
+    const run = withGap(0);
+    run.wait("end");
+    expect(run.finish()).toMatchObject(HELD);
+  });
+
+  test("is no stall if the stop flushes it", () => {
+    const run = withGap(1);
+    run.wait("end");
+    run.deliver();
+    expect(run.finish()).toMatchObject(HELD);
+  });
+
+  test("ends the wait although a group follows endless traffic of its own", () => {
+    const run = withGap(0);
+    run.wait("end", (second) =>
+      run.lags.set("heartbeats", { pending: 30, committed: 10 * second }),
+    );
+    expect(run.waitedMs).toBeLessThan(60_000);
+  });
+
+  test.for<[string, RunFact]>([
+    [
+      "recovery-unobserved",
+      { kind: "sink-read", sink: "sink", arrived: [], arrivalCount: 3, error: "The query failed." },
+    ],
+    ["cluster-unhealthy", { kind: "cluster-health", problems: ["Node 2 is down."] }],
+    [
+      "foreign-members",
+      {
+        kind: "group-members",
+        group: "billing",
+        members: [{ memberId: "other", client: "a at b" }],
+      },
+    ],
+  ])("is only the doubt %s if the application may not be to blame", ([code, fact]) => {
+    const run = withGap(1);
+    run.append(fact);
+    run.wait("end");
+    expect(run.finish()).toMatchObject({ stalls: [], doubts: [{ code }], hasRecoveryEnded: false });
+  });
+
+  test("is no stall on a shared cluster if a sink's records are hidden", () => {
+    const run = withGap(1, { isClusterShared: true });
+    run.wait("end");
+    expect(run.finish({ isReadable: false }).stalls).toEqual([]);
+  });
+
+  test.for([
+    { pending: 0, stalls: [], maxMs: 10_000 },
+    { pending: 1, stalls: [{ group: "billing" }], maxMs: 35_000 },
+  ])(
+    "gets no second timeout after a catch-up, unless its group has a lag ($pending)",
+    ({ pending, stalls, maxMs }) => {
+      const run = withGap(pending);
+      expect(run.wait("catch-up", () => work(run, (_, input) => input !== 3)).state).toBe(
+        "overdue",
+      );
+      run.wait("end");
+      expect(run.waitedMs).toBeLessThan(maxMs);
+      expect(run.finish()).toMatchObject({ ...HELD, stalls });
+    },
+  );
+
+  test("gets its time although another instance has fallen silent", () => {
+    const run = new ScriptedRun({ hasFeed: false, inputTopic: null });
+    run.sendSteadily("Produce");
+    run.wait("recovery");
+    run.accept(1);
+    run.wait("end", (second) => run.deliver(() => second === 20));
+    expect([run.pending.size, run.finish().doubts]).toMatchObject([0, [{ code: "silent-writer" }]]);
+  });
+});
+
+describe("a run", () => {
+  const EXIT = { kind: "application-exit", status: "exited", code: 0, hasStarted: true } as const;
+  const INTERRUPTION = { kind: "interruption", signal: "SIGINT", isRegularEnd: false } as const;
+
+  test.for<[string, RunFact[]]>([
+    ["application-failed", [{ ...EXIT, code: 42 }]],
+    ["interrupted", [INTERRUPTION, EXIT]],
+    ["engine-failed", [{ kind: "engine-error", error: "No such node." }, EXIT]],
+  ])("has broken: %s", ([cause, facts]) => {
+    const run = pipeline({ isService: false });
+    for (const fact of facts) run.append(fact);
+    expect(run.finish()).toMatchObject({
+      doubts: [{ code: "run-broke", breakdown: { cause } }],
+      hasCommandSucceeded: false,
+    });
+  });
+
+  test.for([
+    { isService: false, code: "run-broke" },
+    { isService: true, code: "not-started" },
+  ])("whose application never connects has the doubt $code", ({ isService, code }) => {
+    const run = new ScriptedRun({ isService });
+    run.append(EXIT);
+    expect(run.finish().doubts).toMatchObject([{ code }]);
+  });
+
+  test("of a command holds if it ends by itself, and not if it is cut off", () => {
+    const [ended, cut] = [pipeline({ isService: false }), pipeline({ isService: false })];
+    ended.append(EXIT);
+    cut.wait("end");
+    expect(ended.finish()).toMatchObject({ ...HELD, hasCommandSucceeded: true });
+    expect(cut.finish()).toMatchObject({
+      doubts: [{ code: "command-cut-off" }],
+      hasRecoveryEnded: false,
+    });
+  });
+});
+
+test.for([
+  { severity: "error", doubts: ["any"], verdict: "failed" },
+  { severity: "warning", doubts: ["any"], verdict: "inconclusive" },
+  { severity: "warning", doubts: [], verdict: "passed" },
+] as const)(
+  "pure-verdict: a finding of severity $severity with the doubts $doubts is $verdict",
+  ({ severity, doubts, verdict }) => {
+    expect(verdictOf({ findings: [{ severity }], doubts })).toBe(verdict);
+  },
+);
