@@ -76,6 +76,7 @@ export interface DiskLock {
  * and so may any file that stages their writes.
  */
 export const PRIVATE_FILE_MODE = 0o600;
+export const PRIVATE_DIRECTORY_MODE = 0o700;
 
 /**
  * The file system interface, injected so that tests and the simulator can emulate crashes and

@@ -46,11 +46,8 @@ const LAYERS: Readonly<Record<string, string>> = {
 /** The imports that still contradict LAYERS, relative to src/harness. */
 const KNOWN_UPWARD_IMPORTS = [
   // timeline
-  "timeline/job.ts imports checks/types.ts",
   "timeline/observations.ts imports checks/types.ts",
-  "timeline/saved.ts imports checks/types.ts",
   "timeline/source.ts imports faults/faults.ts",
-  "timeline/source.ts imports faults/target.ts",
   // delivery
   "application/delivery/spec.ts imports engine/options.ts",
   "application/delivery/tracker.ts imports engine/options.ts",
@@ -80,6 +77,23 @@ function dependenciesOf(file: SourceFile): string[] {
   return file.imports
     .filter((specifier) => specifier.startsWith("."))
     .map((specifier) => join(dirname(file.path), specifier));
+}
+
+/** The files whose code runs when `roots` are imported. An import of types alone runs none. */
+function loadedBy(roots: readonly SourceFile[]): SourceFile[] {
+  const loaded = new Map(roots.map((file) => [file.path, file]));
+  // The iteration also visits the entries that it adds.
+  for (const [path, { text }] of loaded) {
+    const code = text.replace(/^(import|export) type [^;=]* from "[^"]+";/gm, "");
+    const file = { path, text: code, imports: importsOf(code) };
+    loaded.set(path, file);
+    for (const imported of dependenciesOf(file).filter((each) => !loaded.has(each)))
+      loaded.set(
+        imported,
+        files.find((each) => each.path === imported)!,
+      );
+  }
+  return [...loaded.values()];
 }
 
 /** Whether LAYERS lets one file import another. The deepest folder that holds both decides. */
@@ -177,6 +191,32 @@ describe("architecture", () => {
       ),
     );
     expect(wrong).toEqual([]);
+  });
+
+  describe("pure-verdict: the checks, and all code that they load,", () => {
+    const loaded = loadedBy(files.filter(({ path }) => path.startsWith("src/harness/checks/")));
+
+    test("import no module that does I/O", () => {
+      // An allowlist, so that a new module is noticed. These only compute, and
+      // node:module only loads the native CRC-32C.
+      const pure =
+        /^(\.|node:(buffer|crypto|module|util|zlib)$|crc-32|@node-rs\/crc32|@bokuweb\/zstd-wasm)/;
+      const wrong = loaded.flatMap(({ path, imports }) =>
+        imports.filter((each) => !pure.test(each)).map((each) => `${path} imports ${each}`),
+      );
+      expect(loaded.map(({ path }) => path)).toContain("src/protocol/records/batch.ts");
+      expect(wrong).toEqual([]);
+    });
+
+    test("read no clock and nothing else of their process", () => {
+      const impure =
+        /\b(Date\.now|performance\.|(System)?Clock\b|set(Timeout|Interval|Immediate)|Math\.random|fetch\(|console\.|process\.(env|argv|cwd|hrtime|uptime|std))/;
+      const wrong = loaded.flatMap(({ path, text }) => {
+        const [match] = impure.exec(text.replace(/\/\*[^]*?\*\/|\/\/.*/g, "")) ?? [];
+        return match === undefined ? [] : `${path} uses ${match}`;
+      });
+      expect(wrong).toEqual([]);
+    });
   });
 
   test("the Raft core and the high watermark rules contain no async code", () => {

@@ -60,9 +60,9 @@ async function audit(options: Options): Promise<void> {
 async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {
   const { openSavedEvidence } = await import("../../harness/engine/saved-run.ts");
   const { auditCluster } = await import("../../harness/report/audit.ts");
-  const { source, options, observations } = openSavedEvidence(directory);
-  const { failOn = options.failOn, guarantee = options.guarantee } = given;
-  return auditCluster(source, { failOn, guarantee, observations });
+  const { source, request } = openSavedEvidence(directory);
+  const { failOn = request?.failOn, guarantee = request?.guarantee } = given;
+  return auditCluster(source, { ...request, failOn, guarantee });
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {

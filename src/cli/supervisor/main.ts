@@ -34,8 +34,9 @@ process.on("disconnect", () => {
 
 /** The owner is our own client, so only the values that come from its user are validated. */
 const calls: SupervisorCalls = {
-  async start(spec, { wantsLogs }) {
+  async start(spec, { wantsLogs, evidence }) {
     lifecycle = new ClusterLifecycle({
+      evidence,
       loadServer: async () => (await import("../../console/server/server.ts")).startClusterServer,
       onInfo: (info) => void owner.onInfo.asEvent(info),
       onProgress: (sentence) => void owner.onProgress.asEvent(sentence),
@@ -65,7 +66,8 @@ const calls: SupervisorCalls = {
     const method = Reflect.get(object, name) as (...args: unknown[]) => Promise<unknown>;
     return await method.apply(object, args);
   },
-  auditAndSave: (options, ...rest) => started().audit(parseInput("audit", options), ...rest),
+  auditAndSave: (options, observations) =>
+    started().audit(parseInput("audit", options), { observations }),
   brokers: () => Promise.resolve(brokersOf(started())),
   startOffsets: async (options) => (await started().external?.startOffsets(options)) ?? [],
 };

@@ -25,5 +25,6 @@ export type CodedDoubt =
       readonly partition: number;
       readonly offset: number;
     }
+  | { readonly code: "timeline-cut-short" }
   | { readonly code: "no-traffic" }
   | { readonly code: "nothing-received" };

@@ -122,13 +122,3 @@ export interface PartitionChange {
   /** Whether the leader was elected from outside the ISR and the eligible leader replicas. */
   readonly isUnclean: boolean;
 }
-
-/** The directory in which an audit saves its evidence. */
-export interface EvidenceDestination {
-  /** An existing directory without other evidence. */
-  readonly directory: string;
-  /** Ties the files to their run, so that those of two runs cannot be mixed. */
-  readonly runId: string;
-  /** The max total size of the files. */
-  readonly maxBytes: number;
-}

@@ -49,13 +49,9 @@ import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
+import { timelineDirectoryOf } from "../timeline/files.ts";
 import type { RunBeginEvent } from "../timeline/run-events.ts";
-import {
-  type EventReader,
-  type EventSink,
-  runEventsPathOf,
-  TimelineWriter,
-} from "../timeline/writer.ts";
+import { type EventReader, type EventSink, TimelineWriter } from "../timeline/writer.ts";
 
 /** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
 const START_TIMEOUT_MS = { holdfast: 120_000, kafka: 300_000, external: 120_000 };
@@ -124,7 +120,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
     const onProgress = (sentence: string): void =>
       reporters.emit((each) => each.onStartProgress?.(sentence));
     const effective = { ...config, ...(await stack?.create(onProgress)) };
-    owned = await startCluster(effective, onProgress);
+    owned = await startCluster(effective, onProgress, directory);
     await stack?.startSupport(owned.cluster, onProgress);
     const clientEnvironment = {
       ...(await clientEnvironmentOf(owned.cluster)),
@@ -195,7 +191,7 @@ class Run {
   #phase: RunPhase = "starting";
 
   constructor(dependencies: RunDependencies, config: RunConfig) {
-    const { owned, reporters, strategy, readers = [] } = dependencies;
+    const { owned, reporters, directory, strategy, readers = [] } = dependencies;
     const [{ options }, { dataDir }] = [config, owned.cluster];
     const connect = (clientId: string): ClusterClient => clientOf(owned, clientId, options);
     this.#dependencies = dependencies;
@@ -203,7 +199,7 @@ class Run {
     this.#reporters = reporters;
     this.#redact = redactorOf(options, variablesOf(dependencies));
     this.#interrupted = options.signal ?? new AbortController().signal;
-    this.#timeline = new TimelineWriter(runEventsPathOf(dataDir), clock);
+    this.#timeline = new TimelineWriter(timelineDirectoryOf(dataDir, directory?.evidence));
     const timeline = redacting(this.#timeline, this.#redact);
     for (const reader of [strategy, ...readers]) timeline.follow(reader);
     const application = this.#newApplication(timeline);
@@ -271,11 +267,7 @@ class Run {
     const redact = this.#redact;
     const observations = redactObservations(await this.#observe(), redact);
     const { failOn, guarantee } = options;
-    const audit = await owned.auditAndSave(
-      { failOn, guarantee },
-      directory?.evidence,
-      observations,
-    );
+    const audit = await owned.auditAndSave({ failOn, guarantee }, observations);
     const notices = [...(this.#dependencies.replay?.notices ?? []), ...this.#notices];
     const details: RunDetails = {
       command: processesOf(options)[0]?.[1].command.map(redact) ?? [],
@@ -502,6 +494,7 @@ function clientPropertiesPathOf({ dataDir }: Cluster): string {
 async function startCluster(
   { spec, target, options: { signal } }: RunConfig,
   onProgress: (sentence: string) => void,
+  directory: RunDirectory | null,
 ): Promise<OwnedCluster> {
   const starting = new AbortController();
   const abort = (): void => starting.abort(signal?.reason);
@@ -509,7 +502,10 @@ async function startCluster(
   signal?.addEventListener("abort", abort);
   try {
     const timeoutMs = spec.timeoutMs ?? START_TIMEOUT_MS[target.kind];
-    return await startTarget({ ...spec, timeoutMs, onProgress, signal: starting.signal });
+    return await startTarget(
+      { ...spec, timeoutMs, onProgress, signal: starting.signal },
+      directory?.evidence,
+    );
   } finally {
     signal?.removeEventListener("abort", abort);
   }

@@ -3,9 +3,11 @@ import { existsSync } from "node:fs";
 import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import * as z from "zod";
-import { type EvidenceDestination, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
-import { openEvidence, type SavedEvidence } from "../timeline/saved.ts";
-import { randomHyphenatedUuid, SystemRandom } from "../../base/random.ts";
+import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
+import type { AuditRequest } from "../checks/audit.ts";
+import type { EvidenceDestination } from "../timeline/files.ts";
+import { openTimeline, type SavedTimeline } from "../timeline/saved.ts";
+import { PRIVATE_DIRECTORY_MODE } from "../../base/disk.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { holdfastCommand } from "../report/command.ts";
@@ -21,9 +23,8 @@ import type { RunOptions } from "./options.ts";
 import { commandConfigRedactorOf } from "./secrets.ts";
 
 const FORMAT = "holdfast-run";
-/** The version of run.json and of the evidence. Raise it when an earlier build would misread either. */
+/** The version of run.json. Raise it when an earlier build would misread it. */
 const VERSION = 1;
-const PRIVATE_DIRECTORY_MODE = 0o700;
 /** It also marks the directory as a run's, which a later run may therefore replace. */
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
@@ -44,7 +45,6 @@ export interface SavedRun {
 export class RunDirectory {
   readonly #path: string;
   readonly #config: RunConfig;
-  readonly #id = randomHyphenatedUuid(new SystemRandom());
 
   private constructor(path: string, config: RunConfig) {
     this.#path = path;
@@ -78,7 +78,7 @@ export class RunDirectory {
   get evidence(): EvidenceDestination {
     const { maxEvidenceBytes: maxBytes = RUN_OPTIONS.maxEvidenceBytes.default } =
       this.#config.options;
-    return { directory: resolve(filesOf(this.#path).evidence), runId: this.#id, maxBytes };
+    return { directory: resolve(filesOf(this.#path).evidence), maxBytes };
   }
 
   get replayCommand(): string {
@@ -91,7 +91,6 @@ export class RunDirectory {
     const saved = {
       format: FORMAT,
       version: VERSION,
-      id: this.#id,
       ...savedOptionsOf(this.#config),
     };
     try {
@@ -146,11 +145,11 @@ function errorKindsIn(directory: string): FindingKind[] {
 }
 
 /**
- * Opens the evidence of a saved run as the input of `auditCluster`, with the options of the run's own
- * audit. Throws INVALID_ARGUMENT if it was not saved, is corrupt or belongs to another run.
+ * Opens the timeline of a run as the input of `auditCluster`, with the request of the run's own audit. Throws
+ * INVALID_ARGUMENT if it was not saved, is damaged or is of a newer version.
  */
-export function openSavedEvidence(directory: string): SavedEvidence {
-  return openEvidence(filesOf(directory).evidence, readRunFile(directory).id);
+export function openSavedEvidence(directory: string): SavedTimeline<AuditRequest> {
+  return openTimeline(filesOf(directory).evidence);
 }
 
 function filesOf(directory: string) {
@@ -187,7 +186,6 @@ function readRunFile(directory: string) {
     );
   }
   const body = z.object({
-    id: z.string(),
     options: z.looseObject({}),
     omitted: z.array(z.string()),
   });

@@ -79,10 +79,11 @@ export function redactObservations(observations: Observations, redact: Redact): 
 export function redacting(
   timeline: TimelineWriter,
   redact: Redact,
-): Pick<TimelineWriter, "append" | "follow"> {
+): Pick<TimelineWriter, "append" | "follow" | "nowMs"> {
   return {
     append: (fact) => timeline.append(redactFact(fact, redact)),
     follow: (reader) => timeline.follow(reader),
+    nowMs: timeline.nowMs,
   };
 }
 

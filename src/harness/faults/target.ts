@@ -1,11 +1,5 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type {
-  ApplicationFaultKind,
-  Capability,
-  ClusterFault,
-  ExpiryFaultKind,
-  TargetKind,
-} from "./faults.ts";
+import type { ApplicationFaultKind, Capability, ClusterFault, ExpiryFaultKind } from "./faults.ts";
 
 /**
  * The APIs whose requests can trigger a fault, each with the broker that serves it: the partition's
@@ -172,12 +166,7 @@ export interface ClientExpiry {
   readonly abortsTransactions: boolean;
 }
 
-/** The brokers that a target consists of. */
-export interface TargetInfo {
-  readonly kind: TargetKind;
-  /** For sentences: "Holdfast", "Apache Kafka 4.3.1" or "the cluster at staging:9093". */
-  readonly name: string;
-}
+export type { TargetInfo } from "../timeline/source.ts";
 
 /** A cluster at which scenarios aim their faults. Its methods reject with ClusterError. */
 export interface Target {

@@ -67,6 +67,11 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     remedy:
       "Wait until that transaction has ended and run again, or use a topic of the application's own.",
   }),
+  "timeline-cut-short": () => ({
+    reason:
+      "The run was killed or broke before its audit. Its timeline has no final logs, so no record could be checked for loss.",
+    remedy: "Run it again, and let it finish. After Ctrl-C or SIGTERM, a run still saves its logs.",
+  }),
   "no-traffic": () => ({
     reason: "No client has produced or consumed a record.",
     remedy:

@@ -3,20 +3,32 @@
 import { auditCluster } from "../report/audit.ts";
 import { withRunWarnings } from "../report/warnings.ts";
 import { hideForeignRecords } from "../checks/evidence/foreign-records.ts";
+import type { AuditRequest } from "../checks/audit.ts";
+import type { EvidenceDestination } from "../timeline/files.ts";
 import type { AuditJob } from "../timeline/job.ts";
-import { openAuditSource } from "../timeline/open.ts";
-import { saveEvidence } from "../timeline/saved.ts";
+import { copyLogs, sourceOf } from "../timeline/open.ts";
+import { TimelineReader } from "../timeline/reader.ts";
+import { endTimeline } from "../timeline/saved.ts";
+
+/** The message from the supervisor, to which this process responds with the AuditReport. */
+export interface AuditMessage extends AuditJob {
+  readonly request: AuditRequest;
+  /** Set if the audit is to end the timeline and save it. */
+  readonly evidence?: EvidenceDestination | undefined;
+}
 
 process.on("disconnect", () => process.exit(0));
 // The supervisor is our own program, so its message needs no validation. If the audit fails, the
 // unhandled rejection ends the process, and the supervisor reports its output.
-process.once("message", (job) => void run(job as AuditJob));
+process.once("message", (job) => void run(job as AuditMessage));
 
-async function run(job: AuditJob): Promise<void> {
-  const { options, observations, evidence } = job;
-  const source = await hideForeignRecords(await openAuditSource(job));
-  const report = await auditCluster(source, { ...options, observations });
-  const problem =
-    evidence === undefined ? null : saveEvidence({ source, options, observations }, evidence);
-  process.send?.(withRunWarnings(report, problem === null ? [] : [problem]), () => process.exit(0));
+async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
+  const copied = await copyLogs(job);
+  const timeline = new TimelineReader(job.timeline);
+  const source = await hideForeignRecords(sourceOf(timeline, copied));
+  const report = await auditCluster(source, request);
+  const copies = { ...copied, logs: source.finalLogs };
+  const reason = evidence && endTimeline(timeline, { copies, request }, evidence);
+  const problem = `The evidence was not saved, so \`holdfast audit --from\` cannot repeat this audit: ${reason}.`;
+  process.send?.(withRunWarnings(report, reason ? [problem] : []), () => process.exit(0));
 }

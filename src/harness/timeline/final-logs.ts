@@ -1,8 +1,8 @@
 import { delay, SystemClock } from "../../base/clock.ts";
 import { Copier, NotFinalError, UnreadableError } from "./copier.ts";
 import type { AuditJob } from "./job.ts";
-import { LedgerReader } from "./reader.ts";
-import type { FinalLog } from "./source.ts";
+import { TimelineReader } from "./reader.ts";
+import type { FinalLog, LedgerTopic } from "./source.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:
 //
@@ -23,6 +23,8 @@ const clock = new SystemClock();
 export interface LogCopies {
   readonly logs: readonly FinalLog[];
   readonly problems: readonly string[];
+  /** Behind a proxy, the topics as they were known when the logs were copied. */
+  readonly topics?: readonly LedgerTopic[] | undefined;
 }
 
 /** One attempt to copy a partition's log. */
@@ -37,7 +39,7 @@ export interface CopyAttempt {
 /** Copies the log of each partition of a Holdfast cluster, whose ledger has every leader epoch. */
 export function copyFinalLogs(job: AuditJob): Promise<LogCopies> {
   return copyUntilFinal(job, (copier) => {
-    const attempts = new LedgerReader(job.ledger).metadata().currentStates.map((state) => ({
+    const attempts = new TimelineReader(job.timeline).metadata().currentStates.map((state) => ({
       ...state,
       copy: async () => copier.copy(state, 0, await copier.committedEndOffset(state)),
     }));

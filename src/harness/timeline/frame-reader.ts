@@ -28,6 +28,11 @@ export function* readFrames(
   file: FrameFile,
   onProblem: (problem: string) => void,
 ): Generator<Frame> {
+  const problem = yield* readValidFrames(file);
+  if (problem !== null) onProblem(problem);
+}
+
+function* readValidFrames(file: FrameFile): Generator<Frame, string | null> {
   const { path, sizeBytes, minBytes, mayBeTorn } = file;
   const reader = new ChunkReader(path, sizeBytes);
   try {
@@ -38,18 +43,14 @@ export function* readFrames(
       const bytes = typeof frameBytes === "number" ? reader.read(position, frameBytes) : frameBytes;
       if (bytes === null) break;
       const frame = bytes === "corrupt" ? bytes : decodeFrame(bytes);
-      if (frame === "corrupt") {
-        onProblem(`is corrupt at byte ${position}`);
-        return;
-      }
+      if (frame === "corrupt") return `is corrupt at byte ${position}`;
       position += bytes.length;
       yield frame;
     }
-    if ((mayBeTorn ? sizeBytes : position) < minBytes) {
-      onProblem(`is truncated after ${position} of ${minBytes} bytes`);
-    }
+    const isTruncated = (mayBeTorn ? sizeBytes : position) < minBytes;
+    return isTruncated ? `is truncated after ${position} of ${minBytes} bytes` : null;
   } catch (error) {
-    onProblem(`cannot be read (${error instanceof Error ? error.message : String(error)})`);
+    return `cannot be read (${error instanceof Error ? error.message : String(error)})`;
   } finally {
     reader.close();
   }

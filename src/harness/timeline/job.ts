@@ -1,7 +1,5 @@
-import type { Observations } from "./observations.ts";
-import type { AuditOptions, EvidenceDestination } from "../checks/types.ts";
-import type { LedgerManifest } from "./reader.ts";
-import type { AuditSource } from "./source.ts";
+import type { TimelineRange } from "./reader.ts";
+import type { TargetInfo } from "./source.ts";
 import type { ConnectionSecurity } from "../../client/socket.ts";
 
 /** The address of a broker's client port, and the credentials for it. */
@@ -20,12 +18,10 @@ export interface StartOffset {
   readonly offset: number | null;
 }
 
-/** The message from the supervisor to an audit process, which responds with the AuditReport. */
-export interface AuditJob extends Pick<
-  AuditSource,
-  "target" | "startMs" | "profile" | "nodeIds" | "faults"
-> {
-  readonly ledger: LedgerManifest;
+/** What an audit needs to copy the logs of a running cluster. */
+export interface AuditJob {
+  readonly target: TargetInfo;
+  readonly timeline: TimelineRange;
   /**
    * The brokers' own addresses, never those of the proxy. Behind a proxy one broker suffices: a leader that is not
    * listed is reached at its address in a Metadata response, with the credentials of the first broker.
@@ -40,10 +36,4 @@ export interface AuditJob extends Pick<
   readonly copyDirectory: string;
   /** How long to wait for the partitions whose logs are not final yet. */
   readonly timeoutMs: number;
-  readonly options: AuditOptions;
-  /** The file with the events of the run, if there is one. */
-  readonly runEventsPath?: string | undefined;
-  readonly observations?: Observations | undefined;
-  /** The destination of the evidence, if it is to be saved. */
-  readonly evidence?: EvidenceDestination | undefined;
 }

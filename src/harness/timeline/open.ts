@@ -1,76 +1,71 @@
 import { copyFinalLogs, type LogCopies } from "./final-logs.ts";
 import type { AuditJob } from "./job.ts";
-import type { MetadataHistory } from "./metadata-history.ts";
 import { copyProxiedLogs } from "./proxied-logs.ts";
-import { LedgerReader } from "./reader.ts";
-import type { AuditSource } from "./source.ts";
-import { findUsedPartitions, TopicResolver } from "./used-partitions.ts";
-import { readRunEvents } from "./writer.ts";
+import { TimelineReader } from "./reader.ts";
+import type { AuditSource, LedgerTopic } from "./source.ts";
+import { findUsedPartitions, TopicResolver, type UsedPartition } from "./used-partitions.ts";
 
-/** Copies the logs of a running cluster, and opens its ledger. Pass the result through `hideForeignRecords`. */
-export async function openAuditSource(job: AuditJob): Promise<AuditSource> {
-  if (job.target.kind !== "holdfast") return openProxiedSource(job);
-  const copies = await copyFinalLogs(job);
-  // Opened last, so that it has the Produce request of every copied record, and every topic config
-  // under which a record was removed.
-  const ledger = new LedgerReader(job.ledger);
-  const metadata = ledger.metadata();
-  const existing = new Set(
-    metadata.topics.flatMap((each) => (each.deletedMs === null ? each.topicId : [])),
-  );
-  const logs = copies.logs.filter(({ topicId }) => existing.has(topicId));
-  return sourceOf(job, ledger, metadata, { ...copies, logs }, () => ledger.events());
-}
-
-/** Opens the part of a cluster that clients have used through the proxy. Other topics are in no list. */
-async function openProxiedSource(job: AuditJob): Promise<AuditSource> {
-  const earlier = new LedgerReader(job.ledger);
-  const sampled = earlier.metadata();
-  const resolver = new TopicResolver(sampled.topics);
-  const used = findUsedPartitions(earlier.events(), resolver);
-  // On a cluster that the test owns, a deletion is the test's own, and a warning as it is on Holdfast.
+/** Copies the logs of a running cluster. Behind a proxy, those are the logs that clients have used. */
+export async function copyLogs(job: AuditJob): Promise<LogCopies> {
+  if (job.target.kind === "holdfast") return copyFinalLogs(job);
+  const timeline = new TimelineReader(job.timeline);
+  const sampled = timeline.metadata();
+  const { partitions, topics } = findUsed(timeline);
+  // On a cluster that the test owns, a deletion is the test's own, as it is on Holdfast.
   const deleted =
     job.target.kind === "kafka" ? sampled.topics.filter((each) => each.deletedMs !== null) : [];
-  const wanted = used.filter(({ topicId }) => !deleted.some((each) => each.topicId === topicId));
-  const copies = await copyProxiedLogs(job, wanted, sampled);
-  const ledger = new LedgerReader(job.ledger);
-  const { partitionStates, offsetsTopic } = ledger.metadata();
-  const usedIds = new Set(used.map(({ topicId }) => topicId));
-  const metadata = {
-    topics: resolver.topics.filter(({ topicId }) => usedIds.has(topicId)),
-    partitionStates: partitionStates.filter(({ topicId }) => usedIds.has(topicId)),
-    offsetsTopic,
-  };
-  return sourceOf(job, ledger, metadata, copies, function* () {
-    for (const event of ledger.events()) yield resolver.resolveEvent(event);
-  });
+  const wanted = partitions.filter(
+    ({ topicId }) => !deleted.some((each) => each.topicId === topicId),
+  );
+  return { ...(await copyProxiedLogs(job, wanted, sampled)), topics };
 }
 
-function sourceOf(
-  job: AuditJob,
-  ledger: LedgerReader,
-  { topics, partitionStates, offsetsTopic }: Omit<MetadataHistory, "currentStates">,
-  copies: LogCopies,
-  events: AuditSource["events"],
-): AuditSource {
+/**
+ * Joins a timeline, live or saved, with its final logs. `copies` is null if it ends before they were copied.
+ *
+ * Open the timeline after copying the logs, so that it has the Produce request of every copied record, and every
+ * topic config under which a record was removed.
+ */
+export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): AuditSource {
+  const { target, profile, timeMs: startMs } = timeline.start;
+  const { logs = [], problems = [] } = copies ?? {};
+  const metadata = timeline.metadata();
+  const isProxied = target.kind !== "holdfast";
+  const topics = isProxied ? (copies?.topics ?? findUsed(timeline).topics) : metadata.topics;
+  const topicsById = new Map(topics.map((topic) => [topic.topicId, topic]));
+  const resolver = new TopicResolver(topics);
   return {
-    target: job.target,
-    startMs: job.startMs,
-    endMs: job.ledger.endMs,
-    profile: job.profile,
-    nodeIds: job.nodeIds,
-    faults: job.faults,
+    target,
+    startMs,
+    endMs: timeline.endMs,
+    profile,
+    nodeIds: timeline.cluster.nodeIds,
+    faults: timeline.cluster.faults,
     topics,
-    partitionStates,
-    offsetsTopic,
-    finalLogs: copies.logs,
+    partitionStates: metadata.partitionStates.filter(({ topicId }) => topicsById.has(topicId)),
+    offsetsTopic: metadata.offsetsTopic,
+    finalLogs: logs.filter((log) => isProxied || topicsById.get(log.topicId)?.deletedMs === null),
+    isCutShort: copies === null,
     get incomplete() {
-      return [...ledger.problems, ...copies.problems];
+      return [...timeline.problems, ...problems];
     },
     get hasMissingEvents() {
-      return ledger.problems.length > 0;
+      return timeline.problems.length > 0;
     },
-    events,
-    runEvents: () => (job.runEventsPath === undefined ? [] : readRunEvents(job.runEventsPath)),
+    *events() {
+      for (const event of timeline.events()) yield isProxied ? resolver.resolveEvent(event) : event;
+    },
+    runEvents: () => timeline.runEvents(),
   };
+}
+
+/** Returns the part of a cluster that clients have used through the proxy. */
+function findUsed(timeline: TimelineReader): {
+  readonly partitions: readonly UsedPartition[];
+  readonly topics: readonly LedgerTopic[];
+} {
+  const resolver = new TopicResolver(timeline.metadata().topics);
+  const partitions = findUsedPartitions(timeline.events(), resolver);
+  const ids = new Set(partitions.map(({ topicId }) => topicId));
+  return { partitions, topics: resolver.topics.filter(({ topicId }) => ids.has(topicId)) };
 }

@@ -1,74 +1,112 @@
-import { readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
 import type { Frame } from "../../intercept/ledger/frames.ts";
-import type { LedgerSizes, StoredEvent } from "../../intercept/ledger/host.ts";
+import type { StoredEvent } from "../../intercept/ledger/host.ts";
 import type { MetadataChange } from "../../intercept/ledger/metadata-changes.ts";
+import { type ClusterEvent, ClusterState, type LedgerProcess } from "./cluster-events.ts";
 import type { EventOrigin, LedgerEvent, ProduceResultEvent } from "./events.ts";
-import { readFrames } from "./frame-reader.ts";
-import { ledgerFileName, parseLedgerFileName } from "./file-names.ts";
+import {
+  damaged,
+  type FileExtent,
+  ledgerFileName,
+  RUN_FILE,
+  sizeOf,
+  SUPERVISOR_FILE,
+  TimelineFiles,
+} from "./files.ts";
 import { mergeMetadata, type MetadataHistory } from "./metadata-history.ts";
+import type { RunEvent } from "./run-events.ts";
 
-/** One process of a broker, as the supervisor knows it when an audit begins. */
-export interface LedgerProcess extends LedgerSizes {
-  readonly nodeId: number;
-  readonly processId: number;
-  /** Null if the process is still running. */
-  readonly exitMs: number | null;
-  /** Whether the sizes may end inside a frame, because the process was killed or is paused. */
-  readonly mayBeTorn: boolean;
-  /** Why the process has not recorded everything, as the end of a sentence, or null if it has. */
-  readonly failure: string | null;
-}
-
-/** The ledger of a cluster at the beginning of an audit. */
-export interface LedgerManifest {
+/** The part of a timeline that an audit reads. */
+export interface TimelineRange {
   readonly directory: string;
+  /** When the audit began. */
   readonly endMs: number;
-  readonly processes: readonly LedgerProcess[];
+  /** The bytes to read of each file, by name. Default: all that have been written so far. */
+  readonly sizes?: Readonly<Record<string, number>> | undefined;
+  /** Whether to leave out the events of the run, because it is still going on. */
+  readonly omitsRun?: boolean | undefined;
 }
 
-/** Reads the ledgers of all processes, as far as they had been written when it was created. */
-export class LedgerReader {
-  readonly #endMs: number;
-  readonly #ledgers: readonly ProcessLedger[];
+/**
+ * Reads a timeline, live or saved. Later writes do not change what it yields. Damage to a broker's file is among
+ * the `problems`. For any other file, it throws INVALID_ARGUMENT.
+ */
+export class TimelineReader {
+  readonly files: TimelineFiles;
+  readonly endMs: number;
+  readonly sizes: Readonly<Record<string, number>>;
+  readonly cluster: ClusterState;
+  readonly start: NonNullable<ClusterState["start"]>;
+  /** The sizes of the brokers' files that the supervisor has measured, by name. */
+  readonly #measured = new Map<string, Omit<FileExtent, "sizeBytes">>();
   readonly #problems = new Set<string>();
 
-  constructor({ directory, endMs, processes }: LedgerManifest) {
-    this.#endMs = endMs;
-    this.#ledgers = [...processes, ...laterProcesses(directory, processes)].map((process) => {
+  constructor({ directory, endMs, sizes, omitsRun }: TimelineRange) {
+    this.files = TimelineFiles.open(directory);
+    this.endMs = endMs;
+    // The supervisor's file is measured first, so that it knows of no size that another file has yet to reach.
+    const supervisorBytes = sizeOf(this.files.pathOf(SUPERVISOR_FILE));
+    this.sizes = sizes ?? {
+      ...this.files.sizes(),
+      [SUPERVISOR_FILE]: supervisorBytes,
+      ...(omitsRun === true && { [RUN_FILE]: 0 }),
+    };
+    this.cluster = new ClusterState(endMs);
+    for (const event of this.#values<ClusterEvent>(SUPERVISOR_FILE)) this.cluster.read(event);
+    if (this.cluster.start === undefined)
+      throw damaged(this.files.pathOf(SUPERVISOR_FILE), "is truncated");
+    this.start = this.cluster.start;
+    for (const process of this.cluster.processes) {
       const { nodeId, failure, eventBytes, metadataBytes, mayBeTorn } = process;
-      if (failure !== null) {
+      this.#measured
+        .set(ledgerFileName(process, "events"), { minBytes: eventBytes, mayBeTorn })
+        .set(ledgerFileName(process, "metadata"), { minBytes: metadataBytes, mayBeTorn });
+      if (failure !== null)
         this.#problems.add(`Node ${nodeId} did not record all requests in its ledger: ${failure}.`);
-      }
-      const framesOf = (kind: "events" | "metadata", minBytes: number) => {
-        const path = join(directory, ledgerFileName(process, kind));
-        const file = { path, sizeBytes: sizeOf(path), minBytes, mayBeTorn };
-        return () =>
-          readFrames(file, (problem) => {
-            this.#problems.add(`The ledger ${path} of node ${nodeId} ${problem}.`);
-          });
-      };
-      const events = framesOf("events", eventBytes);
-      return { process, events, metadata: framesOf("metadata", metadataBytes) };
-    });
+    }
   }
 
-  /** Why entries are missing, as far as the files have been read. */
+  /** Why events are missing, as far as the files have been read. */
   get problems(): readonly string[] {
     return [...this.#problems];
   }
 
+  /** Reads all files, and returns the time of the last event. Throws INVALID_ARGUMENT if any file is damaged. */
+  verify(): number {
+    let lastMs = this.start.timeMs;
+    for (const name of new Set([...this.#measured.keys(), ...Object.keys(this.sizes)])) {
+      for (const { timeMs = 0 } of this.#values<{ readonly timeMs?: number }>(name))
+        lastMs = Math.max(lastMs, timeMs);
+    }
+    return lastMs;
+  }
+
+  /** Yields the frames of a file, as `TimelineFiles.read` does. */
+  frames(name: string, onDamage?: (problem: string) => void): Generator<Frame> {
+    const wantedBytes = this.sizes[name] ?? 0;
+    const sizeBytes = Math.min(wantedBytes, sizeOf(this.files.pathOf(name)));
+    // The size of a file that is being written may end inside a frame.
+    const seen = { minBytes: wantedBytes, mayBeTorn: true };
+    const measured = this.#measured.get(name) ?? seen;
+    const extent = measured.minBytes >= seen.minBytes ? measured : seen;
+    return this.files.read(name, { sizeBytes, ...extent }, onDamage);
+  }
+
   metadata(): MetadataHistory {
-    const frames = this.#ledgers.flatMap((ledger) => [...ledger.metadata()]);
+    const frames = this.cluster.processes.flatMap((each) => [...this.#ledger(each, "metadata")]);
     // Only LedgerWriter writes these files, and the checksum has been verified.
     return mergeMetadata(frames.map(({ value }) => value as MetadataChange));
+  }
+
+  /** Yields the events of the run, if the cluster has one. */
+  runEvents(): Generator<RunEvent> {
+    return this.#values(RUN_FILE);
   }
 
   /** Yields the events of all processes by time, as `AuditSource` describes them. */
   *events(): Generator<LedgerEvent> {
     const streams: Generator<LedgerEvent>[] = [];
     // A node's processes follow one another, so only one file per node is open at a time.
-    for (const nodeId of new Set(this.#ledgers.map(({ process }) => process.nodeId))) {
+    for (const nodeId of new Set(this.cluster.processes.map((each) => each.nodeId))) {
       streams.push(this.#eventsOfNode(nodeId));
     }
     try {
@@ -79,21 +117,21 @@ export class LedgerReader {
   }
 
   *#eventsOfNode(nodeId: number): Generator<LedgerEvent> {
-    for (const ledger of this.#ledgers) {
-      if (ledger.process.nodeId === nodeId) yield* this.#eventsOfProcess(ledger);
+    for (const process of this.cluster.processes) {
+      if (process.nodeId === nodeId) yield* this.#eventsOfProcess(process);
     }
   }
 
   /** Yields a process's events, and gives a result to each Produce request that has none by the end. */
-  *#eventsOfProcess({ process, events }: ProcessLedger): Generator<LedgerEvent> {
-    const endMs = this.#endMs;
+  *#eventsOfProcess(process: LedgerProcess): Generator<LedgerEvent> {
+    const endMs = this.endMs;
     const inFlight = new Map<number, EventOrigin>();
     function* endAll(outcome: Outcome, timeMs: number): Generator<LedgerEvent> {
       for (const [requestId, origin] of inFlight)
         yield resultOf(origin, requestId, outcome, timeMs);
       inFlight.clear();
     }
-    for (const frame of events()) {
+    for (const frame of this.#ledger(process, "events")) {
       const event = eventOf(frame);
       if (event.timeMs <= endMs) {
         if (event.kind === "produce") inFlight.set(event.requestId, originOf(event));
@@ -110,43 +148,23 @@ export class LedgerReader {
     const isCertain = exitMs <= endMs && this.#problems.size === 0;
     yield* endAll(isCertain ? "no-response" : "pending", Math.min(exitMs, endMs));
   }
-}
 
-interface ProcessLedger {
-  readonly process: LedgerProcess;
-  readonly events: () => Iterable<Frame>;
-  readonly metadata: () => Iterable<Frame>;
+  #ledger(process: LedgerProcess, kind: "events" | "metadata"): Generator<Frame> {
+    const name = ledgerFileName(process, kind);
+    const subject = `The ledger ${this.files.pathOf(name)} of node ${process.nodeId}`;
+    return this.frames(name, (problem) => this.#problems.add(`${subject} ${problem}.`));
+  }
+
+  *#values<Value>(name: string): Generator<Value> {
+    // Each file has one writer and one type of value, and the checksum has been verified.
+    for (const { value } of this.frames(name)) yield value as Value;
+  }
 }
 
 type Outcome = ProduceResultEvent["outcome"];
 
-/** Finds the processes that have started since the audit began, oldest first. */
-function laterProcesses(directory: string, known: readonly LedgerProcess[]): LedgerProcess[] {
-  const later = new Map<number, LedgerProcess>();
-  const unknown = { eventBytes: 0, metadataBytes: 0, exitMs: null, mayBeTorn: true, failure: null };
-  for (const name of orElse([], () => readdirSync(directory))) {
-    const id = parseLedgerFileName(name);
-    if (id !== null) later.set(id.processId, { ...id, ...unknown });
-  }
-  for (const { processId } of known) later.delete(processId);
-  return [...later.values()].sort((a, b) => a.processId - b.processId);
-}
-
-/** A file that is missing counts as empty. That is a problem if it is known to have been longer. */
-function sizeOf(path: string): number {
-  return orElse(0, () => statSync(path).size);
-}
-
-function orElse<T>(fallback: T, read: () => T): T {
-  try {
-    return read();
-  } catch {
-    return fallback;
-  }
-}
-
 /** Decodes a frame that holds a `StoredEvent`. */
-export function eventOf({ value, payload }: Frame): LedgerEvent {
+function eventOf({ value, payload }: Frame): LedgerEvent {
   // Only LedgerWriter writes these files, and the checksum has been verified.
   const event = value as StoredEvent;
   if (event.kind !== "produce") return event;

@@ -1,10 +1,16 @@
 import type { TopicDurability } from "../../intercept/ledger/metadata-changes.ts";
 import type { FaultKind } from "../faults/faults.ts";
-import type { TargetInfo } from "../faults/target.ts";
 import type { LedgerEvent } from "./events.ts";
 import type { RunEvent } from "./run-events.ts";
 
 export type { TopicDurability };
+
+/** The brokers that a target consists of. */
+export interface TargetInfo {
+  readonly kind: "holdfast" | "kafka" | "external";
+  /** For sentences: "Holdfast", "Apache Kafka 4.3.1" or "the cluster at staging:9093". */
+  readonly name: string;
+}
 
 /**
  * Everything that an audit analyzes: the ledgers of all nodes up to `endMs`, and a copy of the logs
@@ -41,6 +47,8 @@ export interface AuditSource {
    * topic, or could not be read, which `incomplete` then reports. Its records are not lost.
    */
   readonly finalLogs: readonly FinalLog[];
+  /** Whether the timeline ends before its audit, as after a kill of the run. It then has no final logs. */
+  readonly isCutShort?: boolean | undefined;
   /** Why events or logs are missing, as sentences for the user. Read it after a pass over `events`. */
   readonly incomplete: readonly string[];
   /**

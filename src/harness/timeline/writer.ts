@@ -1,9 +1,7 @@
-import { closeSync, openSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import type { Clock } from "../../base/clock.ts";
-import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
+import { closeSync, openSync, writeFileSync } from "node:fs";
+import { machineTimeMs } from "../../intercept/ledger/files.ts";
 import { FrameEncoder } from "../../intercept/ledger/frames.ts";
-import { readFrames } from "./frame-reader.ts";
+import { RUN_FILE, TimelineFiles } from "./files.ts";
 import type { RunEvent, RunFact } from "./run-events.ts";
 
 /** A consumer of events, such as a check. It gets the same events during a run as from a saved timeline. */
@@ -16,18 +14,20 @@ export interface EventSink {
   append(fact: RunFact): void;
 }
 
-/** Appends the events of a run to a file, and passes each to the live readers. */
+/** Appends the events of a run to its timeline, and passes each to the live readers. */
 export class TimelineWriter implements EventSink {
-  readonly #clock: Pick<Clock, "wallMs">;
+  /** The time on the clock of the timeline, which the brokers and the supervisor share. */
+  readonly nowMs: () => number;
   readonly #descriptor: number;
   readonly #encoder = new FrameEncoder();
   readonly #readers: EventReader[] = [];
   #isClosed = false;
 
-  /** Replaces the file at `path`. Call `close` in the end. */
-  constructor(path: string, clock: Pick<Clock, "wallMs">) {
-    this.#clock = clock;
-    this.#descriptor = openSync(path, "w", PRIVATE_FILE_MODE);
+  /** Joins the timeline that a supervisor has begun in `directory`. Call `close` in the end. */
+  constructor(directory: string, nowMs?: () => number) {
+    const files = TimelineFiles.open(directory);
+    this.nowMs = nowMs ?? (() => machineTimeMs() + files.clockOffsetMs);
+    this.#descriptor = openSync(files.create(RUN_FILE), "a");
   }
 
   /** Adds a reader of the events from now on, and returns it. */
@@ -39,7 +39,7 @@ export class TimelineWriter implements EventSink {
   /** Writes the event before any reader can act on it. Events after `close` are discarded. */
   append(fact: RunFact): void {
     if (this.#isClosed) return;
-    const event = { timeMs: this.#clock.wallMs(), ...fact };
+    const event = { timeMs: this.nowMs(), ...fact };
     writeFileSync(this.#descriptor, this.#encoder.encode(event, []));
     for (const reader of this.#readers) reader.read(event);
   }
@@ -48,19 +48,4 @@ export class TimelineWriter implements EventSink {
     if (!this.#isClosed) closeSync(this.#descriptor);
     this.#isClosed = true;
   }
-}
-
-/** Returns the path of a run's events in the directory of its cluster. */
-export function runEventsPathOf(dataDir: string): string {
-  return join(dataDir, "run-events");
-}
-
-/** Yields the events that a `TimelineWriter` has written. Throws if the file is corrupt. */
-export function* readRunEvents(path: string): Generator<RunEvent> {
-  const sizeBytes = statSync(path).size;
-  const file = { path, sizeBytes, minBytes: sizeBytes, mayBeTorn: true };
-  const problems: string[] = [];
-  // Only `TimelineWriter` writes the file, and each frame has a checksum.
-  for (const { value } of readFrames(file, (each) => problems.push(each))) yield value as RunEvent;
-  if (problems[0] !== undefined) throw new Error(`The timeline ${path} ${problems[0]}.`);
 }

@@ -1,5 +1,4 @@
-import { closeSync, openSync, writeSync } from "node:fs";
-import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
+import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import type { Logger } from "../../base/logger.ts";
 import { SUPERVISOR_CLIENT_ID } from "../call.ts";
 import { FrameEncoder } from "./frames.ts";
@@ -19,6 +18,8 @@ export interface LedgerWriterDependencies {
   readonly logger: Logger;
   /** Called once, when the first entry is lost. `reason` is the end of a sentence. */
   readonly onFailure: (reason: string) => void;
+  /** Replaces the machine's clock, in a simulation. */
+  readonly nowMs?: (() => number) | undefined;
 }
 
 /**
@@ -30,8 +31,8 @@ export class LedgerWriter implements LedgerHost {
   readonly processId: number;
   readonly #dependencies: LedgerWriterDependencies;
   readonly #clockOffsetMs: number;
-  readonly #events: FrameFile;
-  readonly #metadata: FrameFile;
+  readonly #events: FrameAppender;
+  readonly #metadata: FrameAppender;
   #hasFailed = false;
 
   constructor(dependencies: LedgerWriterDependencies, options: LedgerOptions) {
@@ -39,8 +40,8 @@ export class LedgerWriter implements LedgerHost {
     this.processId = options.processId;
     this.#clockOffsetMs = options.clockOffsetMs;
     const onError = (error: unknown): void => this.fail(error);
-    this.#events = new FrameFile(options.eventsPath, options.maxEventBytes, onError);
-    this.#metadata = new FrameFile(options.metadataPath, Infinity, onError);
+    this.#events = new FrameAppender(options.eventsPath, options.maxEventBytes, onError);
+    this.#metadata = new FrameAppender(options.metadataPath, Infinity, onError);
   }
 
   get sizes(): LedgerSizes {
@@ -48,7 +49,7 @@ export class LedgerWriter implements LedgerHost {
   }
 
   nowMs(): number {
-    return machineTimeMs() + this.#clockOffsetMs;
+    return this.#dependencies.nowMs?.() ?? machineTimeMs() + this.#clockOffsetMs;
   }
 
   writeEvent(event: StoredEvent, payload: readonly Buffer[] = []): void {
@@ -77,9 +78,9 @@ export class LedgerWriter implements LedgerHost {
   }
 }
 
-/** A file in an existing directory. It takes no frame after a failure, which may have torn one. */
-class FrameFile {
-  /** The size of the complete frames. */
+/** Appends to an existing file. It takes no frame after a failure, which may have torn one. */
+export class FrameAppender {
+  /** The size of the complete frames, or 0 before the first write. */
   sizeBytes = 0;
   readonly #path: string;
   readonly #maxBytes: number;
@@ -111,10 +112,13 @@ class FrameFile {
   }
 
   #write(frame: Buffer): void {
+    if (this.#descriptor === null) {
+      this.#descriptor = openSync(this.#path, "r+");
+      this.sizeBytes = fstatSync(this.#descriptor).size;
+    }
     if (this.sizeBytes + frame.length > this.#maxBytes) {
       throw new Error("it reached its size limit, which the option ledger.maxBytes raises");
     }
-    this.#descriptor ??= openSync(this.#path, "w", PRIVATE_FILE_MODE);
     // With explicit positions, a file that another program truncates gets a hole that the reader notices.
     for (let done = 0; done < frame.length;) {
       done += writeSync(this.#descriptor, frame, done, frame.length - done, this.sizeBytes + done);

@@ -31,6 +31,7 @@ export interface LedgerOptions {
   readonly processId: number;
   /** Added to `machineTimeMs()`, it gives the time since the epoch. It is the same for all processes. */
   readonly clockOffsetMs: number;
+  /** The supervisor has created both files. */
   readonly eventsPath: string;
   readonly metadataPath: string;
   readonly maxEventBytes: number;

@@ -83,7 +83,7 @@ test("finds no loss while traffic continues, a node is down, or records are unco
 test("is inconclusive if the ledger of a node is removed before the node is killed", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");
-  rmSync(join(cluster.dataDir, "audit-ledger", "node-1.1.events"));
+  rmSync(join(cluster.dataDir, "audit-timeline", "node-1.1.events"));
   await cluster.node(1).kill();
   await startNodes(cluster.nodes);
   expect(await cluster.audit(WAIT)).toMatchObject({
@@ -106,7 +106,7 @@ test("is inconclusive until a client has used the cluster", async () => {
 test("is inconclusive if the ledger is truncated", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");
-  const path = join(cluster.dataDir, "audit-ledger", "node-1.1.events");
+  const path = join(cluster.dataDir, "audit-timeline", "node-1.1.events");
   truncateSync(path, statSync(path).size - 1);
   expect(await cluster.audit(WAIT)).toMatchObject({
     ok: false,
@@ -129,6 +129,6 @@ test("is inconclusive if the ledger is full, which fails no request", async () =
 test("is rejected if the ledger is off", async () => {
   await using cluster = await startCluster({ nodes: 1, topics, ledger: false });
   await send(cluster, "orders", "value");
-  expect(existsSync(join(cluster.dataDir, "audit-ledger"))).toBe(false);
+  expect(existsSync(join(cluster.dataDir, "audit-timeline"))).toBe(false);
   await expect(cluster.audit()).rejects.toMatchObject({ code: "INVALID_STATE" });
 });

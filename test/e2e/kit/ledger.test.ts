@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import type { LedgerEvent } from "../../../src/harness/timeline/events.ts";
-import { LedgerReader } from "../../../src/harness/timeline/reader.ts";
+import { TimelineReader } from "../../../src/harness/timeline/reader.ts";
 import { send, sendOnce } from "./kafkajs.ts";
 
 // The ledger files of a supervised node. test/unit/intercept/contract.test.ts covers the events.
@@ -13,9 +13,9 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.close());
 
-function openLedger(): LedgerReader {
-  const directory = join(cluster.dataDir, "audit-ledger");
-  return new LedgerReader({ directory, endMs: Number.MAX_SAFE_INTEGER, processes: [] });
+function openLedger(): TimelineReader {
+  const directory = join(cluster.dataDir, "audit-timeline");
+  return new TimelineReader({ directory, endMs: Number.MAX_SAFE_INTEGER });
 }
 
 function eventsOf<Kind extends LedgerEvent["kind"]>(kind: Kind, topic?: string) {

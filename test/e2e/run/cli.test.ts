@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import { CliProcess, textWith } from "../../support/cli.ts";
+import { CliProcess, holdfast, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { auditSaved, PRODUCER, reportIn, test, verdictIn } from "./support.ts";
 
@@ -97,7 +97,7 @@ describe.concurrent("holdfast run", () => {
     expect([code, report.run.exitStatus]).toEqual([130, "was not started"]);
   });
 
-  test("application-crash restarts a service, and a killed holdfast leaves no process", async ({
+  test("application-crash restarts a service, and a killed holdfast leaves its timeline and no process", async ({
     folder,
   }) => {
     const line = `--service --faults application-crash --duration unlimited -- ${PRODUCER} --child`;
@@ -105,6 +105,16 @@ describe.concurrent("holdfast run", () => {
     await cli.waitFor(/connected\nconnected/);
     cli.child.kill("SIGKILL");
     expect(await cli.exited).toMatchObject({ code: "SIGKILL", stdout: "connected\nconnected" });
+    const audit = await holdfast("audit --from holdfast-report --json", { folder });
+    expect(audit.code, audit.stderr).toBe(4);
+    expect(JSON.parse(audit.stdout)).toMatchObject({
+      doubts: [{ reason: textWith("no final logs") }],
+      timeline: {
+        faults: expect.arrayContaining([
+          expect.objectContaining({ kind: "application-crash" }),
+        ]) as unknown,
+      },
+    });
   });
 
   test.for<[string, string, number, string]>([

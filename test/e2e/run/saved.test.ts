@@ -60,7 +60,8 @@ describe.concurrent("a saved run", () => {
         pattern.test(text) ? path : [],
       );
     expect(filesWith(/SECRET-|PRIVATE KEY/)).toEqual([]);
-    expect(filesWith(/value-of-/).sort()).toEqual(["evidence/events", "evidence/log-0"]);
+    expect(filesWith(/value-of-/)).toContain("evidence/log-0");
+    expect(filesWith(/value-of-/).filter((path) => !path.startsWith("evidence/"))).toEqual([]);
     expect(statSync(join(directory, "evidence")).mode & 0o777).toBe(0o700);
     expect(contentsOf(directory)["evidence/.gitignore"]).toMatch(/^\*$/m);
 

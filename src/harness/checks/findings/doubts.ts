@@ -41,6 +41,7 @@ export function findDoubts(
   results: CheckResults,
 ): (Doubt | CodedDoubt)[] {
   const { source } = evidence;
+  if (source.isCutShort === true) return [{ code: "timeline-cut-short" }];
   const { arrivals } = results;
   return [
     ...doubtTraffic(evidence, run, arrivals),

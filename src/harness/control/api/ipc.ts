@@ -1,7 +1,8 @@
 // What a supervisor and its owner, the process that started it, call on each other (decision 0036).
 import type { BrokerAddress, StartOffset } from "../../timeline/job.ts";
 import type { Observations } from "../../timeline/observations.ts";
-import type { AuditOptions, EvidenceDestination } from "../../checks/types.ts";
+import type { AuditOptions } from "../../checks/types.ts";
+import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { AuditReport } from "../../report/types.ts";
 import type { SessionOptions } from "../../faults/target.ts";
 import type { OperationName } from "./operations.ts";
@@ -23,8 +24,11 @@ export interface RemoteObject {
 
 /** The functions of a supervisor. Their arguments and results are JSON, and they reject with ClusterError. */
 export interface SupervisorCalls {
-  /** Starts the cluster, and resolves when it is healthy. It is the first call. */
-  readonly start: (spec: ClusterSpec, options: { readonly wantsLogs: boolean }) => Promise<void>;
+  /** Starts the cluster, and resolves when it is healthy. It is the first call. Only the owner may name a directory. */
+  readonly start: (
+    spec: ClusterSpec,
+    options: { readonly wantsLogs: boolean; readonly evidence: EvidenceDestination | undefined },
+  ) => Promise<void>;
   /** Keeps the cluster running when the channel closes, until its control API receives `close`. */
   readonly detach: () => Promise<void>;
   readonly callOperation: (name: OperationName, input: unknown) => Promise<unknown>;
@@ -36,11 +40,10 @@ export interface SupervisorCalls {
    */
   readonly openSession: (options: SessionOptions) => Promise<RemoteObject>;
   readonly callMethod: (objectId: number, name: string, ...args: unknown[]) => Promise<unknown>;
-  /** Audits, and saves the evidence. It is no control operation, because only the owner may name a directory. */
+  /** Audits the cluster and its run, and completes the timeline in `evidence`. */
   readonly auditAndSave: (
     options: AuditOptions,
-    evidence: EvidenceDestination | undefined,
-    observations?: Observations,
+    observations: Observations,
   ) => Promise<AuditReport>;
   /** Returns the brokers' addresses with the supervisor's credentials, which only the owner may have. */
   readonly brokers: () => Promise<readonly BrokerAddress[]>;

@@ -1,4 +1,5 @@
 import type { BrokerAddress } from "../../timeline/job.ts";
+import type { EvidenceDestination } from "../../timeline/files.ts";
 import { whyPlatformIsUnsupported } from "../../../base/platform.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { Target } from "../../faults/target.ts";
@@ -71,10 +72,13 @@ export function checkPlatform(): void {
 }
 
 /**
- * Like `startCluster`, for the owner of the cluster.
+ * Like `startCluster`, for the owner of the cluster. The timeline is written to `evidence`, if that is given.
  * @internal
  */
-export async function startTarget(options: ClusterOptions): Promise<OwnedCluster> {
+export async function startTarget(
+  options: ClusterOptions,
+  evidence?: EvidenceDestination,
+): Promise<OwnedCluster> {
   checkPlatform();
   const { logger, onProgress, signal, ...spec } = checked(options);
   if (logger !== undefined) checkLogger(logger);
@@ -88,7 +92,7 @@ export async function startTarget(options: ClusterOptions): Promise<OwnedCluster
   void supervisor.exited.then(() => signal?.removeEventListener("abort", terminate));
   try {
     const token = spec.control?.token ?? controlToken();
-    await supervisor.start({ ...spec, control: { ...spec.control, token } });
+    await supervisor.start({ ...spec, control: { ...spec.control, token } }, evidence);
     return {
       cluster: await Cluster.open(supervisor),
       target: await supervisor.target(),

@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import { dirname, join } from "node:path";
 import { type BirpcReturn, createBirpc } from "birpc";
+import type { EvidenceDestination } from "../../timeline/files.ts";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
@@ -83,9 +84,9 @@ export class Supervisor implements Connection {
   }
 
   /** Starts the cluster and resolves when it is healthy. On failure, rejects after the supervisor has cleaned up. */
-  async start(spec: ClusterSpec): Promise<void> {
+  async start(spec: ClusterSpec, evidence?: EvidenceDestination): Promise<void> {
     try {
-      await this.request("start", spec, { wantsLogs: this.#wantsLogs });
+      await this.request("start", spec, { wantsLogs: this.#wantsLogs, evidence });
     } catch (error) {
       await this.terminate();
       throw error;

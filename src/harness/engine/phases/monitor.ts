@@ -21,7 +21,7 @@ const MEMBER_POLL_MS = 1_000;
 const clock = new SystemClock();
 
 export interface MonitorDependencies {
-  readonly timeline: Pick<TimelineWriter, "append" | "follow">;
+  readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   /** Returns the path of each node's request log. A later call may add paths at the end. */
   readonly requestLogPaths: () => readonly string[];
   readonly application: Pick<Application, "instanceAt" | "names">;
@@ -36,7 +36,7 @@ export interface MonitorDependencies {
 export interface LiveState extends EventSink {
   readonly traffic: Traffic;
   readonly delivery: DeliveryProgress & { readonly timeMs: number };
-  /** The time in ms since the epoch. */
+  /** The time on the clock of the timeline, in ms since the epoch. */
   readonly nowMs: number;
   /**
    * A number that grows while the application's groups work off records from before the run, which come before its
@@ -82,7 +82,7 @@ export class Monitor implements LiveState {
   }
 
   get nowMs(): number {
-    return clock.wallMs();
+    return this.#dependencies.timeline.nowMs();
   }
 
   get backlogProgress(): number {
@@ -97,7 +97,7 @@ export class Monitor implements LiveState {
   async until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean> {
     while (!signal.aborted) {
       if (this.#failure !== null) throw this.#failure.error;
-      if (condition(clock.wallMs())) return true;
+      if (condition(this.nowMs)) return true;
       await sleep(TRAFFIC_POLL_MS, signal);
     }
     return false;
@@ -143,7 +143,7 @@ export class Monitor implements LiveState {
   }
 
   async #readDelivery(): Promise<void> {
-    const timeMs = clock.wallMs();
+    const timeMs = this.nowMs;
     const { feedError: lastError } = this.delivery;
     this.delivery = { ...(await this.#dependencies.tracker.poll()), timeMs };
     const { feedError: error } = this.delivery;
@@ -166,7 +166,7 @@ export class Monitor implements LiveState {
   async #readLags(): Promise<void> {
     const { client, shared } = this.#dependencies;
     for (const { name: group, topics } of this.traffic.committingGroups) {
-      const startMs = clock.wallMs();
+      const startMs = this.nowMs;
       const lag = await groupLag(client, group, [...topics], shared?.lagScope(this.traffic));
       if (lag !== null) this.append({ kind: "group-lag", group, startMs, ...lag });
     }

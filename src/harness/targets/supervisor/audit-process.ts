@@ -5,14 +5,14 @@ import { dirname, join } from "node:path";
 import { ignore } from "../../../base/ignore.ts";
 import type { AuditReport } from "../../report/types.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { AuditJob } from "../../timeline/job.ts";
+import type { AuditMessage } from "../audit-main.ts";
 
 /**
  * Runs an audit in a process of its own, which `signal` ends. The copies of the logs are kept in
  * `dataDir` meanwhile, because the system's temporary directory may be in memory.
  */
 export async function runAudit(
-  job: Omit<AuditJob, "copyDirectory">,
+  job: Omit<AuditMessage, "copyDirectory">,
   { dataDir, signal }: { readonly dataDir: string; readonly signal: AbortSignal },
 ): Promise<AuditReport> {
   signal.throwIfAborted();
@@ -24,7 +24,7 @@ export async function runAudit(
   }
 }
 
-async function runProcess(job: AuditJob, signal: AbortSignal): Promise<AuditReport> {
+async function runProcess(job: AuditMessage, signal: AbortSignal): Promise<AuditReport> {
   const child = spawn(process.execPath, [auditScript()], {
     stdio: ["ignore", "ignore", "pipe", "ipc"],
     signal,

@@ -1,3 +1,4 @@
+import type { FaultFact } from "../../timeline/cluster-events.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { ACTIONS } from "../../../intercept/faults/actions.ts";
 import type { FaultKind } from "../../faults/faults.ts";
@@ -7,7 +8,7 @@ import type { FaultInfo, NodeState } from "../../control/api/types.ts";
 type Nodes = readonly { readonly id: number }[];
 type FaultSummary = Pick<LedgerFault, "kind" | "description" | "nodeIds">;
 
-type Entry = { -readonly [Key in keyof LedgerFault]: LedgerFault[Key] };
+type Beginning = Extract<FaultFact, { kind: "fault-begin" }>;
 
 /** The fault that each state of a node stands for. */
 const NODE_FAULTS: Partial<Record<NodeState, "pause" | "stop" | "kill" | "power-off" | "crash">> = {
@@ -19,38 +20,37 @@ const NODE_FAULTS: Partial<Record<NodeState, "pause" | "stop" | "kill" | "power-
 };
 
 export interface FaultHistoryDependencies {
-  /** The time on the clock of the ledger. */
+  readonly append: (fact: FaultFact) => void;
+  /** The time on the clock of the timeline. */
   readonly nowMs: () => number;
   /** The name of the scenario that is running, if any. */
   readonly scenario: () => string | null;
 }
 
-/** Every fault of a cluster with its start and end, for the audit. */
+/** Appends the beginning, the hits and the end of every fault of a cluster to its timeline. */
 export class FaultHistory {
   readonly #dependencies: FaultHistoryDependencies;
-  readonly #entries: Entry[] = [];
   /** The faults that are in force, by what ends them. */
-  readonly #open = new Map<string, Entry[]>();
+  readonly #open = new Map<string, Beginning[]>();
   /** The last state of each node that has been running. A node's first start is not a fault. */
   readonly #nodeStates = new Map<number, NodeState>();
   /** When each node that is about to exit got its signal. */
   readonly #endingSinceMs = new Map<number, number>();
   /** The request faults and disk faults that have had a hit, by id. */
-  readonly #injected = new Map<number, Entry>();
+  readonly #injected = new Map<number, { readonly faultNumber: number; nodeIds: Set<number> }>();
+  #faultCount = 0;
 
   constructor(dependencies: FaultHistoryDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** Oldest first. */
-  get faults(): readonly LedgerFault[] {
-    return this.#entries.map((entry) => ({ ...entry })).sort((a, b) => a.startMs - b.startMs);
-  }
-
   /** Records a fault without duration. */
   add(kind: FaultKind, description: string, nodes: Nodes = []): void {
-    const entry = this.#add({ kind, description, nodeIds: nodes.map(({ id }) => id) });
-    entry.endMs = entry.startMs;
+    const startMs = this.#dependencies.nowMs();
+    this.#add(
+      { kind, description, nodeIds: nodes.map(({ id }) => id) },
+      { startMs, endMs: startMs },
+    );
   }
 
   /** Records a network fault, which lasts until `onHeal`. */
@@ -108,7 +108,8 @@ export class FaultHistory {
     const summary = { kind, description, nodeIds: [id] };
     const [open] = this.#open.get(key) ?? [];
     // A power loss is a kill followed by the loss of the page cache.
-    if (open !== undefined && previous === "killed") Object.assign(open, summary);
+    if (open !== undefined && previous === "killed")
+      this.#dependencies.append({ ...open, fault: { ...open.fault, ...summary } });
     else {
       this.#end(key);
       this.#begin(key, summary, startMs);
@@ -117,32 +118,38 @@ export class FaultHistory {
 
   /** Records a hit of a request fault or disk fault. The fault starts with its first hit. */
   onHit(fault: FaultInfo, nodeId: number): void {
-    const entry = this.#injected.get(fault.id) ?? this.#add(summaryOf(fault));
-    this.#injected.set(fault.id, entry);
-    entry.id = fault.id;
-    if (!entry.nodeIds.includes(nodeId)) entry.nodeIds = [...entry.nodeIds, nodeId];
-    if (fault.hits >= maxHitsOf(fault)) this.onRemoved(fault.id);
+    const { id } = fault;
+    const { faultNumber, nodeIds } = this.#injected.get(id) ?? {
+      faultNumber: this.#add(summaryOf(fault), { id }).faultNumber,
+      nodeIds: new Set<number>(),
+    };
+    if (!nodeIds.has(nodeId)) this.#dependencies.append({ kind: "fault-hit", faultNumber, nodeId });
+    this.#injected.set(id, { faultNumber, nodeIds: nodeIds.add(nodeId) });
+    if (fault.hits >= maxHitsOf(fault)) this.onRemoved(id);
   }
 
   onRemoved(faultId: number): void {
-    const entry = this.#injected.get(faultId);
-    if (entry !== undefined) entry.endMs ??= this.#dependencies.nowMs();
+    const { faultNumber } = this.#injected.get(faultId) ?? {};
+    if (faultNumber !== undefined) this.#dependencies.append({ kind: "fault-end", faultNumber });
   }
 
-  #begin(key: string, summary: FaultSummary, startMs?: number): void {
-    this.#open.set(key, [...(this.#open.get(key) ?? []), this.#add(summary, startMs)]);
+  #begin(key: string, summary: FaultSummary, startMs = this.#dependencies.nowMs()): void {
+    this.#open.set(key, [...(this.#open.get(key) ?? []), this.#add(summary, { startMs })]);
   }
 
   #end(key: string): void {
-    for (const entry of this.#open.get(key) ?? []) entry.endMs = this.#dependencies.nowMs();
+    for (const { faultNumber } of this.#open.get(key) ?? [])
+      this.#dependencies.append({ kind: "fault-end", faultNumber });
     this.#open.delete(key);
   }
 
-  #add(summary: FaultSummary, startMs = this.#dependencies.nowMs()): Entry {
-    const scenario = this.#dependencies.scenario();
-    const entry = { id: null, ...summary, scenario, startMs, endMs: null };
-    this.#entries.push(entry);
-    return entry;
+  #add(summary: FaultSummary, known: Partial<LedgerFault>): Beginning {
+    const { append, nowMs, scenario } = this.#dependencies;
+    const defaults = { id: null, scenario: scenario(), startMs: nowMs(), endMs: null };
+    const fault = { ...defaults, ...summary, ...known };
+    const beginning = { kind: "fault-begin", faultNumber: this.#faultCount++, fault } as const;
+    append(beginning);
+    return beginning;
   }
 }
 

@@ -4,6 +4,7 @@ import type { NodeLogEntry } from "../../control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, ControlOptions } from "../../control/api/types.ts";
 import { checkControlOptions } from "../../control/server/access.ts";
 import type { HttpServer } from "../../control/server/http.ts";
+import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { Backend, BackendContext } from "./backend.ts";
 import { DataDirectory } from "./data-directory.ts";
 import { openHoldfast } from "./holdfast-node.ts";
@@ -19,6 +20,8 @@ export interface ClusterHost {
   readonly loadServer: () => Promise<
     (supervisor: Supervisor, options: ControlOptions) => Promise<HttpServer>
   >;
+  /** Set if a run saves the cluster's timeline. */
+  readonly evidence?: EvidenceDestination | undefined;
   readonly onInfo: (info: ClusterInfo) => void;
   readonly onProgress: BackendContext["onProgress"];
   /** Receives every line that a node logs. If null, the lines are not parsed. */
@@ -74,6 +77,7 @@ export class ClusterLifecycle {
       {
         signal,
         dataDir: directory.path,
+        evidence: this.#host.evidence,
         onChange: () => this.#onChange(),
         onLine: ({ id }, parse) => this.#host.onLog?.({ node: id, ...parse() }),
         reservePort: async () => (await ports.reserve(undefined)).client,

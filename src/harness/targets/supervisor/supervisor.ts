@@ -2,7 +2,6 @@ import { existsSync } from "node:fs";
 import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { Observations } from "../../timeline/observations.ts";
-import type { EvidenceDestination } from "../../checks/types.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
@@ -32,7 +31,6 @@ import { expireTransactionalId } from "./expiry.ts";
 import { FaultHistory } from "./fault-history.ts";
 import { FaultRegistry } from "./faults.ts";
 import { asHoldfastNode } from "./holdfast-node.ts";
-import { ClusterLedger } from "./ledger.ts";
 import { Links } from "./links.ts";
 import type { NodeListeners, SupervisedNode } from "./node.ts";
 import { withLeaderMetrics } from "./partition-metrics.ts";
@@ -48,18 +46,15 @@ import { StartedScenarios } from "./started-scenarios.ts";
 import { Deadline, Pending, within } from "../../../client/wait.ts";
 import { ClusterTarget } from "./target.ts";
 import * as topicChanges from "./topic-changes.ts";
-import { runEventsPathOf } from "../../timeline/writer.ts";
+import { ClusterTimeline, type TimelineHost } from "./timeline.ts";
 
 /** How long an admin operation keeps later mutations waiting. One that takes longer is waiting for the cluster. */
 const ADMIN_HOLD_MS = 1_000;
 
 /** The services that the host process provides to the supervisor. */
-export interface SupervisorHost extends Pick<NodeListeners, "onLine"> {
-  readonly dataDir: string;
+export interface SupervisorHost extends Pick<NodeListeners, "onLine">, TimelineHost {
   /** The `info` of a node has changed. */
   readonly onChange: () => void;
-  /** Aborts with a CLOSED error when the cluster starts to close. */
-  readonly signal: AbortSignal;
   /** Reserves a free port until the cluster closes. */
   readonly reservePort: () => Promise<number>;
   /** Ends the nodes and frees the cluster's resources. */
@@ -87,9 +82,10 @@ export class Supervisor implements Operations {
   /** The list grows when the backend adds a node. */
   readonly #nodes: SupervisedNode[] = [];
   readonly #links = new Links(this.#nodes);
-  readonly #ledger: ClusterLedger;
+  readonly #timeline: ClusterTimeline;
   readonly #history = new FaultHistory({
-    nowMs: () => this.#ledger.nowMs(),
+    append: (fact) => this.#timeline.writer.append(fact),
+    nowMs: () => this.#timeline.nowMs(),
     scenario: () => this.target.scenario,
   });
   readonly #faults = new FaultRegistry(this.#history);
@@ -106,7 +102,7 @@ export class Supervisor implements Operations {
     this.security = backend.security;
     this.external = backend.external;
     this.#securityOperations = new SecurityOperations(backend.security, this.#history);
-    this.#ledger = new ClusterLedger(host.dataDir, spec.ledger);
+    this.#timeline = new ClusterTimeline(host, backend, spec.ledger);
     this.#requestFaults = new RequestFaults({ registry: this.#faults, dataDir: host.dataDir });
     this.target = new ClusterTarget(
       {
@@ -152,20 +148,23 @@ export class Supervisor implements Operations {
 
   /** Every fault so far, oldest first. */
   get faultHistory(): readonly LedgerFault[] {
-    return this.#history.faults;
+    return this.#timeline.writer.state.faults;
   }
 
   /** Creates the nodes and starts them. Rejects with ClusterError if their configuration is invalid. */
   async launch(spec: ClusterSpec): Promise<void> {
     const listeners: NodeListeners = {
-      onAdd: (node) => this.#nodes.push(node),
+      onAdd: (node) => {
+        this.#nodes.push(node);
+        this.#timeline.writer.append({ kind: "node-add", nodeId: node.id });
+      },
       onChange: (node) => {
-        this.#ledger.onChange(node);
+        this.#timeline.onChange(node);
         this.#history.onNodeState(node.id, node.state);
         this.#host.onChange();
       },
       onEnding: (node) => this.#history.onNodeEnding(node.id),
-      newLedger: (node) => this.#ledger.add(node),
+      newLedger: (node) => this.#timeline.add(node),
       onLine: this.#host.onLine,
       onSpawn: (node) => {
         this.#links.restore(node);
@@ -173,7 +172,7 @@ export class Supervisor implements Operations {
         this.#requestFaults.onSpawn(node, this.#gate.restore(node));
       },
       onMessage: (node, message) => {
-        this.#ledger.onMessage(node, message);
+        this.#timeline.onMessage(node, message);
         if (message.kind === "fault-hit") this.#faults.recordHit(message.faultId, node);
         this.#gate.onMessage(node, message);
         this.#requestFaults.onMessage(node, message);
@@ -247,30 +246,25 @@ export class Supervisor implements Operations {
     return { requests };
   }
 
+  /** With `run`, it is the audit that ends the run: it reads the run's events too, and saves the timeline. */
   async audit(
     { timeoutMs, ...options }: InputOf<"audit">,
-    evidence?: EvidenceDestination,
-    observations?: Observations,
+    run?: { readonly observations: Observations },
   ): Promise<OutputOf<"audit">> {
     const deadline = this.#deadline({ timeoutMs });
     await this.#backend.refreshLedger?.();
-    const faults = this.#history.faults;
     const job = {
       target: this.currentInfo.target,
-      ledger: await this.#ledger.manifest(),
-      startMs: this.#ledger.startMs,
-      profile: this.#backend.profile,
-      nodeIds: this.nodes.map(({ id }) => id),
+      timeline: { ...(await this.#timeline.range()), omitsRun: run === undefined },
       brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
       startOffsets: await this.external?.startOffsets({ relists: false }),
-      faults,
       timeoutMs: deadline.remainingMs,
-      options,
-      evidence,
-      runEventsPath: observations && runEventsPathOf(this.#host.dataDir),
-      observations,
+      request: { ...options, ...run },
+      evidence: run && this.#host.evidence,
     };
-    return runAudit(job, { dataDir: this.#host.dataDir, signal: this.#host.signal });
+    const report = await runAudit(job, { dataDir: this.#host.dataDir, signal: this.#host.signal });
+    if (run !== undefined) this.#timeline.writer.append({ kind: "timeline-end" });
+    return report;
   }
 
   faults(): Promise<OutputOf<"faults">> {

@@ -97,7 +97,7 @@ export class AuditFaults {
       await this.#world.sleep(downMs ?? randomBelow(this.#random, 1_500));
       this.#world.start(node);
       await waitFor(this.#world, () => node.process?.isStarted === true, 4 * FAILOVER_MS);
-      fault.endMs = this.#supervisor.nowMs();
+      this.#supervisor.end(fault);
     });
     await Promise.all(restarts);
   }
@@ -108,7 +108,7 @@ export class AuditFaults {
     const fault = this.#supervisor.begin("pause", [node]);
     gate.close();
     await this.#sleepUpTo(FAILOVER_MS + REQUEST_TIMEOUT_MS);
-    fault.endMs = this.#supervisor.nowMs();
+    this.#supervisor.end(fault);
     gate.open();
   }
 
@@ -117,7 +117,7 @@ export class AuditFaults {
     this.#world.isolate(node);
     await this.#world.sleep(FAILOVER_MS);
     this.#world.rpc.links.healAll();
-    fault.endMs = this.#supervisor.nowMs();
+    this.#supervisor.end(fault);
   }
 
   /** Kills a leader that has replicated nothing for `aloneMs`, which may have shrunk its ISRs. */
@@ -129,14 +129,14 @@ export class AuditFaults {
     await this.#world.sleep(aloneMs);
     await this.#restart([leader], "power-off", FAILOVER_MS);
     rpc.links.healAll();
-    fault.endMs = this.#supervisor.nowMs();
+    this.#supervisor.end(fault);
   }
 
   async #moveLeader(partition: TopicPartition): Promise<void> {
     const node = pick(this.#random, this.#world.brokers);
     const fault = this.#supervisor.begin("move-leader", [node], partition.key);
     await this.#admin.makeLeader(partition, node.id);
-    fault.endMs = this.#supervisor.nowMs();
+    this.#supervisor.end(fault);
   }
 
   #addRequestFault(id: number): void {
@@ -183,7 +183,7 @@ export class AuditFaults {
   #crashConsumer(): void {
     const consumer = pick(this.#random, this.#consumers);
     const fault = this.#supervisor.begin("application-crash", [], consumer.options.name);
-    fault.endMs = fault.startMs;
+    this.#supervisor.end(fault);
     consumer.crash();
   }
 

@@ -48,7 +48,7 @@ export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult
   const random = new SeededRandom(`audit-${options.seed}`);
   const plan = auditPlanOf(options.seed, random.fork("plan"));
   const world = createWorld(plan, random, options);
-  const supervisor = SimSupervisor.open(world);
+  const supervisor = new SimSupervisor(world, plan.profile);
   try {
     const scenario = new AuditScenario({ world, supervisor }, plan, random.fork("scenario"));
     const run = await driveWorld(world, random.fork("stalls"), () => scenario.run());
@@ -57,12 +57,12 @@ export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult
     const { truth, faultyMs } = scenario;
     const summary = { ...run, plan, faultyMs, faults };
     if (truth === null) return { ...summary, storedCount: 0, coverage: {} };
-    const source = supervisor.source(plan.profile, truth.logs);
+    const source = supervisor.source(truth.logs);
     const report = await auditCluster(source, {}, { sampleKeyCount: Infinity });
     const { incomplete } = source;
     world.result.check("audit-no-miss", incomplete.length === 0, () => incomplete.join(" "));
     const coverage = checkReport(world, plan, report, truth);
-    if (plan.isSafe) await checkSafeRun(world, supervisor, plan, truth);
+    if (plan.isSafe) await checkSafeRun(world, supervisor, truth);
     const { findings } = world.result;
     return { ...summary, findings, storedCount: report.totals.stored, coverage };
   } finally {
@@ -85,12 +85,11 @@ function checkReport(
 async function checkSafeRun(
   { result }: ClusterWorld,
   supervisor: SimSupervisor,
-  { profile }: AuditPlan,
   { logs }: Truth,
 ): Promise<void> {
   const timesMs = supervisor.faults.map(({ startMs }) => startMs).filter((_, at) => at % 8 === 7);
   for (const endMs of [...timesMs, supervisor.nowMs()]) {
-    const { findings } = await auditCluster(supervisor.source(profile, logs, endMs));
+    const { findings } = await auditCluster(supervisor.source(logs, endMs));
     result.check(
       "audit-no-false-finding",
       findings.length === 0,

@@ -1,9 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ledgerFileName } from "../../../harness/timeline/file-names.ts";
+import { ClusterWriter } from "../../../harness/timeline/cluster-writer.ts";
+import { TimelineFiles } from "../../../harness/timeline/files.ts";
 import { LogCopy } from "../../../harness/timeline/log-copy.ts";
-import { type LedgerProcess, LedgerReader } from "../../../harness/timeline/reader.ts";
+import { sourceOf } from "../../../harness/timeline/open.ts";
+import { TimelineReader } from "../../../harness/timeline/reader.ts";
 import type { AuditSource, FinalLog, LedgerFault } from "../../../harness/timeline/source.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { SILENT_LOGGER } from "../../../base/logger.ts";
@@ -16,158 +18,120 @@ import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import type { StoredLog } from "./stored-log.ts";
 
-type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
-
-interface Process extends Mutable<Pick<LedgerProcess, "nodeId" | "processId" | "exitMs">> {
-  readonly writer: LedgerWriter;
-}
-
 /** A request fault that is in force. */
 interface ActiveRule {
   readonly rule: RequestRule;
-  hitsLeft: number;
-  fault: Mutable<LedgerFault> | null;
+  /** The node of each hit. */
+  readonly nodeIds: number[];
+  readonly times: number;
+  /** Null before its first hit. */
+  faultNumber: number | null;
 }
 
-/** The least time between two readings of the ledger's clock. */
+/** The least time between two readings of the timeline's clock. */
 const TICK_MS = 1e-6;
 
 /**
- * The part of a test cluster's supervisor that an audit needs: the brokers' ledgers, the request faults
- * and the fault history. The ledgers are real files, as no simulated disk or fault may touch them.
+ * The part of a test cluster's supervisor that an audit needs: the timeline and the request faults. The timeline is
+ * in real files, as no simulated disk or fault may touch it.
  */
 export class SimSupervisor {
-  /** Oldest first. */
-  readonly faults: Mutable<LedgerFault>[] = [];
   /** Called when a `kill` or `power-off` request fault hits a node. It must end the process. */
   onCrash: (node: ClusterNode, kind: "kill" | "power-off") => void = ignore;
+  readonly directory = mkdtempSync(join(tmpdir(), "holdfast-sim-"));
   readonly #world: ClusterWorld;
-  readonly #directory: string;
-  readonly #processes: Process[] = [];
+  readonly #timeline = new ClusterWriter(new TimelineFiles(this.directory, 0), () => this.nowMs());
+  /** The ledgers of the running brokers, by node id. */
+  readonly #ledgers = new Map<number, LedgerWriter>();
   #rules: ActiveRule[] = [];
   #nowMs = 0;
 
-  private constructor(world: ClusterWorld, directory: string) {
+  /** Supervises the nodes that start from now on. */
+  constructor(world: ClusterWorld, profile: AuditSource["profile"]) {
     this.#world = world;
-    this.#directory = directory;
+    this.#timeline.open({ target: { kind: "holdfast", name: "Holdfast" }, profile });
+    for (const { id } of world.nodes) this.#timeline.append({ kind: "node-add", nodeId: id });
     world.observer = {
       interceptionOf: (node) => ({
         requestFaults: this.#requestFaultsOf(node),
         ledger: this.#ledgerOf(node),
       }),
       onExit: ({ id }) => {
-        const process = this.#processes.findLast(({ nodeId }) => nodeId === id);
-        if (process !== undefined) process.exitMs = this.nowMs();
+        const ledger = this.#ledgers.get(id);
+        if (ledger === undefined) return;
+        this.#ledgers.delete(id);
+        // A simulated process still runs its pending microtasks after it has been killed.
+        ledger.close();
+        this.#timeline.append({ kind: "broker-exit", processId: ledger.processId });
       },
     };
   }
 
-  /** Supervises the nodes that start from now on. */
-  static open(world: ClusterWorld): SimSupervisor {
-    return new SimSupervisor(world, mkdtempSync(join(tmpdir(), "holdfast-sim-")));
+  /** Oldest first. */
+  get faults(): readonly LedgerFault[] {
+    return this.#timeline.state.faults;
   }
 
   /** Removes the files. */
   close(): void {
-    for (const { writer } of this.#processes) writer.close();
-    rmSync(this.#directory, { recursive: true });
+    for (const writer of [this.#timeline, ...this.#ledgers.values()]) writer.close();
+    rmSync(this.directory, { recursive: true });
   }
 
-  /** The time on the clock of the ledger. Unlike virtual time, it advances within an event. */
+  /** The time on the clock of the timeline. Unlike virtual time, it advances within an event. */
   nowMs(): number {
     this.#nowMs = Math.max(this.#nowMs + TICK_MS, this.#world.clock.nowMs);
     return this.#nowMs;
   }
 
-  /** Adds a fault to the history. The caller sets its `endMs`. */
-  begin(kind: FaultKind, nodes: readonly ClusterNode[], detail = ""): Mutable<LedgerFault> {
-    const nodeIds = nodes.map(({ id }) => id);
+  /** Records the beginning of a fault, and returns its number for `end`. */
+  begin(kind: FaultKind, nodes: readonly ClusterNode[], detail = "", id: number | null = null) {
+    const nodeIds = nodes.map((node) => node.id);
     const description = `${kind} [${nodeIds.join()}] ${detail}`.trim();
     this.#world.result.logEvent(description);
     const times = { startMs: this.nowMs(), endMs: null };
-    const fault = { id: null, kind, description, scenario: null, nodeIds, ...times };
-    this.faults.push(fault);
-    return fault;
+    const fault = { id, kind, description, scenario: null, nodeIds, ...times };
+    const faultNumber = this.faults.length;
+    this.#timeline.append({ kind: "fault-begin", faultNumber, fault });
+    return faultNumber;
+  }
+
+  end(faultNumber: number): void {
+    this.#timeline.append({ kind: "fault-end", faultNumber });
   }
 
   addRequestFault(rule: RequestRule, times: number): void {
-    this.#rules.push({ rule, hitsLeft: times, fault: null });
+    this.#rules.push({ rule, times, nodeIds: [], faultNumber: null });
   }
 
   clearRequestFaults(): void {
-    for (const { fault } of this.#rules) if (fault !== null) fault.endMs = this.nowMs();
+    for (const { faultNumber } of this.#rules) if (faultNumber !== null) this.end(faultNumber);
     this.#rules = [];
   }
 
-  /** Opens the evidence for an audit that begins at `endMs`, and copies the logs now. */
-  source(
-    profile: AuditSource["profile"],
-    logs: readonly StoredLog[],
-    endMs = this.nowMs(),
-  ): AuditSource {
-    const processes = this.#processes.map(({ writer, ...process }) => {
-      return { mayBeTorn: false, failure: null, ...process, ...writer.sizes };
-    });
-    const ledger = new LedgerReader({ directory: this.#directory, endMs, processes });
-    const { topics, partitionStates, offsetsTopic } = ledger.metadata();
-    return {
-      target: { kind: "holdfast", name: "Holdfast" },
-      startMs: 0,
-      endMs,
-      profile,
-      topics,
-      partitionStates,
-      offsetsTopic,
-      nodeIds: this.#world.nodes.map(({ id }) => id),
-      faults: this.faults.filter(({ startMs }) => startMs <= endMs),
-      finalLogs: logs.map((log) => this.#copy(log)),
-      get incomplete() {
-        return ledger.problems;
-      },
-      get hasMissingEvents() {
-        return ledger.problems.length > 0;
-      },
-      events: () => ledger.events(),
-      runEvents: () => [],
-    };
+  /** Opens the timeline for an audit that begins at `endMs`, and copies the logs now. Without logs, it is cut short. */
+  source(logs: readonly StoredLog[] | null, endMs = this.nowMs()): AuditSource {
+    const copies = logs && { logs: logs.map((log) => this.#copy(log)), problems: [] };
+    return sourceOf(new TimelineReader({ directory: this.directory, endMs }), copies);
   }
 
   #copy({ partition, topicId, bytes, logStartOffset, endOffset }: StoredLog): FinalLog {
-    const copy = new LogCopy(join(this.#directory, partition.key));
+    const copy = new LogCopy(join(this.directory, partition.key));
     copy.append(bytes, endOffset);
     const { topic, partitionIndex } = partition;
     return copy.finish({ topic, topicId, partition: partitionIndex, logStartOffset, endOffset });
   }
 
   #ledgerOf({ id: nodeId }: ClusterNode): LedgerHost {
-    const id = { nodeId, processId: this.#processes.length + 1 };
     const onFailure = (reason: string): void =>
       this.#world.result.report("crash", `Node ${nodeId} failed to write its ledger: ${reason}`);
+    const options = this.#timeline.addProcess(nodeId, Infinity);
     const writer = new LedgerWriter(
-      { logger: SILENT_LOGGER, onFailure },
-      {
-        processId: id.processId,
-        clockOffsetMs: 0,
-        eventsPath: join(this.#directory, ledgerFileName(id, "events")),
-        metadataPath: join(this.#directory, ledgerFileName(id, "metadata")),
-        maxEventBytes: Infinity,
-      },
+      { logger: SILENT_LOGGER, onFailure, nowMs: () => this.nowMs() },
+      options,
     );
-    const process: Process = { writer, exitMs: null, ...id };
-    this.#processes.push(process);
-    // A simulated process still runs its pending microtasks after it has been killed.
-    return {
-      processId: id.processId,
-      exemptClientId: SUPERVISOR_CLIENT_ID,
-      nowMs: () => this.nowMs(),
-      writeEvent: (event, payload) => {
-        if (process.exitMs === null) writer.writeEvent(event, payload);
-      },
-      writeMetadata: (change) => {
-        if (process.exitMs === null) writer.writeMetadata(change);
-      },
-      fail: (error) => writer.fail(error),
-    };
+    this.#ledgers.set(nodeId, writer);
+    return writer;
   }
 
   #requestFaultsOf(node: ClusterNode): RequestFaultHost {
@@ -193,13 +157,18 @@ export class SimSupervisor {
   #claim(node: ClusterNode, matching: readonly RequestRule[]): RequestRule | null {
     const active = this.#rules.find(({ rule }) => matching.includes(rule));
     if (active === undefined) return null;
-    const { rule } = active;
-    active.fault ??= this.begin(rule.action, [], JSON.stringify(rule));
-    active.fault.id = rule.id;
-    active.fault.nodeIds = [...new Set([...active.fault.nodeIds, node.id])];
-    active.hitsLeft -= 1;
-    if (active.hitsLeft === 0) {
-      active.fault.endMs = this.nowMs();
+    const { rule, nodeIds } = active;
+    const faultNumber = (active.faultNumber ??= this.begin(
+      rule.action,
+      [],
+      JSON.stringify(rule),
+      rule.id,
+    ));
+    if (!nodeIds.includes(node.id))
+      this.#timeline.append({ kind: "fault-hit", faultNumber, nodeId: node.id });
+    nodeIds.push(node.id);
+    if (nodeIds.length === active.times) {
+      this.end(faultNumber);
       this.#rules = this.#rules.filter((each) => each !== active);
     }
     return rule;

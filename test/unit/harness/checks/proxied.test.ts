@@ -1,18 +1,18 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   FEED_CLIENT_ID,
   type Observations,
 } from "../../../../src/harness/timeline/observations.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { hideForeignRecords } from "../../../../src/harness/checks/evidence/foreign-records.ts";
-import { openEvidence, saveEvidence } from "../../../../src/harness/timeline/saved.ts";
+import { openTimeline } from "../../../../src/harness/timeline/saved.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { batchBaseOffset, batchRecordCount } from "../../../../src/protocol/records/batch.ts";
 import { Script } from "./support/script.ts";
 import { eventsOfRun } from "./support/scripted-run.ts";
+import { record } from "../timeline/support.ts";
 
 const FED = { clientId: FEED_CLIENT_ID };
 const FOREIGN = { isForeign: true };
@@ -275,17 +275,14 @@ describe("other clients' records", () => {
         ),
     }));
     const source = await hideForeignRecords({ ...copied, finalLogs });
-    const directory = mkdtempSync(join(tmpdir(), "holdfast-evidence-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    expect(
-      saveEvidence({ source, options: {} }, { directory, runId: "run", maxBytes: Infinity }),
-    ).toBeNull();
+    const { directory, end } = record(source);
+    expect(end()).toBeNull();
     const saved = readdirSync(directory)
       .map((name) => readFileSync(join(directory, name), "latin1"))
       .join();
     expect(saved).toContain("value of own");
     expect(saved).not.toContain("secret");
-    const report = await auditCluster(openEvidence(directory, "run").source);
+    const report = await auditCluster(openTimeline(directory).source);
     expect(report).toEqual(await auditCluster(source));
     expect(report).toMatchObject({
       target: { kind: "external" },
@@ -392,17 +389,4 @@ describe("other members of the group", () => {
       expect(report).toMatchObject({ verdict, findings: [] });
     },
   );
-});
-
-test("evidence that was saved without a target is audited as Holdfast's", async () => {
-  const script = new Script();
-  script.send(["a"]);
-  const source = script.source();
-  const directory = mkdtempSync(join(tmpdir(), "holdfast-evidence-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const older = { ...source };
-  Reflect.deleteProperty(older, "target");
-  saveEvidence({ source: older, options: {} }, { directory, runId: "run", maxBytes: Infinity });
-  const report = await auditCluster(openEvidence(directory, "run").source);
-  expect(report).toEqual(await auditCluster(source));
 });

@@ -1,9 +1,6 @@
 import * as fs from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { auditCluster } from "../../../../src/harness/report/audit.ts";
-import { saveEvidence } from "../../../../src/harness/timeline/saved.ts";
+import { describe, expect, test } from "vitest";
 import { writeReports } from "../../../../src/harness/report/files.ts";
 import { configOf } from "../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../src/harness/engine/options.ts";
@@ -14,41 +11,24 @@ import {
 } from "../../../../src/harness/engine/saved-run.ts";
 import { auditReport, DUPLICATED, LOST } from "../../../support/audit-reports.ts";
 import { Script } from "../checks/support/script.ts";
+import { emptyDirectory, record } from "../timeline/support.ts";
 
 const command = ["node", "app.js"];
 const plan = { version: 1, steps: [{ scenario: "lost-ack", seed: 4 }] } as const;
 
-function emptyDirectory(): string {
-  const directory = fs.mkdtempSync(join(tmpdir(), "holdfast-saved-"));
-  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
-  return directory;
-}
-
-/** Saves a run that has lost a record. */
 async function save(options: Partial<RunOptions> = {}) {
   const path = emptyDirectory();
   const directory = await RunDirectory.prepare(path, configOf({ command, ...options }));
   await directory.save(plan);
-  const script = new Script();
-  script.send(["a", "b"], { acks: 1 });
-  script.join();
-  script.fetch(0, 1);
-  script.commit(2);
-  script.send(["c"], { acks: 1 });
-  script.fault("kill", [1]);
-  script.elect(2, { keep: 2 });
-  const evidence = { source: script.source(), options: { failOn: ["duplicated" as const] } };
-  return { path, evidence, problem: saveEvidence(evidence, directory.evidence) };
+  record(new Script().source(), directory.evidence.directory).end();
+  return { path };
 }
 
-test("the observations are saved with the evidence", async () => {
+test("the timeline can be audited before the run has saved its options", async () => {
   const path = emptyDirectory();
   const directory = await RunDirectory.prepare(path, configOf({ command }));
-  await directory.save(plan);
-  const doubts = [{ reason: "No fault hit.", remedy: "Use --repeat." }];
-  const observations = { delivery: null, doubts };
-  saveEvidence({ source: new Script().source(), options: {}, observations }, directory.evidence);
-  expect(openSavedEvidence(path).observations).toEqual(observations);
+  record(new Script().source(), directory.evidence.directory);
+  expect(openSavedEvidence(path).source.isCutShort).toBe(true);
 });
 
 describe("the saved options", () => {
@@ -143,50 +123,6 @@ describe("the saved options", () => {
     fs.writeFileSync(file, change(fs.readFileSync(file, "utf8")));
     expect(() => readSavedRun(path)).toThrow(message);
     expect(() => readSavedRun(path)).toThrow(file);
-  });
-});
-
-describe("the saved evidence", () => {
-  test("gives the report of the original", async () => {
-    const { path, evidence } = await save();
-    const { source, options } = openSavedEvidence(path);
-    const report = await auditCluster(source, options);
-    expect(report.findings.map(({ kind }) => kind)).toEqual(["lost"]);
-    expect(report).toEqual(await auditCluster(evidence.source, evidence.options));
-  });
-
-  test.for(["events", "log-0", "manifest"])(
-    "is rejected if %s is truncated at or within any frame, corrupt, foreign or missing",
-    async (name) => {
-      const [{ path }, other] = [await save(), await save()];
-      const file = join(path, "evidence", name);
-      const expectRejection = (problem: string): void =>
-        expect(() => openSavedEvidence(path)).toThrow(`${file} ${problem}`);
-      const bytes = fs.readFileSync(file);
-      // A frame starts with its size.
-      const sizes: number[] = [];
-      for (let at = 0; at < bytes.length; at += bytes.readUInt32BE(at)) sizes.unshift(at + 20, at);
-      for (const size of sizes) {
-        fs.truncateSync(file, size);
-        expectRejection("is truncated");
-      }
-      fs.writeFileSync(
-        file,
-        bytes.map((byte, index) => (index === bytes.length - 1 ? byte ^ 1 : byte)),
-      );
-      expectRejection("is corrupt");
-      fs.copyFileSync(join(other.path, "evidence", name), file);
-      expectRejection("belongs to another run");
-      fs.rmSync(file);
-      expectRejection("cannot be read");
-    },
-  );
-
-  test("is dropped whole if it exceeds its limit", async () => {
-    const { path, problem } = await save({ maxEvidenceBytes: 2_000 });
-    expect(problem).toContain("larger than the limit of 2000 bytes");
-    expect(fs.readdirSync(join(path, "evidence"))).toEqual([".gitignore", "manifest"]);
-    expect(() => openSavedEvidence(path)).toThrow(/did not save its evidence.*--max-evidence/);
   });
 });
 

@@ -95,16 +95,11 @@ function copy(
   onTestFinished(() => rmSync(copyDirectory, { recursive: true, force: true }));
   const job: AuditJob = {
     target: { kind: "external", name: "staging" },
-    startMs: 0,
-    profile: "kafka",
-    nodeIds: [],
-    faults: [],
-    ledger: { directory: copyDirectory, endMs: 0, processes: [] },
+    timeline: { directory: copyDirectory, endMs: 0 },
     brokers: brokers.map(({ address }, index) => ({ nodeId: index + 1, security: {}, ...address })),
     startOffsets: [{ topic: "orders", partition: 0, offset: 5 }],
     copyDirectory,
     timeoutMs: 0,
-    options: {},
     ...changes,
   };
   return copyProxiedLogs(job, findUsedPartitions(script.events, new TopicResolver([])), {

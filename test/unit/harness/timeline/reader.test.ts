@@ -1,29 +1,31 @@
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { ledgerFileName } from "../../../../src/harness/timeline/file-names.ts";
-import { type LedgerProcess, LedgerReader } from "../../../../src/harness/timeline/reader.ts";
+import { ClusterWriter } from "../../../../src/harness/timeline/cluster-writer.ts";
+import { TimelineFiles } from "../../../../src/harness/timeline/files.ts";
+import { TimelineReader } from "../../../../src/harness/timeline/reader.ts";
 import { LedgerWriter } from "../../../../src/intercept/ledger/files.ts";
 import { RecordingLogger } from "../../server/support/recording-logger.ts";
+import { emptyDirectory } from "./support.ts";
 
 const END_MS = 100;
 
 function setUp() {
-  const directory = mkdtempSync(join(tmpdir(), "holdfast-ledger-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  let processCount = 0;
+  const directory = emptyDirectory();
+  let nowMs = 0;
+  const cluster = new ClusterWriter(new TimelineFiles(directory, 0), () => nowMs);
+  cluster.open({ target: { kind: "holdfast", name: "Holdfast" }, profile: "durable" });
+  onTestFinished(() => cluster.close());
 
   /** Starts the ledger of a process. Its request ids are the times of its Produce requests. */
   function open(nodeId: number, maxEventBytes = Infinity) {
-    const id = { nodeId, processId: ++processCount };
-    const eventsPath = join(directory, ledgerFileName(id, "events"));
-    const metadataPath = join(directory, ledgerFileName(id, "metadata"));
+    const options = cluster.addProcess(nodeId, maxEventBytes);
+    const { processId, eventsPath } = options;
     const failures: string[] = [];
-    const writer = new LedgerWriter(
-      { logger: new RecordingLogger(), onFailure: (reason) => failures.push(reason) },
-      { processId: id.processId, clockOffsetMs: 0, eventsPath, metadataPath, maxEventBytes },
-    );
+    const onFailure = (reason: string): void => {
+      failures.push(reason);
+      cluster.append({ kind: "broker-failure", processId, reason });
+    };
+    const writer = new LedgerWriter({ logger: new RecordingLogger(), onFailure }, options);
     const origin = { nodeId, connectionId: "c", clientId: "app" };
     return {
       eventsPath,
@@ -39,15 +41,18 @@ function setUp() {
         const result = { requestId, outcome: "responded", faultId: null, partitions: [] } as const;
         writer.writeEvent({ kind: "produce-result", timeMs, ...origin, ...result });
       },
-      describe(state: Partial<LedgerProcess> = {}): LedgerProcess {
-        const failure = failures[0] ?? null;
-        return { ...id, ...writer.sizes, exitMs: null, mayBeTorn: false, failure, ...state };
+      measure(mayBeTorn = false): void {
+        cluster.measure({ nodeId, processId }, { mayBeTorn });
+      },
+      exit(timeMs: number): void {
+        nowMs = timeMs;
+        cluster.append({ kind: "broker-exit", processId });
       },
     };
   }
 
-  function read(...processes: LedgerProcess[]) {
-    const reader = new LedgerReader({ directory, endMs: END_MS, processes });
+  function read() {
+    const reader = new TimelineReader({ directory, endMs: END_MS });
     const lines = Array.from(reader.events(), (event) =>
       event.kind === "produce-result"
         ? `${event.timeMs} ${event.outcome} ${event.requestId}`
@@ -69,11 +74,8 @@ describe("the events", () => {
     restarted.produce(5);
     other.respond(6, 2);
     restarted.respond(7, 5);
-    const { reader, ...found } = read(
-      first.describe({ exitMs: 4 }),
-      other.describe(),
-      restarted.describe(),
-    );
+    first.exit(4);
+    const { reader, ...found } = read();
     expect(found).toEqual({
       lines: [
         "1 produce",
@@ -93,7 +95,7 @@ describe("the events", () => {
     const node = open(1);
     const batches = [0, 1, 300_000, 5_000_000, 7].map((size, index) => Buffer.alloc(size, index));
     for (const [index, batch] of batches.entries()) node.produce(index, batch, Buffer.from("next"));
-    const found = [...read(node.describe()).reader.events()].flatMap((event) =>
+    const found = [...read().reader.events()].flatMap((event) =>
       event.kind === "produce" ? [event.partitions.map(({ batch }) => batch)] : [],
     );
     expect(found.map(([batch], index) => batch!.equals(batches[index]!))).not.toContain(false);
@@ -105,22 +107,20 @@ describe("the events", () => {
     const [killed, running] = [open(1), open(2)];
     killed.produce(1);
     running.produce(2);
-    expect(read(killed.describe({ exitMs: 9 }), running.describe()).lines.slice(2)).toEqual([
-      "9 no-response 1",
-      "100 pending 2",
-    ]);
+    killed.exit(9);
+    expect(read().lines.slice(2)).toEqual(["9 no-response 1", "100 pending 2"]);
   });
 
   test("include the requests but not the acknowledgements that follow the audit's beginning", () => {
     const { open, read } = setUp();
     const node = open(1);
     node.produce(99);
-    const known = node.describe();
+    node.measure();
     node.respond(101, 99);
     node.produce(102);
     node.respond(103, 102);
     open(2).produce(104);
-    expect(read(known).lines).toEqual([
+    expect(read().lines).toEqual([
       "99 produce",
       "100 pending 99",
       "102 produce",
@@ -136,16 +136,17 @@ describe("a ledger", () => {
     const { open, read } = setUp();
     const node = open(1);
     node.produce(1, Buffer.from("batch"));
-    const firstBytes = node.describe().eventBytes;
+    const firstBytes = readFileSync(node.eventsPath).length;
     node.respond(2, 1);
     return { node, read, firstBytes, bytes: readFileSync(node.eventsPath) };
   }
 
   test("whose last frame a kill has torn at any byte is complete", () => {
     const { node, read, firstBytes, bytes } = writeTwo();
+    node.exit(3);
     for (let eventBytes = bytes.length - 1; eventBytes >= firstBytes; eventBytes -= 1) {
       truncateSync(node.eventsPath, eventBytes);
-      expect(read(node.describe({ eventBytes, exitMs: 3, mayBeTorn: true }))).toMatchObject({
+      expect(read()).toMatchObject({
         lines: ["1 produce", "3 no-response 1"],
         problems: [],
       });
@@ -154,9 +155,11 @@ describe("a ledger", () => {
 
   test.each([true, false])("that is truncated later is incomplete (killed: %s)", (mayBeTorn) => {
     const { node, read, bytes } = writeTwo();
+    node.exit(3);
+    node.measure(mayBeTorn);
     for (let sizeBytes = bytes.length - 1; sizeBytes >= 0; sizeBytes -= 1) {
       truncateSync(node.eventsPath, sizeBytes);
-      const { lines, problems } = read(node.describe({ exitMs: 3, mayBeTorn }));
+      const { lines, problems } = read();
       expect(problems).toEqual([expect.stringContaining("of node 1 is truncated after")]);
       expect(lines).not.toContain("3 no-response 1");
     }
@@ -164,14 +167,14 @@ describe("a ledger", () => {
 
   test("with any corrupt byte is incomplete, even after a kill", () => {
     const { node, read, bytes } = writeTwo();
+    node.exit(3);
+    node.measure(true);
     for (const position of bytes.keys()) {
       writeFileSync(
         node.eventsPath,
         bytes.map((byte, at) => (at === position ? byte ^ 1 : byte)),
       );
-      expect(read(node.describe({ exitMs: 3, mayBeTorn: true })).problems).toEqual([
-        expect.stringContaining("is corrupt at byte"),
-      ]);
+      expect(read().problems).toEqual([expect.stringContaining("is corrupt at byte")]);
     }
   });
 
@@ -179,9 +182,9 @@ describe("a ledger", () => {
     const { node, read } = writeTwo();
     truncateSync(node.eventsPath, 0);
     node.produce(3);
-    expect(read(node.describe()).problems).toEqual([expect.stringContaining("is corrupt")]);
+    expect(read().problems).toEqual([expect.stringContaining("is corrupt")]);
     rmSync(node.eventsPath);
-    expect(read(node.describe()).problems).toEqual([expect.stringContaining("is truncated")]);
+    expect(read().problems).toEqual([expect.stringContaining("is missing")]);
   });
 
   test("that reaches its size limit stops, reports it once and is incomplete", () => {
@@ -191,7 +194,7 @@ describe("a ledger", () => {
     node.produce(2, Buffer.alloc(1_000));
     node.produce(3);
     expect(node.failures).toHaveLength(1);
-    expect(read(node.describe())).toMatchObject({
+    expect(read()).toMatchObject({
       lines: ["1 produce", "100 pending 1"],
       problems: [expect.stringMatching(/^Node 1 did not record all .*ledger\.maxBytes/)],
     });

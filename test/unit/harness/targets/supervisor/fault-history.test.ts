@@ -1,12 +1,18 @@
 import { expect, test } from "vitest";
 import type { NodeState } from "../../../../../src/harness/control/api/types.ts";
 import { FaultHistory } from "../../../../../src/harness/targets/supervisor/fault-history.ts";
+import { ClusterState } from "../../../../../src/harness/timeline/cluster-events.ts";
 
 function setUp() {
   const now = { ms: 0, scenario: null as string | null };
-  const history = new FaultHistory({ nowMs: () => now.ms, scenario: () => now.scenario });
-  const spans = () => history.faults.map(({ kind, startMs, endMs }) => [kind, startMs, endMs]);
-  return { now, history, spans };
+  const state = new ClusterState();
+  const history = new FaultHistory({
+    append: (fact) => state.read({ timeMs: now.ms, ...fact }),
+    nowMs: () => now.ms,
+    scenario: () => now.scenario,
+  });
+  const spans = () => state.faults.map(({ kind, startMs, endMs }) => [kind, startMs, endMs]);
+  return { now, history, state, spans };
 }
 
 test.each<[NodeState[], unknown[]]>([
@@ -41,7 +47,7 @@ test("a shutdown starts with its signal", () => {
 });
 
 test("a request fault lasts from its first hit to its last, and names its nodes and scenario", () => {
-  const { now, history } = setUp();
+  const { now, history, state } = setUp();
   const rule = { api: "Produce", action: "drop-response", times: 2 } as const;
   Object.assign(now, { ms: 5, scenario: "lost-ack" });
   history.onHit({ id: 7, kind: "request", hits: 1, rule }, 2);
@@ -50,7 +56,7 @@ test("a request fault lasts from its first hit to its last, and names its nodes 
   now.ms = 9;
   history.onRemoved(7);
   history.onRemoved(8);
-  expect(history.faults).toEqual([
+  expect(state.faults).toEqual([
     {
       id: 7,
       kind: "drop-response",
