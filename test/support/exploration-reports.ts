@@ -42,6 +42,7 @@ export const PASSED_EXPLORATION: ExplorationReport = {
   scope: "end-to-end",
   doubts: [],
   target: { kind: "holdfast", name: "Holdfast" },
+  skipped: [],
   unsupportedScenarios: [],
   command: ["node", "checkout.js"],
   end: "complete",

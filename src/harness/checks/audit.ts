@@ -5,9 +5,8 @@ import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Observations } from "../timeline/observations.ts";
-import type { Arrivals } from "./evidence/arrivals.ts";
 import { Evidence } from "./evidence/evidence.ts";
-import { Findings, type Incident } from "./findings/findings.ts";
+import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
@@ -51,7 +50,7 @@ export async function runChecks(
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
   const runDoubts = auditRun(evidence, run, options, collected);
-  const findings = collected.finish((incident) => isFailing(incident, options, arrivals));
+  const findings = collected.finish((tally) => severityOf(tally, options, run));
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
   const doubts = [...runDoubts, ...findDoubts(evidence, options, run, results)];
   const verdict = verdictOf({ findings, doubts });
@@ -154,17 +153,20 @@ function auditRun(
 }
 
 /**
- * Whether the options make an incident an error. With sinks, a guarantee is a promise about them: a
+ * The options can make an incident an error. With sinks, a guarantee is a promise about them: a
  * duplicate in a topic on the way breaks none if the application removes it.
  */
-function isFailing(
-  { kind, isEndToEnd, log }: Incident,
+function severityOf(
+  { incident, startMs, endMs }: Tally,
   options: AuditOptions,
-  arrivals: Arrivals | null,
-): boolean {
+  run: CheckedRun | undefined,
+): Incident["severity"] {
+  const { kind, severity, isEndToEnd, log } = incident;
   const isOnTheWay =
-    isEndToEnd !== true && log !== null && arrivals?.isSinkTopic(log.topic) === false;
-  return (isOnTheWay ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind);
+    isEndToEnd !== true && log !== null && run?.arrivals?.isSinkTopic(log.topic) === false;
+  if ((isOnTheWay ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind))
+    return "error";
+  return run?.fatalExits.explains({ kind, startMs, endMs }) === true ? "warning" : severity;
 }
 
 function timelineOf({ producers, consumers, logs, traffic }: Evidence): Timeline {

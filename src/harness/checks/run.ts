@@ -3,6 +3,7 @@ import { Coverage } from "./coverage.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
+import { FatalExits } from "./fatal-exits.ts";
 import { Liveness, type LivenessResult } from "./liveness/liveness.ts";
 import type { Doubt } from "./types.ts";
 
@@ -13,6 +14,7 @@ const MAX_OUTPUT_LINES = 20_000;
 export interface CheckedRun {
   readonly liveness: LivenessResult;
   readonly coverage: Coverage;
+  readonly fatalExits: FatalExits;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
   readonly output: readonly OutputLine[];
@@ -21,11 +23,12 @@ export interface CheckedRun {
 
 /** Passes the saved events of a run to the same checks that have read them live (rule `pure-verdict`). */
 export function readRun({ source, logs }: Evidence, observations: Observations): CheckedRun {
-  const [check, coverage] = [new Liveness(), new Coverage()];
+  const [check, coverage, fatalExits] = [new Liveness(), new Coverage(), new FatalExits()];
   const output: OutputLine[] = [];
   for (const event of source.runEvents()) {
     check.read(event);
     coverage.read(event);
+    fatalExits.read(event);
     if (event.kind === "output" && output.push(event) >= 2 * MAX_OUTPUT_LINES)
       output.splice(0, MAX_OUTPUT_LINES);
   }
@@ -44,6 +47,7 @@ export function readRun({ source, logs }: Evidence, observations: Observations):
   return {
     liveness,
     coverage,
+    fatalExits,
     arrivals,
     output,
     doubts: hasEndedEarly ? doubts : coverage.doubts(),

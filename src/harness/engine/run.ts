@@ -410,7 +410,7 @@ class Run {
 }
 
 function descriptionOf(
-  { options, isService, startTimeoutMs, commandTimeoutMs }: RunConfig,
+  { options, isService, situation, startTimeoutMs, commandTimeoutMs }: RunConfig,
   { owned, stack }: RunDependencies,
 ): RunBeginEvent {
   // JSON has no Infinity.
@@ -419,6 +419,7 @@ function descriptionOf(
   return {
     kind: "run-begin",
     isService,
+    survivesKill: situation.survivesKill,
     hasFeed: feed !== undefined,
     inputTopic: inputTopicOf(feed),
     hasSink: expect.length > 0,

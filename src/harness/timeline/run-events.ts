@@ -36,6 +36,8 @@ export interface RunBeginEvent {
   readonly kind: "run-begin";
   /** Whether the application runs until it is stopped. Otherwise it is a command, which ends by itself. */
   readonly isService: boolean;
+  /** Whether the source of the input can deliver it again, or has got a response, so that SIGKILL need lose none. */
+  readonly survivesKill: boolean;
   readonly hasFeed: boolean;
   /** The topic of a `topic:` feed. */
   readonly inputTopic: string | null;
@@ -180,6 +182,8 @@ export interface StepEndEvent {
   /** More than one for faults that were in force together. */
   readonly steps: readonly StepIdentity[];
   readonly outcome: StepOutcome;
+  /** Whether its fault is an error that clients do not retry. */
+  readonly isFatal?: boolean | undefined;
 }
 
 /** A step has `missed` if no request to aim at arrived in time. One replica leaves a leader move `nothing-to-test`. */

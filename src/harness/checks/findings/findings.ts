@@ -223,13 +223,13 @@ export class Findings {
   }
 
   /** Returns the findings: errors first, then by kind, then oldest first. Call it after the last check. */
-  finish(isFailing: (incident: Incident) => boolean): TalliedFinding[] {
+  finish(severityOf: (tally: Tally) => Incident["severity"]): TalliedFinding[] {
     const byLog = groupBy(this.#settle(), ({ incident }) => incident.log);
     const findings = [...byLog].flatMap(([log, tallies]) => {
       const wanted = tallies.flatMap((tally) => (tally.isStored ? sampleOffsets(tally) : []));
       const keys =
         log === null || wanted.length === 0 ? new Map<number, null>() : log.readKeys(wanted);
-      return tallies.map((tally) => toFinding(tally, keys, isFailing(tally.incident)));
+      return tallies.map((tally) => toFinding(tally, keys, severityOf(tally)));
     });
     return findings.sort(
       (a, b) =>
@@ -244,16 +244,16 @@ export class Findings {
 function toFinding(
   tally: Tally,
   storedKeys: ReadonlyMap<number, string | null>,
-  isFailing: boolean,
+  severity: Incident["severity"],
 ): TalliedFinding {
-  const { kind, severity, log, clientId, group, explanation } = tally.incident;
+  const { kind, log, clientId, group, explanation } = tally.incident;
   const { lastSeen, sameRecordsAs } = tally.incident;
   const keys = tally.isStored
     ? sampleOffsets(tally).flatMap((offset) => storedKeys.get(offset) ?? [])
     : tally.missingKeys.map(({ key }) => key);
   return {
     kind,
-    severity: isFailing ? "error" : severity,
+    severity,
     topic: log?.topic ?? null,
     partition: log?.partition ?? null,
     count: tally.count,

@@ -1,3 +1,5 @@
+import { FatalExits } from "../../checks/fatal-exits.ts";
+import { Liveness } from "../../checks/liveness/liveness.ts";
 import type { RunEvent, StepOutcome } from "../../timeline/run-events.ts";
 import type { Point, Strategy } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";
@@ -11,8 +13,8 @@ export interface Attempt {
   /** One for each step that has ended. */
   readonly outcomes: StepOutcome[];
   readonly requests: RequestSample;
-  /** Whether the application has exited with an error. */
-  hasCrashed: boolean;
+  /** Whether the application has exited at a fatal error (rule `fatal-exit`). */
+  hasExited: boolean;
   /** When the application worked again, and all input so far had reached the sink. Null if it never did. */
   recoveredMs: number | null;
 }
@@ -28,21 +30,26 @@ export class Attempts implements Strategy {
   readonly #take: (earlier: readonly Attempt[]) => SearchPoint | null;
   /** Null before the first point and after the last. */
   #current: Attempt | null = null;
-  #nowMs = 0;
+  readonly #liveness = new Liveness();
+  readonly #fatalExits = new FatalExits();
+  #isWaitingForRecovery = false;
 
   constructor(take: (earlier: readonly Attempt[]) => SearchPoint | null) {
     this.#take = take;
   }
 
   read(event: RunEvent): void {
-    this.#nowMs = event.timeMs;
+    this.#liveness.read(event);
+    this.#fatalExits.read(event);
     const attempt = this.#current;
     if (attempt === null) return;
     if (event.kind === "step-begin") attempt.startMs ??= event.timeMs;
-    else if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
-    else if (event.kind === "crash") attempt.hasCrashed = true;
-    else if (event.kind === "request" && event.request.timestampMs >= (attempt.startMs ?? Infinity))
+    if (attempt.startMs === null) return;
+    attempt.hasExited = this.#fatalExits.hasJustExited;
+    if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
+    else if (event.kind === "request" && event.request.timestampMs >= attempt.startMs)
       attempt.requests.add(event.request);
+    else if (this.#endsRecovery(event)) attempt.recoveredMs = event.timeMs;
   }
 
   planned(): readonly Point[] {
@@ -50,19 +57,24 @@ export class Attempts implements Strategy {
   }
 
   next(): readonly Point[] {
-    if (this.#current !== null) this.#current.recoveredMs = this.#nowMs;
-    else if (this.all.length > 0) return [];
+    if (this.#current === null && this.all.length > 0) return [];
     const point = this.#take(this.all);
     this.#current = point && {
       point,
       startMs: null,
       outcomes: [],
       requests: new RequestSample(),
-      hasCrashed: false,
+      hasExited: false,
       recoveredMs: null,
     };
     if (this.#current === null) return [];
     this.all.push(this.#current);
     return [this.#current.point];
+  }
+
+  #endsRecovery(event: RunEvent): boolean {
+    if (event.kind === "wait-begin")
+      this.#isWaitingForRecovery = event.goal === "recovery" || event.goal === "catch-up";
+    return event.kind === "wait-end" && this.#isWaitingForRecovery && this.#liveness.hasRecovered;
   }
 }

@@ -20,7 +20,8 @@ import { schemasOf } from "../option-table/definition.ts";
 import { isModuleList } from "../option-table/saving.ts";
 import { EXPLORE_OPTIONS } from "./option-table.ts";
 import type { ExploreOptions } from "./options.ts";
-import { isRequestName, stepsOfOutcome } from "./selection.ts";
+import { stepsOfOutcome } from "../../faults/outcomes/catalogue.ts";
+import { isRequestName } from "./selection.ts";
 import type { Fingerprint, Settings } from "./state.ts";
 
 /** A job mostly waits for the application's timers, and needs about 400 MiB. */
@@ -80,7 +81,14 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
   checkNames(faults ?? [], run);
   return {
     run,
-    settings: { depth, names: faults ?? null, shard, seed, outageMs: shared.outageMs },
+    settings: {
+      depth,
+      names: faults ?? null,
+      shard,
+      seed,
+      outageMs: shared.outageMs,
+      skip: shared.skip,
+    },
     fingerprint: fingerprintOf(shared, seed),
     unsupported: unsupportedDoubtOf(faults ?? [], run),
     jobs: jobsOf(jobs, shared),

@@ -15,7 +15,7 @@ import { type Attempt, Attempts } from "./attempts.ts";
 import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
 import type { ExplorationDirectory } from "./directory.ts";
 import { Failures } from "./failures.ts";
-import { Judge, playedOf, resultOf, signatureOf, stepResultsOf } from "./judgement.ts";
+import { Attribution, playedOf, resultOf, signatureOf, stepResultsOf } from "./attribution.ts";
 import { faultPointOf, planOf } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
@@ -183,7 +183,7 @@ export class Exploration {
     }
   }
 
-  /** Marks a job as busy during `work`, and saves the state afterwards. */
+  /** Lists a job as busy during `work`, and saves the state afterwards. */
   async #as(job: number, activity: string, work: () => Promise<void>): Promise<void> {
     this.#activities.set(job, activity);
     try {
@@ -243,18 +243,18 @@ export class Exploration {
 
   async #record(job: number, attempts: readonly Attempt[], report: RunReport): Promise<void> {
     const { results } = this.#state;
-    const judge = new Judge(attempts, report, this.#config.run.situation);
+    const attribution = new Attribution(attempts, report, this.#config.run.isService);
     this.#falseStartCount = 0;
     if (report.verdict === "failed" && playedOf(attempts).length === 0)
       await this.#addFailureWithoutFaults(job, report);
     for (const [index, attempt] of attempts.entries()) {
-      const judgement = judge.judge(attempt);
+      const share = attribution.shareOf(attempt);
       const history = attempts.slice(0, index + 1);
       // The state may be saved at any time, so a failed point must not get there before its failure.
-      if (judgement.state === "failed") {
+      if (share.state === "failed") {
         await this.#failures.add({
-          signature: signatureOf(judgement.findings, attempt.point),
-          findings: judgement.findings,
+          signature: signatureOf(share.findings, attempt.point),
+          findings: share.findings,
           played: playedOf(history),
           events: stepResultsOf(history, attempts, report).flatMap(({ steps }) => steps),
           foundAfterMs: this.#earlierMs + this.#elapsedMs,
@@ -262,7 +262,7 @@ export class Exploration {
         });
       }
       const { id } = attempt.point;
-      if (judgement.state !== "unknown") results[id] = resultOf(attempt, judgement, results[id]);
+      if (share.state !== "unknown") results[id] = resultOf(attempt, share, results[id]);
     }
     for (const { point } of attempts) {
       const reported = faultPointOf(point, this.#state);

@@ -31,7 +31,6 @@ export interface SearchPoint
   /** Lower for a point that is more likely to happen, and that represents its group. */
   readonly rank: number;
   readonly estimatedMs: number;
-  readonly isFatal: boolean;
   /** Whether it stops, kills or freezes the application. */
   readonly hitsApplication: boolean;
   /** Whether it must be the first of a run, because it aims at the application's first start. */
@@ -70,7 +69,7 @@ export function pointOf(
   outcome: RankedOutcome,
   pauseMs = PAUSE_MS,
 ): SearchPoint {
-  const { name, description, source, isFatal, at, step } = outcome;
+  const { name, description, source, at, step } = outcome;
   const id = `${subject}: ${name}`;
   const during = ways[0]?.trigger.during;
   const [steps = [], otherSteps] = ways.map(({ before, trigger }) => [
@@ -92,7 +91,6 @@ export function pointOf(
       RANKS[outcome.isRepresentative ? "representative" : "other"][outcome.likelihood] +
       (during === undefined ? 0 : DEMOTIONS[during]),
     estimatedMs: leadMs + outcome.estimatedMs + pauseMs,
-    isFatal,
     hitsApplication: isApplicationFault(step.fault),
     isAtFirstStart: false,
     isRequired: false,
@@ -129,7 +127,6 @@ export function scenarioPointOf(
     group: id,
     rank: isDefault ? 0 : 1,
     estimatedMs,
-    isFatal: false,
     hitsApplication,
     isAtFirstStart: false,
     isRequired: true,

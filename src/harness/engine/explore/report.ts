@@ -36,6 +36,7 @@ export function reportOf(
     doubts,
     target: state.target,
     unsupportedScenarios: state.unsupportedScenarios,
+    skipped: settings.skip ?? [],
     command,
     end,
     depth: settings.depth,

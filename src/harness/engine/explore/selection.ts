@@ -1,21 +1,10 @@
 import { CATALOGUE } from "../../faults/outcomes/catalogue.ts";
-import { stepOf } from "../../faults/outcomes/rows.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
-import type { FaultStep } from "../../faults/plan.ts";
 import { TRIGGER_APIS, type TriggerApi } from "../../faults/target.ts";
 import { isSteadyApi } from "./survey.ts";
 
 // The keys of an object literal are the ones that its type lists.
 const APIS = Object.keys(TRIGGER_APIS) as readonly TriggerApi[];
-const ANY_REQUEST: RequestTraits = {
-  api: "Produce",
-  apiVersion: 0,
-  acks: null,
-  isIdempotent: false,
-  isTransactional: false,
-  hasSeveralPartitions: false,
-  timeoutMs: 0,
-};
 
 /**
  * The points that the option `faults` selects. Names of APIs and names of outcomes each limit the points of
@@ -61,14 +50,6 @@ export class Selection {
 /** Whether this is the name of an API or of an outcome. */
 export function isRequestName(name: string): boolean {
   return Object.hasOwn(TRIGGER_APIS, name) || outcomeNames().has(name);
-}
-
-/** Returns the step of each row with this outcome. Its times are those for an arbitrary request. */
-export function stepsOfOutcome(name: string): FaultStep[] {
-  return Object.values(CATALOGUE)
-    .flat()
-    .filter((row) => row.name === name)
-    .map((row) => stepOf(row, ANY_REQUEST));
 }
 
 function outcomeNames(): Set<string> {

@@ -22,6 +22,7 @@ export interface Settings {
   readonly shard: Shard | null;
   readonly seed: number;
   readonly outageMs?: number | undefined;
+  readonly skip?: readonly string[] | undefined;
 }
 
 /** Identifies an application. The results for one say nothing about another. */

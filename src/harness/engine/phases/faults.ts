@@ -3,6 +3,7 @@ import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { RunProgress } from "../../report/reporter.ts";
+import { isFatalStep } from "../../faults/outcomes/catalogue.ts";
 import { type PlanStep, withoutSteps } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
@@ -312,6 +313,7 @@ export class FaultPhase {
       name: result.name,
       steps: ended.map(({ id, name }) => ({ id, name })),
       outcome: outcomeOf(result),
+      isFatal: ended.some(({ step }) => isFatalStep(step)),
     });
     this.#dependencies.onResult(copy);
   }

@@ -28,9 +28,20 @@ import {
   END_TXN,
   INIT_PRODUCER_ID,
 } from "./transactions.ts";
+import type { FaultStep, PlanStep } from "../plan.ts";
 import type { Outcome, RequestTraits } from "./types.ts";
 
 const LIKELIHOODS: readonly Outcome["likelihood"][] = ["routine", "occasional", "rare"];
+
+const ANY_REQUEST: RequestTraits = {
+  api: "Produce",
+  apiVersion: 0,
+  acks: null,
+  isIdempotent: false,
+  isTransactional: false,
+  hasSeveralPartitions: false,
+  timeoutMs: 0,
+};
 
 export const CATALOGUE: Readonly<Record<TriggerApi, readonly Row[]>> = {
   Produce: PRODUCE,
@@ -63,6 +74,24 @@ export function outcomesOf(request: RequestTraits, situation: Situation): readon
     if (!requirements.every(({ holds }) => holds(request, situation))) return [];
     return [{ ...outcome, isFatal, step: stepOf(row, request) }];
   });
+}
+
+/** Returns the step of each row with this outcome. Its times are those for an arbitrary request. */
+export function stepsOfOutcome(name: string): FaultStep[] {
+  return Object.values(CATALOGUE)
+    .flat()
+    .filter((row) => row.name === name)
+    .map((row) => stepOf(row, ANY_REQUEST));
+}
+
+/** Whether a step gives its request an error that clients do not retry. */
+export function isFatalStep(step: PlanStep): boolean {
+  if (!("fault" in step) || step.trigger === undefined) return false;
+  const keyOf = ({ fault }: FaultStep): string =>
+    "error" in fault ? `${fault.kind} ${fault.error}` : fault.kind;
+  return CATALOGUE[step.trigger.operation].some(
+    (row) => row.isFatal === true && keyOf(stepOf(row, ANY_REQUEST)) === keyOf(step),
+  );
 }
 
 export function byLikelihood(rows: readonly Row[]): Row[] {

@@ -64,6 +64,7 @@ export function limitsOf(report: ExplorationReport): string[] {
   const notReached = countIn(points, "not-reached");
   const ending = verdict === "failed" && end !== "failed-without-faults" ? ENDINGS[end] : null;
   const passing = [
+    report.skipped.length > 0 && `Left out with --skip: ${report.skipped.join(", ")}.`,
     ...passLimitsOf(target),
     notReached > 0 &&
       `${countOf(notReached, "point")} ${notReached === 1 ? "was" : "were"} not reached, because the application did not send the request, or the scenario had nothing to test.`,

@@ -17,6 +17,8 @@ export interface ExplorationReport {
   readonly target: TargetInfo;
   /** The scenarios that the target cannot do. They have no points, nor have the outcomes that it cannot cause. */
   readonly unsupportedScenarios: readonly string[];
+  /** The scenarios that the option `skip` has left out. */
+  readonly skipped: readonly string[];
   /** The application's program and arguments. Of several processes, the first one's. */
   readonly command: readonly string[];
   /**

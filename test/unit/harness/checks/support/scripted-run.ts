@@ -53,6 +53,7 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
 const PIPELINE: RunBeginEvent = {
   kind: "run-begin",
   isService: true,
+  survivesKill: true,
   hasFeed: true,
   inputTopic: "orders",
   hasSink: true,

@@ -77,7 +77,7 @@ test("a scenario that has nothing to test is not reached, and prevents no pass",
 
 test("the option skip leaves a scenario out", async () => {
   const { report } = await exploreModel({}, { skip: ["reassignment"] });
-  expect(report.verdict).toBe("passed");
+  expect(report).toMatchObject({ verdict: "passed", skipped: ["reassignment"] });
   expect(idsOf(report)).not.toContain("Scenario: reassignment");
 });
 
@@ -155,16 +155,6 @@ describe("failures", () => {
       at("Produce drop-response")(history) && ++count <= 2 ? {} : null;
     const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
     expect(report.failures[0]).toMatchObject({ isShrunk: true, replays: { count: 3, failed: 0 } });
-  });
-
-  test("an exit at a fatal error excuses only input that cannot be delivered again", async () => {
-    const step = "Produce UNKNOWN_SERVER_ERROR";
-    const silent: Model = { harm: (history) => (at(step)(history) ? {} : null) };
-    const loud = { ...silent, crashes: (each: string) => each === step };
-    const inMemory = { accepted: "stdout:accepted (\\S+)", faults: ["Produce"] };
-    expect((await exploreModel(loud, inMemory)).report.verdict).toBe("passed");
-    expect((await exploreModel(silent, inMemory)).report.verdict).toBe("failed");
-    expect((await exploreModel(loud, { faults: ["Produce"] })).report.verdict).toBe("failed");
   });
 });
 

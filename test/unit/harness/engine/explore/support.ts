@@ -25,11 +25,22 @@ const PROVOKED: Readonly<Record<string, readonly string[]>> = {
   "leader-crash": ["Metadata", "OffsetForLeaderEpoch"],
 };
 
+const RUN_BEGIN: RunFact = {
+  kind: "run-begin",
+  ...{
+    isService: true,
+    survivesKill: true,
+    hasFeed: false,
+    hasSink: false,
+    isClusterShared: false,
+  },
+  ...{ inputTopic: null, securityProtocol: "PLAINTEXT", containerAddress: null },
+  ...{ startTimeoutMs: 60_000, recoveryTimeoutMs: null, commandTimeoutMs: 60_000 },
+};
+
 export interface Model {
   /** Returns the harm that the last of these steps does, each of which is named as by `nameOf`. */
   readonly harm?: (history: readonly string[]) => Partial<Finding> | null;
-  /** Whether the application exits with an error at this step. */
-  readonly crashes?: (step: string) => boolean;
   /** Whether a step finds no request. */
   readonly misses?: (step: string) => boolean;
   /** Whether a scenario has nothing to test. */
@@ -111,6 +122,7 @@ class World {
     };
     const send = (apis: readonly string[]): void => this.#send(apis, append);
     const next = () => strategy.next(30_000).flatMap(({ steps }) => steps);
+    append(RUN_BEGIN);
     let steps = next();
     this.runs.push(history);
     this.#runningCount += 1;
@@ -128,13 +140,15 @@ class World {
         if (outcome === "missed") continue;
         history.push(name);
         findings.push(...this.#harmOf(history));
-        if (this.#model.crashes?.(name) === true) append({ kind: "crash" });
         send(PROVOKED[name.split(" ").at(-1)!] ?? []);
       }
       this.timeMs += 3_000;
-      send(["Fetch"]);
       await Promise.resolve();
-      steps = findings.some(({ kind }) => kind !== "duplicated") ? [] : next();
+      if (findings.some(({ kind }) => kind !== "duplicated")) break;
+      append({ kind: "wait-begin", goal: "catch-up" });
+      send(["Produce", "Fetch"]);
+      append({ kind: "wait-end" });
+      steps = next();
     }
     append({ kind: "phase", phase: "stopping" });
     send(["LeaveGroup"]);
@@ -178,7 +192,8 @@ class World {
         transactionalIds: [],
         sender: { port: 1, acks: api === "Produce" ? -1 : null, timeoutMs: 30_000 },
       };
-      append({ kind: "request", process: "application", request });
+      for (const errors of [null, []])
+        append({ kind: "request", process: "application", request: { ...request, errors } });
       this.timeMs += 10;
     }
   }

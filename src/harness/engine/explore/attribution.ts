@@ -1,9 +1,9 @@
-// Decides from the report of a run whether each of its points was survived.
+// Attributes the findings and doubts of a trial to its points. What is an error or a doubt is for the checks to decide.
 import type { Doubt } from "../../checks/types.ts";
 import type { Finding } from "../../report/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { errorsIn } from "../../report/verdict.ts";
-import type { ScenarioResult, Situation } from "../../faults/types.ts";
+import type { ScenarioResult } from "../../faults/types.ts";
 import { withoutSteps } from "../../faults/plan.ts";
 import type { Point } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";
@@ -11,62 +11,53 @@ import type { Attempt } from "./attempts.ts";
 import type { PointResult } from "./state.ts";
 
 /** `unknown` means that the point is to be tried again, and that this attempt does not count. */
-export type Judgement =
+export type Share =
   | { readonly state: "unknown" }
   | { readonly state: "survived" | "not-reached"; readonly note?: string }
   | { readonly state: "inconclusive"; readonly doubt: Doubt }
   | { readonly state: "failed"; readonly findings: readonly Finding[] };
 
-const STOPPED_LOUDLY = "The application exited with an error, which is right for a fatal one.";
+const FATAL_EXIT_NOTE = "The application exited with an error, which is right for a fatal one.";
 const NEVER_CAUGHT_UP: Doubt = {
   reason: "Some input took longer than the recovery timeout to arrive.",
   remedy: "If the application may delay its output for that long, raise --recovery-timeout.",
-};
-const SHARED_EXIT: Doubt = {
-  reason: "The command exited with an error after several faults.",
-  remedy: "Continue the exploration, which tries each of them alone.",
 };
 /** The number of a service's last points that a doubt concerns, because harm may show only during the next one. */
 const DOUBTED_COUNT = 2;
 /** How often a point is tried before it counts as not reached. */
 const MAX_ATTEMPTS = 2;
 
-/** Judges the attempts of one run. */
-export class Judge {
+/** Gives each attempt of one trial its share of the report. */
+export class Attribution {
   readonly #attempts: readonly Attempt[];
   /** The attempts of which at least one fault was injected. */
   readonly #injected: readonly Attempt[];
   readonly #report: RunReport;
   readonly #errors: readonly Finding[];
-  readonly #situation: Pick<Situation, "isService" | "survivesKill">;
+  readonly #isService: boolean;
 
-  constructor(
-    attempts: readonly Attempt[],
-    report: RunReport,
-    situation: Pick<Situation, "isService" | "survivesKill">,
-  ) {
+  constructor(attempts: readonly Attempt[], report: RunReport, isService: boolean) {
     this.#attempts = attempts;
     this.#injected = attempts.filter(hasPartlyHit);
     this.#report = report;
     this.#errors = errorsIn(report);
-    this.#situation = situation;
+    this.#isService = isService;
   }
 
   /** Decides in this order: whether it hit, whether it did harm, whether there is a doubt, and whether it hit in full. */
-  judge(attempt: Attempt): Judgement {
-    if (!hasPartlyHit(attempt)) return this.#judgeMiss(attempt);
+  shareOf(attempt: Attempt): Share {
+    if (!hasPartlyHit(attempt)) return this.#shareOfMiss(attempt);
     const findings = this.#errors.filter((finding) => this.#suspectOf(finding) === attempt);
-    const excuse = this.#excuseOf(attempt, findings);
-    if (excuse !== null) return excuse;
     if (findings.length > 0) return { state: "failed", findings };
     if (this.#isUnknown(attempt)) return { state: "unknown" };
     const doubt = this.#doubtAbout(attempt);
     if (doubt !== null) return { state: "inconclusive", doubt };
-    return hasHit(attempt) ? { state: "survived" } : { state: "not-reached" };
+    if (!hasHit(attempt)) return { state: "not-reached" };
+    return attempt.hasExited ? { state: "survived", note: FATAL_EXIT_NOTE } : { state: "survived" };
   }
 
   /** A command may have ended before the point's turn. Only as the first of a run has it had its chance. */
-  #judgeMiss(attempt: Attempt): Judgement {
+  #shareOfMiss(attempt: Attempt): Share {
     const reason = stepResultsOf([attempt], this.#attempts, this.#report)
       .find(({ isSkipped }) => isSkipped)
       ?.steps.at(-1);
@@ -77,34 +68,9 @@ export class Judge {
       : { state: "unknown" };
   }
 
-  /**
-   * An application may exit at a fatal error. As with SIGKILL, that loses what it has accepted into its memory
-   * only. A command's exit code does not tell which fault has caused it, so there the fault must have been alone.
-   */
-  #excuseOf(attempt: Attempt, findings: readonly Finding[]): Judgement | null {
-    const { isService, survivesKill } = this.#situation;
-    const areUnavoidable = (some: readonly Finding[]): boolean =>
-      some.every(({ kind }) => kind === "missing" && !survivesKill);
-    const survived = { state: "survived", note: STOPPED_LOUDLY } as const;
-    if (isService)
-      return isFatalHit(attempt) &&
-        attempt.hasCrashed &&
-        findings.length > 0 &&
-        areUnavoidable(findings)
-        ? survived
-        : null;
-    if (
-      this.#report.run.exitCode === 0 ||
-      !this.#injected.some(isFatalHit) ||
-      !areUnavoidable(this.#errors)
-    )
-      return null;
-    return this.#injected.length === 1 ? survived : { state: "inconclusive", doubt: SHARED_EXIT };
-  }
-
   #isUnknown(attempt: Attempt): boolean {
     const { run, scope } = this.#report;
-    const hasCaughtUp = attempt.recoveredMs !== null && this.#situation.isService;
+    const hasCaughtUp = attempt.recoveredMs !== null && this.#isService;
     if (run.isInterrupted) return !hasCaughtUp || scope !== "end-to-end";
     if (this.#errors.length > 0 && attempt.recoveredMs === null) return true;
     // A finding has one suspect, but its records may have met the faults of later points too.
@@ -115,14 +81,20 @@ export class Judge {
     );
   }
 
-  /** A doubt that has ended a service's faults is about the last of them. Any other may be about each. */
+  /**
+   * A doubt that has ended a service's faults is about the last of them. Any other may be about each. A command's exit
+   * code answers a fatal error only if that was its only fault.
+   */
   #doubtAbout(attempt: Attempt): Doubt | null {
-    const { doubts, run } = this.#report;
+    const { findings, run } = this.#report;
+    const doubt = this.#report.doubts[0] ?? null;
     if (run.isInterrupted || this.#errors.length > 0) return null;
-    const hasEndedEarly = this.#situation.isService && this.#attempts.at(-1)?.recoveredMs === null;
-    if (!hasEndedEarly) return doubts[0] ?? null;
+    if (!this.#isService) return attempt.hasExited && this.#injected.length === 1 ? null : doubt;
+    // Ids that are missing without an error tell why the sink has not caught up.
+    const isExplained = findings.some(({ kind }) => kind === "missing");
+    if (isExplained || this.#attempts.at(-1)?.recoveredMs !== null) return doubt;
     return this.#injected.slice(-DOUBTED_COUNT).includes(attempt)
-      ? (doubts[0] ?? NEVER_CAUGHT_UP)
+      ? (doubt ?? NEVER_CAUGHT_UP)
       : null;
   }
 
@@ -130,7 +102,7 @@ export class Judge {
   #suspectOf({ kind, sameRecordsAs, fault, startMs }: Finding): Attempt | undefined {
     // A service's run ends at the point after which the sink does not catch up.
     const isFoundAtOnce = kind === "stalled" || (kind === "missing" && sameRecordsAs === undefined);
-    if (isFoundAtOnce && this.#situation.isService) return this.#injected.at(-1);
+    if (isFoundAtOnce && this.#isService) return this.#injected.at(-1);
     const timeMs = fault?.startMs ?? startMs;
     return (
       this.#injected.findLast((each) => (each.startMs ?? Infinity) <= timeMs) ?? this.#injected[0]
@@ -141,11 +113,11 @@ export class Judge {
 /** Returns the result of a point after one more attempt. A miss or a doubt gets a second one. */
 export function resultOf(
   { point, requests, startMs, recoveredMs }: Attempt,
-  judgement: Exclude<Judgement, { state: "unknown" }>,
+  share: Exclude<Share, { state: "unknown" }>,
   earlier: PointResult | undefined,
 ): PointResult {
   const result = {
-    state: judgement.state,
+    state: share.state,
     note: null,
     attemptCount: (earlier?.attemptCount ?? 0) + 1,
     durationMs: startMs === null || recoveredMs === null ? null : recoveredMs - startMs,
@@ -153,17 +125,16 @@ export function resultOf(
     provoked: requests.occasional,
     signature: null,
   };
-  if (judgement.state === "failed")
-    return { ...result, signature: signatureOf(judgement.findings, point) };
-  if (judgement.state !== "inconclusive" && judgement.note !== undefined)
-    return { ...result, note: judgement.note };
-  if (judgement.state !== "inconclusive")
+  if (share.state === "failed") return { ...result, signature: signatureOf(share.findings, point) };
+  if (share.state !== "inconclusive" && share.note !== undefined)
+    return { ...result, note: share.note };
+  if (share.state !== "inconclusive")
     return {
       ...result,
-      state: isWorthRetrying(result, point) ? "untried" : judgement.state,
+      state: isWorthRetrying(result, point) ? "untried" : share.state,
     };
   // The doubt may be about another point of the run, so this one gets a run to itself.
-  const { doubt } = judgement;
+  const { doubt } = share;
   return earlier?.doubt === undefined
     ? { ...result, doubt, state: "untried" }
     : { ...result, doubt, note: doubt.reason };
@@ -216,8 +187,4 @@ function hasPartlyHit({ outcomes }: Attempt): boolean {
 /** Whether all of its faults were injected. */
 function hasHit({ outcomes, point }: Attempt): boolean {
   return point.steps.every((_, index) => outcomes[index] === "hit");
-}
-
-function isFatalHit(attempt: Attempt): boolean {
-  return attempt.point.isFatal && hasHit(attempt);
 }

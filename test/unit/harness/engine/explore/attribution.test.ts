@@ -1,34 +1,33 @@
 import { describe, expect, test } from "vitest";
 import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
-import { Judge } from "../../../../../src/harness/engine/explore/judgement.ts";
+import { Attribution } from "../../../../../src/harness/engine/explore/attribution.ts";
 import type { Attempt } from "../../../../../src/harness/engine/explore/attempts.ts";
 
-const SERVICE = { isService: true, survivesKill: false };
-const COMMAND = { isService: false, survivesKill: false };
+const SERVICE = true;
+const COMMAND = false;
 const MISSING = { kind: "missing", severity: "error", fault: null, startMs: 15, endMs: 15 };
 
 interface Played {
   /** Whether each of its steps has hit. */
   readonly hits?: readonly boolean[];
-  readonly isFatal?: boolean;
-  readonly hasCrashed?: boolean;
+  readonly hasExited?: boolean;
   readonly hasRecovered?: boolean;
 }
 
 /** The points begin at the times 10, 20 and so on. */
 function statesOf(
-  situation: typeof SERVICE,
+  isService: boolean,
   played: readonly Played[],
   run: { findings?: object[]; exitCode?: number; isInterrupted?: boolean },
 ): string[] {
   const { findings = [], exitCode = 0, isInterrupted = false } = run;
   const attempts = played.map(
-    ({ hits = [true], isFatal = false, hasCrashed = false, hasRecovered = true }, index) => ({
-      point: { isFatal, steps: hits },
+    ({ hits = [true], hasExited = false, hasRecovered = true }, index) => ({
+      point: { steps: hits },
       outcomes: hits.map((hasHit) => (hasHit ? "hit" : "missed")),
       startMs: 10 * (index + 1),
       recoveredMs: hasRecovered ? 10 * (index + 2) : null,
-      hasCrashed,
+      hasExited,
     }),
   ) as unknown as Attempt[];
   const doubts = exitCode === 0 ? [] : [{ reason: "The command exited with code 1.", remedy: "" }];
@@ -38,8 +37,8 @@ function statesOf(
     scope: "end-to-end",
     run: { exitCode, isInterrupted, scenarios: [] },
   } as unknown as RunReport;
-  const judge = new Judge(attempts, report, situation);
-  return attempts.map((attempt) => judge.judge(attempt).state);
+  const attribution = new Attribution(attempts, report, isService);
+  return attempts.map((attempt) => attribution.shareOf(attempt).state);
 }
 
 describe("a service", () => {
@@ -67,14 +66,11 @@ describe("a service", () => {
     ]);
   });
 
-  test("has no excuse for an exit at a fatal error that was never injected", () => {
-    const played = { isFatal: true, hasCrashed: true, hasRecovered: false };
-    expect(statesOf(SERVICE, [{ ...played, hits: [true, true] }], { findings: [MISSING] })).toEqual(
-      ["survived"],
+  test("has survived if the checks allow the loss that has ended the trial", () => {
+    const findings = [{ ...MISSING, severity: "warning" }];
+    expect(statesOf(SERVICE, [{}, { hasExited: true, hasRecovered: false }], { findings })).toEqual(
+      ["survived", "survived"],
     );
-    expect(
-      statesOf(SERVICE, [{ ...played, hits: [true, false] }], { findings: [MISSING] }),
-    ).toEqual(["failed"]);
   });
 
   test("keeps the points from which it had recovered before an interruption", () => {
@@ -90,10 +86,10 @@ describe("a command", () => {
     expect(statesOf(COMMAND, [{}, {}], { findings: [MISSING] })).toEqual(["failed", "survived"]);
   });
 
-  test.for([{ findings: [] }, { findings: [MISSING] }])(
+  test.for([{ findings: [] }, { findings: [{ ...MISSING, severity: "warning" }] }])(
     "that fails after a fatal error clears no earlier point",
     ({ findings }) => {
-      const fatal = { isFatal: true, hasRecovered: false };
+      const fatal = { hasExited: true, hasRecovered: false };
       expect(statesOf(COMMAND, [{}, fatal], { findings, exitCode: 1 })).toEqual([
         "inconclusive",
         "inconclusive",

@@ -1,0 +1,49 @@
+import { describe, expect, test } from "vitest";
+import { FatalExits } from "../../../../src/harness/checks/fatal-exits.ts";
+import type { RunBeginEvent, RunFact } from "../../../../src/harness/timeline/run-events.ts";
+
+const BEGIN: RunFact = { kind: "step-begin", names: [] };
+const HIT = { kind: "step-end", name: "error", steps: [], outcome: "hit" } as const;
+const FATAL = { ...HIT, isFatal: true } as const;
+const CRASH: RunFact = { kind: "crash" };
+const WAIT: RunFact = { kind: "wait-begin", goal: "catch-up" };
+
+/** Whether an id that was accepted at `timeMs` may be missing. The events have the times 1, 2 and so on. */
+function isExplained(timeMs: number, facts: RunFact[], run: Partial<RunBeginEvent> = {}): boolean {
+  const check = new FatalExits();
+  const begin = {
+    kind: "run-begin",
+    isService: true,
+    survivesKill: false,
+    ...run,
+  } as RunBeginEvent;
+  for (const [index, fact] of [begin, ...facts].entries()) check.read({ ...fact, timeMs: index });
+  return check.explains({ kind: "missing", startMs: timeMs, endMs: timeMs });
+}
+
+describe("fatal-exit", () => {
+  test("an exit at a fatal error may lose what is in memory, but not input that can be delivered again", () => {
+    expect(isExplained(2, [BEGIN, FATAL, CRASH])).toBe(true);
+    expect(isExplained(2, [BEGIN, FATAL, CRASH], { survivesKill: true })).toBe(false);
+  });
+
+  test.for<[string, RunFact[]]>([
+    ["a fatal error that is swallowed", [BEGIN, FATAL]],
+    ["an exit at another error", [BEGIN, HIT, CRASH]],
+    [
+      "an exit at a fatal error that was never injected",
+      [BEGIN, { ...FATAL, outcome: "missed" }, CRASH],
+    ],
+    ["an exit at the next fault", [BEGIN, FATAL, WAIT, BEGIN, HIT, CRASH]],
+    ["an exit at a later fatal error", [BEGIN, HIT, WAIT, BEGIN, FATAL, CRASH]],
+  ])("%s explains no loss", ([, facts]) => {
+    expect(isExplained(2, facts)).toBe(false);
+  });
+
+  test("a command may report the error by its exit code, after further faults", () => {
+    const exit = { kind: "application-exit", status: "", code: 1, hasStarted: true } as const;
+    const facts = [BEGIN, FATAL, WAIT, BEGIN, HIT];
+    expect(isExplained(2, [...facts, exit], { isService: false })).toBe(true);
+    expect(isExplained(2, [...facts, { ...exit, code: 0 }], { isService: false })).toBe(false);
+  });
+});
