@@ -63,7 +63,6 @@ export async function docker(
     command: ["docker", ...args],
     env,
     stdin: "ignore",
-    sparesDaemons: true,
     onText: (text, stream) => (output[includesStderr ? "stdout" : stream] += text),
   });
   const abort = (): void => execution.requestStop("SIGKILL");

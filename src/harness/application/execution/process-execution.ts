@@ -21,8 +21,11 @@ export interface ProcessExecutionOptions extends ExecutionOptions {
   readonly command: readonly string[];
   /** Variables to add to this process's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Whether a daemon that the command starts, such as a database, belongs to the machine and may run on. */
-  readonly sparesDaemons?: boolean;
+  /**
+   * Whether a daemon that the command starts belongs to it, as in a container. By default it runs on, because others
+   * may share it, as with a database or the control master of ssh.
+   */
+  readonly ownsDaemons?: boolean;
 }
 
 /** One execution of a command on this machine. It gets signals, and ends, as a container does. */
@@ -42,7 +45,7 @@ export class ProcessExecution implements Execution {
   /** Spawns the command. Call `close` in the end, even if it has exited. */
   constructor(options: ProcessExecutionOptions) {
     this.#options = options;
-    this.#tree = new ProcessTree({ sparesDaemons: options.sparesDaemons === true });
+    this.#tree = new ProcessTree({ ownsDaemons: options.ownsDaemons === true });
     this.exited = this.#spawn()
       .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))))
       .finally(() => (this.hasExited = true));

@@ -30,9 +30,9 @@ export class ProcessTree {
   #known = new Set<string>();
   #nextSearch: { cancel(): void } | null = null;
 
-  /** With `sparesDaemons`, a process that leaves both its group and its parent is no longer part of the tree. */
-  constructor({ sparesDaemons }: { readonly sparesDaemons: boolean }) {
-    this.#variable = sparesDaemons ? null : `HOLDFAST_TREE_${randomBytes(8).toString("hex")}`;
+  /** Without `ownsDaemons`, a process that leaves both its group and its parent is no longer part of the tree. */
+  constructor({ ownsDaemons }: { readonly ownsDaemons: boolean }) {
+    this.#variable = ownsDaemons ? `HOLDFAST_TREE_${randomBytes(8).toString("hex")}` : null;
     this.env = this.#variable === null ? {} : { [this.#variable]: "1" };
     this.#watchdog = new Watchdog(null, this.#variable);
   }
@@ -60,8 +60,8 @@ export class ProcessTree {
    * that it is running get it too.
    */
   terminate(): void {
-    if (this.#id === null) return;
     const all = this.search();
+    if (this.#id === null) return;
     const pids = new Set([this.#id]);
     for (const pid of pids) {
       const commandLine = all.find((each) => each.pid === pid)?.commandLine() ?? "";
@@ -111,8 +111,10 @@ export class ProcessTree {
   }
 
   #isMember(entry: ProcessEntry): boolean {
-    if (entry.groupId === this.#id || this.#known.has(entry.identity)) return true;
-    return this.#variable !== null && entry.commandLine().includes(` ${this.#variable}=`);
+    if (entry.groupId === this.#id) return true;
+    // A daemon is known too, if its launcher was still waiting for it at the last search.
+    if (this.#variable === null) return false;
+    return this.#known.has(entry.identity) || entry.commandLine().includes(` ${this.#variable}=`);
   }
 
   #remember(processes: readonly ProcessEntry[]): void {

@@ -7,7 +7,7 @@ import { SHELL } from "./process-tree.ts";
 const MAX_STDOUT_LENGTH = 256 * 1024 ** 2;
 const MAX_QUOTED_LENGTH = 500;
 
-export interface ShellOptions extends Pick<ProcessExecutionOptions, "env" | "sparesDaemons"> {
+export interface ShellOptions extends Pick<ProcessExecutionOptions, "env"> {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -18,7 +18,7 @@ export interface ShellResult {
   readonly failure: string | null;
 }
 
-/** Runs a shell command, and then kills whatever it has left running. */
+/** Runs a shell command, and then kills whatever it has left running, other than daemons. */
 export async function runShell(
   command: string,
   { timeoutMs, signal, ...options }: ShellOptions,

@@ -114,7 +114,6 @@ export class Application {
       env: this.#env,
       timeoutMs: this.#startTimeoutMs(),
       signal,
-      sparesDaemons: true,
     });
     if (failure === null || signal.aborted) return;
     throw new ClusterError("START_FAILED", `The reset command ${failure}. Correct --reset.`);

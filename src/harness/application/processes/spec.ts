@@ -97,7 +97,7 @@ export function instancesOf(
       };
       return {
         name: instanceNameOf(name, index, instances),
-        launch: (streams) => new ProcessExecution({ ...program, ...streams }),
+        launch: (streams) => new ProcessExecution({ ...program, ...streams, ownsDaemons: true }),
         env: program.env,
         ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
         isDriver: driver === true,

@@ -33,10 +33,21 @@ function stateOf(pid: string): string {
   return spawnSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8" }).stdout.trim()[0] ?? "Z";
 }
 
-async function start(command: readonly string[]) {
+/** Returns whether the process was running. */
+function killIfRunning(pid: string): boolean {
+  return stateOf(pid) !== "Z" && process.kill(Number(pid), "SIGKILL");
+}
+
+async function start(command: readonly string[], ownsDaemons = true) {
   const lines: string[] = [];
   const onLine = (line: string) => void lines.push(line);
-  const execution = new ProcessExecution({ command, env: {}, stdin: "ignore", onLine });
+  const execution = new ProcessExecution({
+    command,
+    env: {},
+    stdin: "ignore",
+    onLine,
+    ownsDaemons,
+  });
   onTestFinished(() => execution.close(0).then(() => undefined));
   await until(() => lines.length > 0, "the command has printed a line");
   return { execution, lines, first: lines[0]! };
@@ -77,15 +88,21 @@ describe("real-faults", () => {
     await until(() => stateOf(pid) === "Z", "the child has been killed");
   });
 
+  test("the daemon of a sink, reset or readiness command runs on", async () => {
+    const command = node("console.log(detach().pid); process.exit()");
+    const { stdout } = await runShell(command, { env: {}, timeoutMs: LONG_MS, signal: NEVER });
+    expect(killIfRunning(stdout.trim())).toBe(true);
+  });
+
   test.for([false, true])(
-    "a daemon outlives its command only if spared: %s",
-    async (sparesDaemons) => {
-      const command = node("console.log(detach().pid); process.exit()");
-      const options = { env: {}, timeoutMs: LONG_MS, signal: NEVER, sparesDaemons };
-      const pid = (await runShell(command, options)).stdout.trim();
-      const isRunning = stateOf(pid) !== "Z";
-      if (isRunning) process.kill(Number(pid), "SIGKILL");
-      expect(isRunning).toBe(sparesDaemons);
+    "a daemon whose launcher has waited for it is killed only if it is owned: %s",
+    async (ownsDaemons) => {
+      const launcher = node("console.log(detach({ env: {} }).pid)");
+      const { execution, first: pid } = await start([...SHELL, `exec ${launcher}`], ownsDaemons);
+      execution.requestStop("SIGTERM");
+      await execution.exited;
+      await execution.close(0);
+      expect(killIfRunning(pid)).toBe(!ownsDaemons);
     },
   );
 
@@ -95,7 +112,8 @@ describe("real-faults", () => {
     const script = `
       const { ProcessExecution } = await import(${JSON.stringify(path)});
       const onLine = (line) => { console.log(line); process.kill(process.pid, "SIGKILL"); };
-      new ProcessExecution({ command: ${JSON.stringify(command)}, env: {}, stdin: "ignore", onLine });`;
+      const ownsDaemons = true;
+      new ProcessExecution({ command: ${JSON.stringify(command)}, env: {}, stdin: "ignore", onLine, ownsDaemons });`;
     const owner = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script]);
     const [line] = (await once(owner.stdout.setEncoding("utf8"), "data")) as [string];
     expect(line).toMatch(/^\d+\n$/);
