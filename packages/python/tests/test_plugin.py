@@ -121,6 +121,7 @@ def test_a_token_and_a_proxy_in_the_environment(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("no_proxy", "")
     with start_cluster(nodes=1, topics={"orders": 1}) as cluster:
         monkeypatch.setenv("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers)
+        assert Cluster(cluster.bootstrap_servers, cluster.control_url).status()["nodes"]
         monkeypatch.delenv("HOLDFAST_CONTROL_TOKEN")
         produce()
         cluster.assert_no_data_loss()

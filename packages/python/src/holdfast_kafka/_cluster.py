@@ -32,6 +32,7 @@ class Cluster:
     """A running cluster. An operation returns when its effect is in force, or raises HoldfastError.
 
     A `timeout_ms` defaults to 30 seconds.
+    The `token` of the control API defaults to HOLDFAST_CONTROL_TOKEN, which `holdfast run` sets.
 
     Attributes:
         bootstrap_servers: The value for a client's `bootstrap.servers`.
@@ -41,7 +42,7 @@ class Cluster:
     def __init__(self, bootstrap_servers: str, control_url: str, token: str | None = None) -> None:
         self.bootstrap_servers = bootstrap_servers
         self.control_url = control_url
-        self._token = token
+        self._token = os.environ.get("HOLDFAST_CONTROL_TOKEN") if token is None else token
         self._open_scenario: ScenarioName | None = None
 
     def __repr__(self) -> str:

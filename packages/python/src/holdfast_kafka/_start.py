@@ -76,8 +76,7 @@ def start_cluster(
             ready = _read_ready_event(output)
         finally:
             _drain_in_background(output)
-        token = os.environ.get("HOLDFAST_CONTROL_TOKEN")
-        yield Cluster(ready["bootstrapServers"], ready["controlUrl"], token)
+        yield Cluster(ready["bootstrapServers"], ready["controlUrl"])
     finally:
         _stop(engine, lifeline)
 
