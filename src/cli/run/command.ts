@@ -14,7 +14,7 @@ import type { RunOptions } from "../../harness/engine/options.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
 import { printDiagnostic } from "../common/output.ts";
 import { SECURITY_FLAGS } from "../common/security.ts";
-import { mergeFlags, optionsOf, RUN_FLAGS, type RunFlags } from "./flags.ts";
+import { mergeFlags, optionsOf, REPLAY_DIRECTORY, RUN_FLAGS, type RunFlags } from "./flags.ts";
 
 /** The flags that are not options of a run. */
 export interface CliFlags {
@@ -72,7 +72,7 @@ export function replayCommand(): Command {
     )
     .argument("<directory>", "The --report directory of the run, or a failure of an exploration");
   return addFlags(command, {
-    report: { ...report, help: "Where to write the new report", default: "holdfast-replay" },
+    report: { ...report, help: "Where to write the new report", default: REPLAY_DIRECTORY },
     ...TARGET_OPTIONS,
     target: { ...target, defaultHelp: "that of the saved run, unless it was a HOST:PORT" },
     scenarios,

@@ -29,9 +29,9 @@ import {
   showActivity,
   showProgress,
 } from "../common/output.ts";
+import { REPLAY_DIRECTORY } from "./flags.ts";
 import { Interruption } from "./interruption.ts";
 
-const REPLAY_DIRECTORY = "holdfast-replay";
 /** The part of report.json that only an exploration has. */
 const EXPLORATION = z.object({ failures: z.array(z.object({ directory: z.string() })) });
 

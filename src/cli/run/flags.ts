@@ -4,6 +4,8 @@ import { RUN_OPTIONS, TARGET_OPTIONS } from "../../harness/engine/option-table/r
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { SECURITY_FLAGS, type SecurityFlags, securityOf } from "../common/security.ts";
 
+export const REPLAY_DIRECTORY = "holdfast-replay";
+
 /** The options of a run, and the shorthands for parts of `security`. */
 export const RUN_FLAGS: OptionTable = { ...RUN_OPTIONS, ...SECURITY_FLAGS };
 

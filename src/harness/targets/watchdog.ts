@@ -19,7 +19,7 @@ done
 
 /**
  * A shell that cleans up if this process dies without doing so, as after SIGKILL. It waits for its
- * input to close, then kills the nodes and removes the temporary directory. A running node would exit
+ * input to close, then kills the watched processes and removes the temporary directory. A running node would exit
  * by itself when its IPC channel closes, but a paused one cannot.
  */
 export class Watchdog {
