@@ -63,6 +63,7 @@ export type {
   RunPhase,
   RunProgress,
 } from "./harness/report/reporter.ts";
+export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
 export type { ApplicationOptions, ProcessOptions } from "./harness/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./harness/faults/disk-faults.ts";

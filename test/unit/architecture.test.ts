@@ -33,11 +33,11 @@ const LAYERS: Readonly<Record<string, string>> = {
     "timeline < wire, faults < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
   "src/harness/checks":
-    "deliveries.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
+    "deliveries.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < kafka, security < external < supervisor",
-  "src/harness/application": "options.ts, execution < delivery < processes < compose",
+  "src/harness/application": "execution < delivery < . < processes < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
   "src/harness/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
@@ -48,9 +48,6 @@ const KNOWN_UPWARD_IMPORTS = [
   // timeline
   "timeline/observations.ts imports checks/types.ts",
   "timeline/source.ts imports faults/faults.ts",
-  // delivery
-  "application/delivery/spec.ts imports engine/options.ts",
-  "application/delivery/tracker.ts imports engine/options.ts",
 ];
 
 interface SourceFile {

@@ -114,8 +114,15 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     ([, { command }]) => `Replaying ${directory}: ${command.map(shellQuoted).join(" ")}`,
   );
   const checks = processesOf(options).map(([, { ready }]) => ready);
-  const { reset, feed, accepted, expect = [] } = options;
-  for (const [name, values] of Object.entries({ reset, feed, accepted, expect, ready: checks }))
+  const { reset, feed, accepted, expect, orExpect } = options;
+  for (const [name, values] of Object.entries({
+    reset,
+    feed,
+    accepted,
+    expect,
+    "or-expect": orExpect,
+    ready: checks,
+  }))
     for (const value of [values].flat())
       if (value !== undefined) lines.push(`With ${name}: ${value}`);
   if (isModuleList(options.scenarios))

@@ -1,5 +1,7 @@
+import type { DeliveryOptions } from "./delivery/spec.ts";
+
 /** The options of {@link run} that say how to start and stop the application. */
-export interface ApplicationOptions {
+export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
   /**
    * The application's program and its arguments. No shell interprets them, but `{brokers}` is replaced.
    * One of this, `processes` and `compose` is required.
@@ -20,8 +22,6 @@ export interface ApplicationOptions {
   readonly repeat?: boolean | undefined;
   /** A shell command that clears outside state before the run. */
   readonly reset?: string | undefined;
-  /** The destination of numbered input: `topic:NAME`, an HTTP URL, `file:PATH`, `stdin` or `tcp:PORT`. Implies `service`. */
-  readonly feed?: string | undefined;
   /** Variables to add to the command's environment. They are not saved. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**

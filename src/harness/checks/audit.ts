@@ -5,13 +5,14 @@ import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Observations } from "../timeline/observations.ts";
+import type { Arrivals } from "./evidence/arrivals.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import type { AuditOptions, Doubt, Timeline } from "./types.ts";
+import type { AuditOptions, AuditTotals, Doubt, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { type CheckedRun, readRun } from "./run.ts";
 import { verdictOf } from "./verdict.ts";
@@ -44,7 +45,7 @@ export async function runChecks(
   const run = observations && readRun(evidence, observations);
   const { arrivals = null, output = [] } = run ?? {};
   const producerResults = auditProducers(evidence, collected, {
-    mustBeUnique: needsUniquePayloads(options, observations),
+    mustBeUnique: arrivals === null && failingKindsOf(options).includes("duplicated"),
     haveProducersFinished: run?.liveness.hasCommandSucceeded === true,
     suspectsPerPass,
   });
@@ -74,10 +75,7 @@ export async function runChecks(
       acknowledged: evidence.producers.acknowledgedCount,
       stored: evidence.storedCount(),
       delivered: evidence.consumers.deliveredCount,
-      ...(arrivals !== null && {
-        accepted: arrivals.delivery.ids.length,
-        arrived: arrivals.arrivedCount,
-      }),
+      ...idTotalsOf(arrivals),
     },
     timeline: timelineOf(evidence),
     evidence,
@@ -86,12 +84,21 @@ export async function runChecks(
   };
 }
 
-/** Whether duplicates fail the audit, and only equal payloads can show them. */
-function needsUniquePayloads(options: AuditOptions, observations?: Observations): boolean {
-  return failingKindsOf(options).includes("duplicated") && !observations?.delivery;
+function idTotalsOf(
+  arrivals: Arrivals | null,
+): Pick<AuditTotals, "accepted" | "arrived" | "outputsPerInput"> {
+  if (arrivals === null) return {};
+  return {
+    accepted: arrivals.acceptedCount,
+    arrived: arrivals.arrivedCount,
+    outputsPerInput: arrivals.deliveries.sinks
+      .filter(({ owedCount }) => owedCount > 1)
+      .map(({ name, owedCount }) => ({ sink: name, count: owedCount })),
+  };
 }
 
 interface ProducerAuditOptions {
+  /** Whether duplicates fail the audit, and only equal payloads can show them. */
   readonly mustBeUnique: boolean;
   readonly haveProducersFinished: boolean;
   readonly suspectsPerPass: number | undefined;
@@ -140,33 +147,39 @@ function auditConsumers(evidence: Evidence, findings: Findings): Set<string> {
 function auditRun(
   evidence: Evidence,
   run: CheckedRun | undefined,
-  { failOn = [] }: AuditOptions,
+  options: AuditOptions,
   findings: Findings,
 ): readonly (Doubt | CodedDoubt)[] {
   if (run === undefined) return [];
   const { liveness, arrivals } = run;
+  const kinds = { failOn: options.failOn ?? [], failingKinds: failingKindsOf(options) };
   const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
   arrivals?.excuse(excusedIndexes);
   for (const { onRun } of Object.values(CHECKS))
-    onRun?.(evidence, { stalls, pauses: liveness.pauses, arrivals, failOn }, findings);
+    onRun?.(evidence, { stalls, pauses: liveness.pauses, arrivals, ...kinds }, findings);
   return [...run.doubts, ...doubts];
 }
 
 /**
  * The options can make an incident an error. With sinks, a guarantee is a promise about them: a
- * duplicate in a topic on the way breaks none if the application removes it.
+ * duplicate in a topic on the way breaks none if the application removes it. The ids of a driver's aborted
+ * inputs are not known, so an aborted read counts as their arrival (rule `no-aborted-output`).
  */
 function severityOf(
   { incident, startMs, endMs }: Tally,
   options: AuditOptions,
   run: CheckedRun | undefined,
 ): Incident["severity"] {
-  const { kind, severity, isEndToEnd, log } = incident;
-  const isOnTheWay =
-    isEndToEnd !== true && log !== null && run?.arrivals?.isSinkTopic(log.topic) === false;
-  if ((isOnTheWay ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind))
-    return "error";
+  const { kind, severity } = incident;
+  const isExempt = isOnTheWay(incident, run?.arrivals ?? null);
+  if ((isExempt ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind)) return "error";
   return run?.fatalExits.explains({ kind, startMs, endMs }) === true ? "warning" : severity;
+}
+
+function isOnTheWay({ kind, isEndToEnd, log }: Incident, arrivals: Arrivals | null): boolean {
+  if (arrivals === null || log === null || isEndToEnd === true) return false;
+  if (kind === "aborted-read" && arrivals.deliveries.source?.hasDriver === true) return false;
+  return !arrivals.isSinkTopic(log.topic);
 }
 
 function timelineOf({ producers, consumers, logs, traffic }: Evidence): Timeline {

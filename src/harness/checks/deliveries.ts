@@ -1,39 +1,220 @@
-import type { RunEvent } from "../timeline/run-events.ts";
+import type {
+  DescriptionEvent,
+  InputEvent,
+  RequestEvent,
+  RunEvent,
+  SinkGap,
+} from "../timeline/run-events.ts";
+import type { Coded } from "./cause.ts";
+import { SinkOutputs } from "./outputs.ts";
+import { Probes } from "./probes.ts";
 
-/** Which inputs the application owes, and which of them have arrived. An input is known by its number. */
+/** The doubts about a run's input and sinks. `source` and the sinks are named by their options. */
+export type DeliveryDoubt = Coded<{
+  "no-input": { source: string; isFed: boolean; error: string | null };
+  "input-not-fetched": { topic: string; fetchedTopics: readonly string[] };
+  "output-unchecked": { source: string };
+  "nothing-arrived": {
+    inputCount: number;
+    isFed: boolean;
+    /** The expected sinks without any output, or else all, since no input is in all of them. */
+    sinks: readonly string[];
+    hasEmptyTopic: boolean;
+    /** Whether some of several expected sinks have output. */
+    hasOtherOutput: boolean;
+  };
+  "ids-unreadable": { error: string };
+  "sink-unreadable": { error: string };
+  "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
+  "inputs-in-flight": { count: number };
+  "no-ordered-pair": object;
+}>;
+
+/**
+ * Which inputs the application owes, and which of them have arrived. An input is known by its number.
+ *
+ * Every accepted input but a probe is owed. It has arrived if each expected sink has as many different outputs of it as
+ * the baseline has shown for every input (rule `learned-shape`), or if an alternative sink has one.
+ */
 export class Deliveries {
-  /** The time and the partition of each input. */
+  /** Null if the application's input is not described. */
+  source: DescriptionEvent["source"] | null = null;
+  readonly sinks: SinkOutputs[] = [];
+  /** The fields of each `InputEvent`. Only a topic has offsets. */
+  readonly ids: string[] = [];
   readonly acceptedMs: number[] = [];
   readonly partitions: number[] = [];
+  readonly offsets: number[] = [];
   /** The inputs that the last event has completed. */
   justArrived: readonly number[] = [];
-  readonly #arrived = new Set<number>();
-  readonly #sinks = new Map<string, { arrivalCount: number; error: string | null }>();
+  /** The number of inputs that have arrived, and the newest of them or -1. */
+  arrivedCount = 0;
+  newestArrived = -1;
+  /** Why the last input was not accepted, or the accepted ids could not be read. Null after a success. */
+  inputError: string | null = null;
+  /** Whether an input has come through, which means that it has been in every expected sink. */
+  hasComeThrough = false;
+  /** The topics that the application has fetched from during the baseline. */
+  readonly fetchedTopics = new Set<string>();
+  /** Null unless a feed has run during a baseline. An id that the application reports itself is always owed. */
+  #probes: Probes | null = null;
+  #isInBaseline = false;
+  /** No input before this one is pending. */
+  #firstPending = 0;
 
   /** The number of records and lines with the id of an input in all sinks, including duplicates. */
   get arrivalCount(): number {
-    return [...this.#sinks.values()].reduce((sum, { arrivalCount }) => sum + arrivalCount, 0);
+    return this.sinks.reduce((sum, { arrivalCount }) => sum + arrivalCount, 0);
   }
 
   /** Why a sink could not be read the last time, or null. */
   get sinkError(): string | null {
-    return [...this.#sinks.values()].find(({ error }) => error !== null)?.error ?? null;
+    return this.sinks.find(({ error }) => error !== null)?.error ?? null;
+  }
+
+  /** The oldest pending input, or the number of inputs if there is none. */
+  get firstPending(): number {
+    // Until the baseline has ended, an input can become owed, or be owed more outputs.
+    let input = this.#firstPending;
+    while (input < this.ids.length && !this.isPending(input)) input += 1;
+    if (!this.#isInBaseline) this.#firstPending = input;
+    return input;
+  }
+
+  /** Whether an input has come through, and one from each partition that has got probes. */
+  get isFlowing(): boolean {
+    return this.hasComeThrough && (this.#probes?.silentPartitions.length ?? 0) === 0;
   }
 
   read(event: RunEvent): void {
     this.justArrived = [];
-    if (event.kind === "input") {
-      this.acceptedMs.push(event.timeMs);
-      this.partitions.push(event.partition);
+    if (event.kind === "description") {
+      this.source = event.source;
+      this.sinks.push(...event.sinks.map((sink) => new SinkOutputs(sink)));
+    } else if (event.kind === "phase") {
+      this.#readPhase(event.phase === "baseline");
+    } else if (event.kind === "input") {
+      this.#readInput(event);
+    } else if (event.kind === "input-error") {
+      this.inputError = event.error;
     } else if (event.kind === "sink-read") {
-      this.#sinks.set(event.sink, { arrivalCount: event.arrivalCount, error: event.error });
-      this.justArrived = event.arrived.filter((input) => !this.#arrived.has(input));
-      for (const input of this.justArrived) this.#arrived.add(input);
+      this.#readOutputs(event.sink, event.arrived, (sink) => sink.readPoll(event));
+    } else if (event.kind === "sink-contents") {
+      const inputCount = this.ids.length;
+      this.#readOutputs(event.sink, event.inputs, (sink) => sink.readContents(event, inputCount));
+    } else if (this.#isInBaseline) {
+      if (event.kind === "request") this.#readRequest(event);
+      if (event.kind === "step-begin") this.#probes?.onFault();
     }
+  }
+
+  isOwed(input: number): boolean {
+    return this.#probes?.has(input, this.#probedPartitionOf(input)) !== true;
+  }
+
+  /** Whether the input has arrived at some time. It may have been lost since. */
+  hasArrived(input: number): boolean {
+    return this.isComplete((sink) => sink.seenCount(input));
   }
 
   /** Whether the input is owed, and has not arrived wherever it is owed. */
   isPending(input: number): boolean {
-    return !this.#arrived.has(input);
+    return !this.hasArrived(input) && this.isOwed(input);
+  }
+
+  /** Whether an input with this number of different outputs in each sink has arrived. */
+  isComplete(countIn: (sink: SinkOutputs) => number): boolean {
+    let isInAllExpected = this.sinks.length > 0;
+    for (const sink of this.sinks) {
+      const isThere = countIn(sink) >= sink.owedCount;
+      if (!sink.isAlternative) isInAllExpected &&= isThere;
+      else if (isThere) return true;
+    }
+    return isInAllExpected;
+  }
+
+  /** Returns why the inputs show nothing about the application. That points at its description rather than at a loss. */
+  doubts(): DeliveryDoubt[] {
+    const { source, inputError, sinkError } = this;
+    if (source === null || this.hasComeThrough) return [];
+    const { name, topic, isFed } = source;
+    if (this.ids.length === 0)
+      return [{ code: "no-input", source: name, isFed, error: inputError }];
+    const fetchedTopics = [...this.fetchedTopics];
+    if (topic !== null && this.#probes !== null && !fetchedTopics.includes(topic))
+      return [{ code: "input-not-fetched", topic, fetchedTopics }];
+    if (this.sinks.length === 0) return [];
+    if (sinkError !== null) return [{ code: "sink-unreadable", error: sinkError }];
+    const expected = this.sinks.filter(({ isAlternative }) => !isAlternative);
+    const empty = expected.filter(({ arrivalCount }) => arrivalCount === 0);
+    const sinks = (empty.length > 0 ? empty : expected).map((sink) => sink.name);
+    return [
+      {
+        code: "nothing-arrived",
+        inputCount: this.ids.length,
+        isFed,
+        sinks,
+        hasEmptyTopic: empty.some((sink) => sink.topic !== null),
+        hasOtherOutput: expected.length > 1 && empty.length < expected.length,
+      },
+    ];
+  }
+
+  #readInput({ id, timeMs, partition, offset }: InputEvent & { timeMs: number }): void {
+    this.ids.push(id);
+    this.acceptedMs.push(timeMs);
+    this.partitions.push(partition);
+    if (offset !== undefined) this.offsets.push(offset);
+    if (this.#isInBaseline) this.#probes?.onInput(this.#probedPartitionOf(this.ids.length - 1));
+  }
+
+  #readPhase(isBaseline: boolean): void {
+    if (isBaseline && this.source?.isFed === true) {
+      this.#probes = new Probes();
+      // Only the consumer of a topic needs a position.
+      if (this.source.topic === null) this.#probes.onPosition(0);
+    }
+    if (this.#isInBaseline) {
+      this.#probes?.onBaselineEnd();
+      for (const sink of this.sinks) sink.learnShape();
+      this.arrivedCount = this.ids.filter((_, input) => this.hasArrived(input)).length;
+    }
+    this.#isInBaseline = isBaseline;
+  }
+
+  #readRequest({ request: { api, topics, fault } }: RequestEvent): void {
+    if (fault !== null) this.#probes?.onFault();
+    for (const { topic, partitions } of api === "Fetch" ? topics : []) {
+      this.fetchedTopics.add(topic);
+      if (topic !== this.source?.topic) continue;
+      for (const partition of partitions) this.#probes?.onPosition(partition);
+    }
+  }
+
+  #readOutputs(name: string, inputs: readonly number[], read: (sink: SinkOutputs) => void): void {
+    const awaited = new Set(inputs.filter((input) => !this.hasArrived(input)));
+    read(this.#sinkOf(name));
+    this.justArrived = [...awaited].filter((input) => this.hasArrived(input));
+    this.arrivedCount += this.justArrived.length;
+    for (const input of this.justArrived) this.newestArrived = Math.max(this.newestArrived, input);
+    // A probe that arrives only when the application is stopped has not made any input owed.
+    if (!this.#isInBaseline && (this.hasComeThrough || this.#probes !== null)) return;
+    for (const input of inputs) {
+      if (this.sinks.some((sink) => !sink.isAlternative && sink.seenCount(input) === 0)) continue;
+      this.hasComeThrough = true;
+      this.#probes?.onThrough(input, this.#probedPartitionOf(input));
+    }
+  }
+
+  #sinkOf(name: string): SinkOutputs {
+    const known = this.sinks.find((sink) => sink.name === name);
+    const sink = known ?? new SinkOutputs({ name, topic: null, isAlternative: false });
+    if (known === undefined) this.sinks.push(sink);
+    return sink;
+  }
+
+  /** The connections and instances of another feed all lead to the same application. */
+  #probedPartitionOf(input: number): number {
+    return this.source?.topic === null ? 0 : (this.partitions[input] ?? 0);
   }
 }

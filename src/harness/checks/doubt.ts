@@ -1,8 +1,10 @@
+import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
 
 /** A reason why neither a pass nor harm is shown. report/doubts.ts has the words for each code. */
 export type CodedDoubt =
   | LivenessDoubt
+  | DeliveryDoubt
   | { readonly code: "fault-missed"; readonly names: readonly string[] }
   | { readonly code: "nothing-to-test"; readonly names: readonly string[] }
   | { readonly code: "no-fault-hit" }

@@ -59,10 +59,14 @@ export interface AuditTotals {
   readonly stored: number;
   /** Delivered to consumers, including redeliveries. */
   readonly delivered: number;
-  /** The ids that the application has accepted, if the scope is `end-to-end`. */
+  /** The ids that the application has accepted, without the probes that it has ignored, if the scope is `end-to-end`. */
   readonly accepted?: number | undefined;
-  /** The accepted ids that are in a sink. */
+  /** The accepted ids that have arrived wherever they are owed. */
   readonly arrived?: number | undefined;
+  /** The sinks in which each input had several different outputs in the baseline, and so owes as many. */
+  readonly outputsPerInput?:
+    | readonly { readonly sink: string; readonly count: number }[]
+    | undefined;
 }
 
 /** The points on a record's way through a topic, in their order. */

@@ -20,7 +20,7 @@ import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../faults/rounds
 import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
-import { deliverySpecOf, inputTopicOf } from "../application/delivery/spec.ts";
+import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { schemasOf } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
@@ -176,7 +176,7 @@ export function readJsonFile(file: string, remedy: string): unknown {
 
 /** Throws INVALID_ARGUMENT if an option cannot apply to containers. */
 function checkComposeOptions(options: RunOptions): void {
-  const { compose, command, processes, repeat, advertise, security, feed = "" } = options;
+  const { compose, command, processes, repeat, advertise, security } = options;
   if (compose === undefined) return;
   const excluded = { "a command": command, processes, repeat, advertise, "TLS and SASL": security };
   const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
@@ -184,9 +184,10 @@ function checkComposeOptions(options: RunOptions): void {
   if (targetOf(options).kind === "external")
     throw invalid("--compose starts its own cluster. Use --target holdfast or --target kafka.");
   // Docker's port proxy accepts a connection even if nothing listens in the container, and then drops its data.
-  if (/^(stdin$|tcp:)/.test(feed)) {
+  const feed = feedSpecOf(options);
+  if (feed?.isPiped === true) {
     throw invalid(
-      `--feed ${feed} cannot tell whether a container has received an input. Feed a topic, an HTTP URL or a file.`,
+      `--feed ${feed.name} cannot tell whether a container has received an input. Feed a topic, an HTTP URL or a file.`,
     );
   }
 }
@@ -202,7 +203,8 @@ function specOf(options: RunOptions): ClusterSpec {
 }
 
 function situationOf(options: RunOptions): Situation {
-  const { profile = "durable", feed } = options;
+  const { profile = "durable" } = options;
+  const feed = feedSpecOf(options);
   const processes = processesOf(options).map(([, each]) => each);
   const targets = processes.filter(({ driver }) => driver !== true);
   return {
@@ -210,15 +212,14 @@ function situationOf(options: RunOptions): Situation {
     isService: isService(options),
     instanceCount: Math.max(...targets.map((each) => each.instances ?? 1)),
     // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.
-    survivesKill:
-      feed === undefined ? targets.length < processes.length : /^(topic|file|https?):/.test(feed),
+    survivesKill: feed === null ? targets.length < processes.length : !feed.isPiped,
     ...clusterSituationOf(options),
   };
 }
 
 function clusterSituationOf(options: RunOptions) {
   const { nodes = DEFAULT_NODE_COUNT, topics, config, basePort, advertise, security } = options;
-  const inputTopic = inputTopicOf(options.feed);
+  const inputTopic = feedSpecOf(options)?.topic ?? null;
   const inputConfig = { ...config, ...topics?.[inputTopic ?? ""]?.config };
   return {
     brokerCount:

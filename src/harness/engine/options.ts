@@ -1,29 +1,13 @@
+import type { DeliveryOptions } from "../application/delivery/spec.ts";
 import type { ApplicationOptions } from "../application/options.ts";
-import type { FindingKind, Guarantee } from "../checks/types.ts";
+import type { FindingKind } from "../checks/types.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import type { Reporter } from "../report/reporter.ts";
 import type { Plan } from "../faults/plan.ts";
 import type { Scenario } from "../faults/types.ts";
 
 /** The options of {@link run}, which include those of its cluster. Relative paths start at the working directory. */
-export interface RunOptions extends ApplicationOptions, ClusterSpec {
-  /** The template of an input's key, with `{id}`. Default: the id. */
-  readonly key?: string | undefined;
-  /** The template of an input's value, with `{id}`. Default: `{"id":{id}}`. */
-  readonly value?: string | undefined;
-  /** The templates of an input's record headers or HTTP headers, by name. */
-  readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Inputs per second. Default: 20, and fewer while the application falls behind. */
-  readonly rate?: number | undefined;
-  /** Instead of `feed`, the ids for which the application has taken responsibility: `stdout:REGEX` or `file:PATH`. */
-  readonly accepted?: string | undefined;
-  /**
-   * Where each accepted id must arrive: `topic:NAME`, `file:PATH`, `stdout:REGEX`, `exec:COMMAND` or an HTTP
-   * URL. Any one of them suffices.
-   */
-  readonly expect?: readonly string[] | undefined;
-  /** Decides whether duplicates and reordering fail the run. Default: `["at-least-once"]`. */
-  readonly guarantee?: readonly Guarantee[] | undefined;
+export interface RunOptions extends ApplicationOptions, DeliveryOptions, ClusterSpec {
   /**
    * The scenarios to inject in rounds, by name or as the sets `"default"`, `"all"` and `"none"`.
    * Default: those of `scenarios` if there are any, or else `["default"]`.

@@ -22,12 +22,11 @@ import { PLAN_VERSION } from "../faults/plan.ts";
 import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import { ComposeStack } from "../application/compose/stack.ts";
 import { configOf, type RunConfig } from "./config.ts";
-import { inputTopicOf } from "../application/delivery/spec.ts";
+import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import type { RunOptions } from "./options.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
 import { aimedAt } from "./phases/aim.ts";
-import { nothingArrived } from "./phases/baseline.ts";
 import { FaultPhase } from "./phases/faults.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
@@ -203,14 +202,15 @@ class Run {
     const timeline = redacting(this.#timeline, this.#redact);
     for (const reader of [strategy, ...readers]) timeline.follow(reader);
     const application = this.#newApplication(timeline);
-    const tracker = new DeliveryTracker({
+    const tracker = new DeliveryTracker(deliverySpecOf(options), {
+      ...deliveryContextOf(config),
       timeline,
-      options,
       connect,
-      catchUp: config.catchUp,
       writeStdin: (line) => application.writeStdin(line),
     });
-    this.#shared = isExternal(options) ? new SharedCluster(tracker.fedRecords) : undefined;
+    const [topic, { partitions, offsets }] = [feedSpecOf(options)?.topic, tracker.deliveries];
+    const fedRecords = topic === undefined ? null : { topic, partitions, offsets };
+    this.#shared = isExternal(options) ? new SharedCluster(fedRecords) : undefined;
     const state = new Monitor({
       timeline,
       requestLogPaths: () => owned.cluster.nodes.map(({ id }) => requestLogPathOf(dataDir, id)),
@@ -367,18 +367,9 @@ class Run {
   }
 
   async #observe(): Promise<Observations> {
-    const delivery = await this.#tracker.finish();
-    const doubts = [...this.#phases.doubts];
-    if (
-      doubts.length === 0 &&
-      delivery?.sinks.every(({ indexes }) => indexes.length === 0) === true
-    ) {
-      const sinkError = delivery.sinks.find(({ error }) => error !== null)?.error ?? null;
-      const progress = { ...this.#monitor.delivery, accepted: delivery.ids.length, sinkError };
-      doubts.push(nothingArrived(progress, this.#config.options));
-    }
+    await this.#tracker.finish();
     const { doubts: known = [], stack } = this.#dependencies;
-    return { delivery, doubts: [...known, ...(stack?.doubts() ?? []), ...doubts] };
+    return { doubts: [...known, ...(stack?.doubts() ?? [])] };
   }
 
   #notify(sentence: string): void {
@@ -388,14 +379,16 @@ class Run {
   }
 
   #reportProgress(): void {
-    const { feed, accepted: source, expect = [] } = this.#config.options;
-    const [{ delivery }, { lags }] = [this.#monitor, this.#monitor.traffic];
+    const [{ source, sinks, ids, arrivedCount }, { lags }] = [
+      this.#tracker.deliveries,
+      this.#monitor.traffic,
+    ];
     const progress = {
       phase: this.#phase,
       waitingFor: ["baseline", "recovery"].includes(this.#phase) ? this.#phases.waitingFor : null,
       step: this.#faults.step,
-      accepted: (feed ?? source) === undefined ? null : delivery.accepted,
-      arrived: expect.length === 0 ? null : delivery.arrived,
+      accepted: source === null ? null : ids.length,
+      arrived: sinks.length === 0 ? null : arrivedCount,
       lag:
         lags.size === 0 ? null : [...lags.values()].reduce((sum, { pending }) => sum + pending, 0),
     };
@@ -421,7 +414,7 @@ function descriptionOf(
     isService,
     survivesKill: situation.survivesKill,
     hasFeed: feed !== undefined,
-    inputTopic: inputTopicOf(feed),
+    inputTopic: feedSpecOf(options)?.topic ?? null,
     hasSink: expect.length > 0,
     isClusterShared: isExternal(options),
     securityProtocol: owned.cluster.security.protocol,
@@ -429,6 +422,19 @@ function descriptionOf(
     startTimeoutMs: finite(startTimeoutMs),
     recoveryTimeoutMs: recoveryTimeoutMs === undefined ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
+  };
+}
+
+function deliveryContextOf({ options, catchUp }: RunConfig) {
+  const processes = processesOf(options).map(([, each]) => each);
+  const targets = processes.filter(({ driver }) => driver !== true);
+  return {
+    clock,
+    catchUp,
+    env: options.env ?? {},
+    mayCreateTopics: !isExternal(options),
+    instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
+    hasDriver: targets.length < processes.length,
   };
 }
 
@@ -455,7 +461,7 @@ function clientOf(
   { feed }: RunOptions,
 ): ClusterClient {
   const security = brokers[0]?.security ?? {};
-  const writableTopic = (clientId === FEED_CLIENT_ID ? inputTopicOf(feed) : null) ?? undefined;
+  const writableTopic = clientId === FEED_CLIENT_ID ? feedSpecOf({ feed })?.topic : undefined;
   // A scenario may give a broker another port.
   const addressOf = (id: number) => {
     const broker = brokers.find(({ nodeId }) => nodeId === id);

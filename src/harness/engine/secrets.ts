@@ -57,25 +57,12 @@ export function commandConfigRedactorOf(options: RunOptions): Redact {
   return hiderOf(commandConfigSecretsOf(options));
 }
 
-/** Hides the secrets in the texts that the audit quotes: the commands and URLs of the options. */
-export function redactObservations(observations: Observations, redact: Redact): Observations {
-  const { delivery, doubts } = observations;
-  return {
-    ...observations,
-    delivery: delivery && {
-      ...delivery,
-      source: redact(delivery.source),
-      sinks: delivery.sinks.map((sink) => ({
-        ...sink,
-        name: redact(sink.name),
-        error: sink.error === null ? null : redact(sink.error),
-      })),
-    },
-    doubts: doubts.map((doubt) => ({ ...doubt, reason: redact(doubt.reason) })),
-  };
+/** Hides the secrets in the texts that the audit quotes. */
+export function redactObservations({ doubts }: Observations, redact: Redact): Observations {
+  return { doubts: doubts.map((doubt) => ({ ...doubt, reason: redact(doubt.reason) })) };
 }
 
-/** Returns a view of a timeline that hides the secrets in the errors that events quote. */
+/** Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote. */
 export function redacting(
   timeline: TimelineWriter,
   redact: Redact,
@@ -90,7 +77,17 @@ export function redacting(
 export function redactFact(fact: RunFact, redact: Redact): RunFact {
   if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
   if (fact.kind === "application-exit") return { ...fact, status: redact(fact.status) };
-  return "error" in fact && fact.error !== null ? { ...fact, error: redact(fact.error) } : fact;
+  if (fact.kind === "description") {
+    const hide = <Named extends { name: string }>(each: Named) => ({
+      ...each,
+      name: redact(each.name),
+    });
+    return { ...fact, source: hide(fact.source), sinks: fact.sinks.map(hide) };
+  }
+  const named = "sink" in fact ? { ...fact, sink: redact(fact.sink) } : fact;
+  return "error" in named && named.error !== null
+    ? { ...named, error: redact(named.error) }
+    : named;
 }
 
 /** Whether nothing is left of a secret but its quotes. */

@@ -1,11 +1,13 @@
 import type { CodedDoubt } from "../checks/doubt.ts";
 import type { Doubt } from "../checks/types.ts";
+import { DELIVERY_WORDS } from "./delivery.ts";
 import { LIVENESS_WORDS } from "./liveness.ts";
 import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
 
 /** The reason and the remedy of each doubt. A code without them does not compile. */
 const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   ...LIVENESS_WORDS,
+  ...DELIVERY_WORDS,
   "fault-missed": ({ names }) => ({
     reason: `These faults never hit the application: ${names.join(", ")}.`,
     remedy:

@@ -30,9 +30,13 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
     fate: "missing",
-    message: ({ count, owedTo = [], lastSeen = "never-sent" }, place) =>
-      `${records(count, "accepted")} never arrived in ${list(owedTo)}. ` +
-      `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.`,
+    message: ({ count, owedTo = [], isPartial, lastSeen = "never-sent", unnamedTopic }, place) =>
+      `${records(count, "accepted")} ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(owedTo)}. ` +
+      `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.` +
+      (unnamedTopic === undefined
+        ? ""
+        : ` ${agree(count, "Its id was", "Their ids were")} written to ${unnamedTopic}, which the description does not name. ` +
+          `If that is a valid outcome, add --or-expect topic:${unnamedTopic}.`),
   },
   stalled: { noun: "record", fate: "pending in a stalled application", message: describeStall },
   lost: {
@@ -85,8 +89,10 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   "aborted-read": {
     noun: "aborted record",
     fate: "delivered to a consumer",
-    message: ({ count }, place) =>
-      `A consumer received ${records(count, "aborted")} from ${place}.`,
+    message: ({ count, isEndToEnd }, place) =>
+      isEndToEnd === true
+        ? `${records(count, "aborted")} of ${place} reached the application's output.`
+        : `A consumer received ${records(count, "aborted")} from ${place}.`,
   },
   "hanging-transaction": {
     noun: "record",

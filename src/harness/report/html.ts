@@ -85,6 +85,12 @@ function renderTotals({ totals, timeline }: AuditReport): Markup {
     ...(totals.accepted !== undefined && {
       "Ids accepted": formatCount(totals.accepted),
       Arrived: formatCount(totals.arrived ?? 0),
+      ...Object.fromEntries(
+        (totals.outputsPerInput ?? []).map(({ sink, count }) => [
+          `Outputs per id in ${sink}`,
+          formatCount(count),
+        ]),
+      ),
     }),
     "Records sent": formatCount(totals.sent),
     Acknowledged: formatCount(totals.acknowledged),

@@ -101,6 +101,9 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
             text: `  Ids: ${formatCount(totals.accepted)} accepted, ${formatCount(totals.arrived ?? 0)} arrived`,
           },
         ]),
+    ...(totals.outputsPerInput ?? []).map(({ sink, count }) => ({
+      text: `  Each id is owed ${count} different outputs in ${sink}, as in the baseline`,
+    })),
     { text: `  Records: ${traffic.join(", ")}` },
     {
       text: `  ${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}`,

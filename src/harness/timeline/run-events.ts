@@ -27,9 +27,11 @@ export type RunFact =
   | TopicConfigEvent
   | GroupLagEvent
   | GroupMembersEvent
-  | InputRejectedEvent
+  | DescriptionEvent
   | InputEvent
-  | SinkReadEvent;
+  | InputErrorEvent
+  | SinkReadEvent
+  | SinkContentsEvent;
 
 /** The first event: what the options say about the application and its cluster. */
 export interface RunBeginEvent {
@@ -244,10 +246,28 @@ export interface GroupMembersEvent {
   readonly members: readonly { readonly memberId: string; readonly client: string }[];
 }
 
-/** The application has not accepted an input, for another reason than the input before. */
-export interface InputRejectedEvent {
-  readonly kind: "input-rejected";
-  readonly error: string;
+/** The options say where the application's input comes from, and where it must arrive. It precedes the first phase. */
+export interface DescriptionEvent {
+  readonly kind: "description";
+  readonly source: {
+    /** The `feed` or `accepted` option, such as `topic:orders`. */
+    readonly name: string;
+    readonly topic: string | null;
+    /** Whether the run supplies the input. Otherwise the application reports its own. */
+    readonly isFed: boolean;
+    /** Whether one of the processes only supplies input. */
+    readonly hasDriver: boolean;
+  };
+  readonly sinks: readonly SinkDescription[];
+}
+
+/** A place where the outputs of the application arrive. */
+export interface SinkDescription {
+  /** The option that names it, such as `topic:invoices`. */
+  readonly name: string;
+  readonly topic: string | null;
+  /** Whether an input may arrive here instead of in the other sinks, as in a dead letter topic. */
+  readonly isAlternative: boolean;
 }
 
 /** The application has accepted an input. The inputs of a timeline are numbered from 0, in this order. */
@@ -260,15 +280,54 @@ export interface InputEvent {
   readonly offset?: number | undefined;
 }
 
-/** A sink has been read. */
+/** An input was not accepted, or the accepted ids could not be read. It is recorded when the reason changes. */
+export interface InputErrorEvent {
+  readonly kind: "input-error";
+  /** For example "connect ECONNREFUSED" or "HTTP 400". Null after the next success. */
+  readonly error: string | null;
+}
+
+/** A sink has been read while the application runs. An output is a record or line with the id of an input. */
 export interface SinkReadEvent {
   readonly kind: "sink-read";
   /** The option that names it, such as `topic:invoices`. */
   readonly sink: string;
-  /** The numbers of the inputs that no earlier read has found in this sink. */
+  /** The input of each output that no earlier read has found in this sink. Identical outputs count once. */
   readonly arrived: readonly number[];
-  /** The number of its records or lines with the id of an input, including duplicates. */
+  /** The number of its outputs, including duplicates. */
   readonly arrivalCount: number;
   /** Why it could not be read. */
   readonly error: string | null;
 }
+
+/** A sink has been read from its beginning after the application has stopped. The lists have an element for each output. */
+export interface SinkContentsEvent {
+  readonly kind: "sink-contents";
+  readonly sink: string;
+  /** The number of the input, in the sink's order. */
+  readonly inputs: readonly number[];
+  /** The partition of a topic, or the number of a process or file. -1 in a sink without an order, such as a query. */
+  readonly partitions: readonly number[];
+  /** Empty unless the sink is a topic. */
+  readonly offsets: readonly number[];
+  /** A hash of the content. */
+  readonly digests: readonly number[];
+  readonly gaps: readonly SinkGap[];
+  /** Why it could not be read. */
+  readonly error: string | null;
+}
+
+/** A reason why the final read of a sink may have missed outputs: those of `inputs`, or else any. */
+export type SinkGap =
+  /** Another file has taken the place of the sink's. */
+  | { readonly kind: "rotated" }
+  /** Retention has deleted records of the run. */
+  | { readonly kind: "deleted" }
+  /** The server has stopped, so the contents are its last response, which it gave from `firstMs` to `lastMs`. */
+  | { readonly kind: "server-stopped"; readonly firstMs: number; readonly lastMs: number }
+  /** Their records lie behind another producer's open transaction. */
+  | { readonly kind: "open-transaction"; readonly inputs: readonly number[] }
+  /** A query returned their ids before the run, and an upsert of such a row cannot be told from a lost one. */
+  | { readonly kind: "old-rows"; readonly inputs: readonly number[] }
+  /** Their ids occur in binary data that does not show where an id begins or ends. */
+  | { readonly kind: "ambiguous"; readonly inputs: readonly number[] };

@@ -3,11 +3,12 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster-client.ts";
 import { groupLag } from "../../../src/client/group-lag.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import { DeliveryTracker } from "../../../src/harness/application/delivery/tracker.ts";
-import type { RunOptions } from "../../../src/harness/engine/options.ts";
+import type { DeliveryOptions } from "../../../src/harness/application/delivery/spec.ts";
+import type { DeliveryTracker } from "../../../src/harness/application/delivery/tracker.ts";
 import { killNow } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
+import { finish, trackerOf } from "../../unit/harness/application/delivery/support.ts";
 
 let cluster: Cluster;
 
@@ -27,13 +28,8 @@ function connect(clientId: string): ClusterClient {
   return client;
 }
 
-async function prepare(options: RunOptions): Promise<DeliveryTracker> {
-  const tracker = new DeliveryTracker({
-    timeline: { append: () => undefined },
-    options,
-    connect,
-    writeStdin: () => expect.unreachable(),
-  });
+async function prepare(options: DeliveryOptions): Promise<DeliveryTracker> {
+  const tracker = trackerOf(options, { connect });
   await tracker.prepare();
   return tracker;
 }
@@ -55,7 +51,8 @@ test("a topic sink and a group's lag count committed records only", async () => 
   await plain.send({ topic, messages: [{ value: "old" }] });
   const tracker = await prepare({
     accepted: "stdout:(.+)",
-    expect: [`topic:${topic}`, "topic:never-created"],
+    expect: [`topic:${topic}`],
+    orExpect: ["topic:never-created"],
   });
   for (const text of ["old", "aborted", "key", "value", "header", "open", "hidden"]) {
     tracker.onOutput({ timeMs: 0, process: "application", stream: "stdout", text });
@@ -86,12 +83,10 @@ test("a topic sink and a group's lag count committed records only", async () => 
   await expect.poll(() => lagOf("new"), { timeout: 30_000 }).toEqual({ pending: 4, committed: 0 });
   client.close();
   expect(await lagOf("billing")).toBeNull();
-  const { sinks } = (await tracker.finish())!;
-  expect(sinks).toMatchObject([
-    { indexes: [2, 3, 4], offsets: [3, 4, 5] },
-    { indexes: [], error: null },
+  expect((await finish(tracker)).sinks.map(({ contents }) => contents)).toMatchObject([
+    { inputs: [2, 3, 4], offsets: [3, 4, 5], gaps: [{ kind: "open-transaction", inputs: [6] }] },
+    { inputs: [], gaps: [], error: null },
   ]);
-  expect(sinks[0]?.error).toContain("An open transaction hides");
 });
 
 test("an id behind a transaction that was open before the run is hidden, not missing", async () => {
@@ -105,7 +100,9 @@ test("an id behind a transaction that was open before the run is hidden, not mis
   await plain.connect();
   onTestFinished(() => plain.disconnect());
   await plain.send({ topic, messages: [{ value: "hidden" }] });
-  expect((await tracker.finish())?.sinks[0]?.error).toContain("An open transaction hides");
+  expect((await finish(tracker)).sinks[0]?.contents?.gaps).toEqual([
+    { kind: "open-transaction", inputs: [0] },
+  ]);
 });
 
 test("a lag with a scope leaves out old records, and those that the feed has not written", async () => {
@@ -139,11 +136,8 @@ test("the topic feed stores each accepted id once and in order, across a leader 
   const feeding = await prepare({ feed: "topic:orders", rate: 500, expect: ["stdout:(.+)"] });
   const reading = await prepare({ accepted: "stdout:(.+)", expect: ["topic:orders"] });
   const acceptMore = async () => {
-    const { accepted } = await feeding.poll();
-    await until(
-      async () => (await feeding.poll()).accepted > accepted + 200,
-      "more inputs are accepted",
-    );
+    const { length } = feeding.deliveries.ids;
+    await until(() => feeding.deliveries.ids.length > length + 200, "more inputs are accepted");
   };
   feeding.startFeed();
   await acceptMore();
@@ -158,20 +152,39 @@ test("the topic feed stores each accepted id once and in order, across a leader 
   await cluster.waitUntilHealthy();
   await acceptMore();
 
-  const { ids, lanes, offsets } = (await feeding.finish())!;
+  const { ids, partitions, offsets } = await finish(feeding);
   for (const text of ids)
     reading.onOutput({ timeMs: 0, process: "application", stream: "stdout", text });
-  const sink = (await reading.finish())!.sinks[0]!;
+  const sink = (await finish(reading)).sinks[0]!.contents!;
   expect(sink.error).toBeNull();
-  expect(sink.indexes).toHaveLength(ids.length);
+  expect(sink.inputs).toHaveLength(ids.length);
   for (const partition of [0, 1, 2]) {
     const fed = ids.flatMap((_, index) =>
-      lanes[index] === partition ? [[index, offsets[index]]] : [],
+      partitions[index] === partition ? [[index, offsets[index]]] : [],
     );
-    const stored = sink.indexes.flatMap((index, position) =>
-      sink.lanes[position] === partition ? [[index, sink.offsets[position]]] : [],
+    const stored = sink.inputs.flatMap((index, position) =>
+      sink.partitions[position] === partition ? [[index, sink.offsets[position]]] : [],
     );
     expect(fed.length).toBeGreaterThan(0);
     expect(stored).toEqual(fed);
   }
+});
+
+test("order-per-key: the topic feed gives each partition one key if the order is checked", async () => {
+  const topic = "ordered-orders";
+  const reading = await prepare({ accepted: "stdout:(.+)", expect: [`topic:${topic}`] });
+  const feeding = await prepare({ feed: `topic:${topic}`, guarantee: ["ordered"], rate: 500 });
+  feeding.startFeed();
+  await until(() => feeding.deliveries.ids.length > 30, "inputs are accepted");
+  await feeding.finish();
+  for (let number = 0; number < 50; number += 1)
+    reading.onOutput({
+      timeMs: 0,
+      process: "application",
+      stream: "stdout",
+      text: `key-${number}`,
+    });
+  const { inputs, partitions } = (await finish(reading)).sinks[0]!.contents!;
+  expect(inputs).toHaveLength(feeding.deliveries.ids.length);
+  expect([new Set(inputs).size, new Set(partitions).size]).toEqual([3, 3]);
 });

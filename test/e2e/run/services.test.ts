@@ -112,7 +112,11 @@ describe.concurrent("a described service", () => {
 
 describe.concurrent("a wrong description is inconclusive, without a fault or a loss:", () => {
   test.for<[string, RunOptions, string]>([
-    ["another output topic", { expect: ["topic:receipts"] }, "topic:receipts"],
+    [
+      "another output topic",
+      { expect: ["topic:receipts"], startTimeoutMs: 15_000 },
+      "topic:receipts",
+    ],
     [
       "another input topic",
       { feed: "topic:carts", startTimeoutMs: 3_000 },
@@ -120,7 +124,7 @@ describe.concurrent("a wrong description is inconclusive, without a fault or a l
     ],
     [
       "a sink command that fails",
-      { expect: ["exec:echo no such table >&2; exit 7"] },
+      { expect: ["exec:echo no such table >&2; exit 7"], startTimeoutMs: 15_000 },
       "no such table",
     ],
   ])("%s", async ([, options, reason]) => {

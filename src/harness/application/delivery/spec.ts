@@ -1,24 +1,49 @@
-import { resolve } from "node:path";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { validateTopicName } from "../../../protocol/topic-names.ts";
-import type { RunOptions } from "../../engine/options.ts";
+import type { Guarantee } from "../../checks/types.ts";
+import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
+import type { Endpoint, EndpointKind } from "./common/endpoint.ts";
 import { ID, type Templates } from "./common/templates.ts";
+import type { FeedSpec } from "./feeds/feed.ts";
+import { FILE_FEED } from "./feeds/file.ts";
+import { HTTP_FEED } from "./feeds/http.ts";
+import { STDIN_FEED } from "./feeds/stdin.ts";
+import { TCP_FEED } from "./feeds/tcp.ts";
+import { TOPIC_FEED } from "./feeds/topic.ts";
+import { EXEC_SINK } from "./sinks/exec.ts";
+import { FILE_SINK } from "./sinks/file.ts";
+import { HTTP_SINK } from "./sinks/http.ts";
+import type { SinkSpec } from "./sinks/sink.ts";
+import { STDOUT_SINK } from "./sinks/stdout.ts";
+import { TOPIC_SINK } from "./sinks/topic.ts";
 
-/** A parsed `feed`, `accepted` or `expect` option. `name` is its text, and `path` is absolute. */
-export type Endpoint = { readonly name: string } & (
-  | { readonly kind: "topic"; readonly topic: string }
-  | { readonly kind: "http"; readonly url: string }
-  | { readonly kind: "file"; readonly path: string }
-  | { readonly kind: "stdin" }
-  | { readonly kind: "tcp"; readonly port: number }
-  | { readonly kind: "stdout"; readonly pattern: RegExp }
-  | { readonly kind: "exec"; readonly command: string }
-);
+const FEEDS = [TOPIC_FEED, HTTP_FEED, FILE_FEED, STDIN_FEED, TCP_FEED];
+const ACCEPTED = [ACCEPTED_IN_STDOUT, ACCEPTED_IN_FILE];
+const SINKS = [TOPIC_SINK, FILE_SINK, STDOUT_SINK, EXEC_SINK, HTTP_SINK];
 
-type Kind = Endpoint["kind"];
-type EndpointOf<Kinds extends Kind> = Extract<Endpoint, { kind: Kinds }>;
-export type FeedSpec = EndpointOf<(typeof FEEDS)[number]>;
-export type SinkSpec = EndpointOf<(typeof SINKS)[number]>;
+/** The options that describe an application's input and output. */
+export interface DeliveryOptions {
+  /** The destination of numbered input: `topic:NAME`, an HTTP URL, `file:PATH`, `stdin` or `tcp:PORT`. Implies `service`. */
+  readonly feed?: string | undefined;
+  /** The template of an input's key, which may have `{id}`. Default: the id, or with `ordered` one key per partition. */
+  readonly key?: string | undefined;
+  /** The template of an input's value, with `{id}`. Default: `{"id":{id}}`. */
+  readonly value?: string | undefined;
+  /** The templates of an input's record headers or HTTP headers, by name. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** Inputs per second. Default: 20, and fewer while the application falls behind. */
+  readonly rate?: number | undefined;
+  /** Instead of `feed`, the ids for which the application has taken responsibility: `stdout:REGEX` or `file:PATH`. */
+  readonly accepted?: string | undefined;
+  /**
+   * The sinks in all of which each accepted id must arrive: `topic:NAME`, `file:PATH`, `stdout:REGEX`, `exec:COMMAND`
+   * or an HTTP URL.
+   */
+  readonly expect?: readonly string[] | undefined;
+  /** The sinks in any of which an id may arrive instead, such as a dead letter topic. */
+  readonly orExpect?: readonly string[] | undefined;
+  /** Decides whether duplicates and reordering fail the run. Default: `["at-least-once"]`. */
+  readonly guarantee?: readonly Guarantee[] | undefined;
+}
 
 /** The input and output of an application. At most one of `feed` and `accepted` is set. */
 export interface DeliverySpec {
@@ -26,110 +51,59 @@ export interface DeliverySpec {
   readonly templates: Templates;
   /** Inputs per second, or null to adapt to the application. */
   readonly rate: number | null;
-  readonly accepted: EndpointOf<(typeof ACCEPTED)[number]> | null;
-  readonly sinks: readonly SinkSpec[];
+  readonly accepted: AcceptedSpec | null;
+  readonly sinks: readonly (SinkSpec & { readonly isAlternative: boolean })[];
 }
 
-const FEEDS = ["topic", "http", "file", "stdin", "tcp"] as const;
-const ACCEPTED = ["stdout", "file"] as const;
-const SINKS = ["topic", "file", "stdout", "exec", "http"] as const;
-const FORMS: Readonly<Record<Kind, string>> = {
-  topic: "topic:NAME",
-  http: "an HTTP URL",
-  file: "file:PATH",
-  stdin: "stdin",
-  tcp: "tcp:PORT",
-  stdout: "stdout:REGEX",
-  exec: "exec:COMMAND",
-};
-
 /** Parses the options that describe input and output. Throws ClusterError INVALID_ARGUMENT. */
-export function deliverySpecOf(options: RunOptions): DeliverySpec {
-  const { key = ID, value = `{"id":${ID}}`, headers = {}, rate = null, expect = [] } = options;
+export function deliverySpecOf(options: DeliveryOptions): DeliverySpec {
+  const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee } = options;
+  // Rule `order-per-key`: inputs that each have their own key have no order.
+  const key = options.key ?? (guarantee?.includes("ordered") ? null : ID);
+  const sinksOf = (option: string, names: readonly string[] = [], isAlternative = false) =>
+    names.map((name) => ({ ...endpointOf(option, name, SINKS), isAlternative }));
   const spec: DeliverySpec = {
-    feed: options.feed === undefined ? null : endpointOf("--feed", options.feed, FEEDS),
+    feed: feedSpecOf(options),
     templates: { key, value, headers },
     rate,
-    accepted:
-      options.accepted === undefined ? null : endpointOf("--accepted", options.accepted, ACCEPTED),
-    sinks: expect.map((text) => endpointOf("--expect", text, SINKS)),
+    accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED),
+    sinks: [
+      ...sinksOf("--expect", options.expect),
+      ...sinksOf("--or-expect", options.orExpect, true),
+    ],
   };
   checkCombination(spec);
   checkDistinct(spec);
   checkFeedOptions(spec.feed, options);
+  checkRate(rate);
   if (spec.feed !== null) checkTemplates(spec.feed, options);
   return spec;
 }
 
-/** Returns the topic of a valid `feed` option, or null if it names no topic. */
-export function inputTopicOf(feed: string | undefined): string | null {
-  const endpoint = feed === undefined ? null : endpointOf("--feed", feed, FEEDS);
-  return endpoint?.kind === "topic" ? endpoint.topic : null;
+/** Parses the `feed` option, whose traits other parts of a run depend on. Throws ClusterError INVALID_ARGUMENT. */
+export function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | null {
+  return feed === undefined ? null : endpointOf("--feed", feed, FEEDS);
 }
 
-function endpointOf<Kinds extends Kind>(
+function endpointOf<Parsed extends Endpoint>(
   option: string,
   name: string,
-  kinds: readonly Kinds[],
-): EndpointOf<Kinds> {
-  const prefix = /^(stdin$|[a-z]+(?=:))/.exec(name)?.[0];
-  const kind = kinds.find((each) => each === (prefix === "https" ? "http" : prefix));
-  if (kind === undefined || (kind === "stdin" && name !== kind)) {
-    const forms = kinds.map((each) => FORMS[each]);
+  kinds: readonly EndpointKind<Parsed>[],
+): Omit<Parsed, "name"> & { readonly name: string } {
+  const kind = kinds.find(({ prefix }) => prefix.test(name));
+  if (kind === undefined) {
+    const forms = kinds.map(({ form }) => form);
     fail(
       `Unknown ${option} "${name}". Use ${forms.slice(0, -1).join(", ")} or ${String(forms.at(-1))}.`,
     );
   }
   try {
-    // The endpoint has the kind that is passed in.
-    return parseEndpoint(kind, name) as EndpointOf<Kinds>;
+    const argument = name.replace(kind.prefix, "");
+    if (argument.trim() === "") fail(`Use ${kind.form}`);
+    return { ...kind.parse(argument), name };
   } catch (error) {
     return fail(`Invalid ${option} "${name}". ${messageOf(error)}.`);
   }
-}
-
-function parseEndpoint(kind: Kind, name: string): Endpoint {
-  const argument = name.slice(name.indexOf(":") + 1);
-  if (argument.trim() === "") fail(`Use ${FORMS[kind]}`);
-  switch (kind) {
-    case "topic":
-      return { kind, name, topic: topicOf(argument) };
-    case "http":
-      if (!/^https?:\/\//.test(name) || !URL.canParse(name))
-        fail("Use a URL such as http://localhost:8080/orders");
-      return { kind, name, url: name };
-    case "file":
-      return { kind, name, path: resolve(argument) };
-    case "stdin":
-      return { kind, name };
-    case "tcp":
-      return { kind, name, port: portOf(argument) };
-    case "stdout":
-      return { kind, name, pattern: patternOf(argument) };
-    case "exec":
-      return { kind, name, command: argument };
-  }
-}
-
-function topicOf(text: string): string {
-  const problem = validateTopicName(text);
-  return problem === null ? text : fail(problem);
-}
-
-function portOf(text: string): number {
-  const port = /^\d+$/.test(text) ? Number(text) : 0;
-  return port >= 1 && port <= 65_535 ? port : fail("Use tcp:PORT with a port from 1 to 65535");
-}
-
-function patternOf(source: string): RegExp {
-  const pattern = new RegExp(source, "g");
-  // With an empty alternative the pattern matches any text, and the match has an element per group.
-  if (new RegExp(`${source}|`).exec("")?.length === 1) {
-    fail(
-      String.raw`The regular expression has no group. Put parentheses around the id, as in stdout:done (\S+)`,
-    );
-  }
-  return pattern;
 }
 
 function checkCombination({ feed, accepted, sinks }: DeliverySpec): void {
@@ -138,6 +112,8 @@ function checkCombination({ feed, accepted, sinks }: DeliverySpec): void {
       "--feed and --accepted exclude each other. Use --feed to have input supplied, or --accepted if the application has its own.",
     );
   }
+  if (sinks[0]?.isAlternative === true)
+    fail("--or-expect names an alternative to --expect. Add --expect for the regular output.");
   if (sinks.length > 0 && feed === null && accepted === null) {
     fail(
       "--expect needs the ids to look for. Add --feed to supply input, or --accepted for the application's own.",
@@ -155,55 +131,55 @@ function checkDistinct({ feed, accepted, sinks }: DeliverySpec): void {
   const seen = new Set<string>();
   for (const sink of sinks) {
     const identity = identityOf(sink);
+    const option = sink.isAlternative ? "--or-expect" : "--expect";
     // A URL may take input by POST and list the output by GET.
-    if (source !== null && sink.kind !== "http" && identity === identityOf(source)) {
+    if (source !== null && sink.url === undefined && identity === identityOf(source)) {
       fail(
-        `--expect "${sink.name}" is also the source of the ids, so every id would arrive. Name the application's output.`,
+        `${option} "${sink.name}" is also the source of the ids, so every id would arrive. Name the application's output.`,
       );
     }
-    if (seen.has(identity)) fail(`--expect "${sink.name}" is given twice. Remove one.`);
+    if (seen.has(identity)) fail(`${option} "${sink.name}" is given twice. Remove one.`);
     seen.add(identity);
   }
 }
 
 function identityOf(endpoint: Endpoint): string {
-  return endpoint.kind === "file" ? `file:${endpoint.path}` : endpoint.name;
+  return endpoint.path ?? endpoint.name;
 }
 
 function checkFeedOptions(
   feed: FeedSpec | null,
-  { key, value, headers = {}, rate }: RunOptions,
+  { key, value, headers = {}, rate }: DeliveryOptions,
 ): void {
-  const uses: readonly [string, boolean, readonly Kind[]][] = [
-    ["--key", key !== undefined, ["topic"]],
-    ["--value", value !== undefined, FEEDS],
-    ["--header", Object.keys(headers).length > 0, ["topic", "http"]],
-    ["--rate", rate !== undefined, FEEDS],
-  ];
-  for (const [option, isSet, kinds] of uses) {
-    if (!isSet) continue;
-    if (feed === null)
-      fail(`${option} describes the input of --feed. Add --feed, or remove ${option}.`);
-    if (!kinds.includes(feed.kind)) {
-      fail(
-        `${option} needs ${kinds.map((each) => FORMS[each]).join(" or ")} as --feed. Remove ${option}.`,
-      );
-    }
-  }
-  if (rate !== undefined && !(rate > 0 && Number.isFinite(rate))) {
-    fail(`Invalid --rate ${rate}. Use a number of inputs per second above 0.`);
-  }
+  const [header] = Object.keys(headers);
+  const given = Object.entries({
+    "--key": key,
+    "--value": value,
+    "--header": header,
+    "--rate": rate,
+  });
+  const [option] = given.find(([, each]) => each !== undefined) ?? [];
+  if (feed === null && option !== undefined)
+    fail(`${option} describes the input of --feed. Add --feed, or remove ${option}.`);
+  const { carries } = feed ?? {};
+  if (key !== undefined && carries !== "record")
+    fail("--key needs topic:NAME as --feed. Remove --key.");
+  if (header !== undefined && carries === "line")
+    fail("--header needs topic:NAME or an HTTP URL as --feed. Remove --header.");
 }
 
-function checkTemplates(feed: FeedSpec, { key, value = ID, headers = {} }: RunOptions): void {
-  if (key?.includes(ID) === false)
-    fail(`The --key template "${key}" has no ${ID}. Add it, as in order-${ID}.`);
-  const templates = [value, key, feed.kind === "http" ? feed.url : "", ...Object.values(headers)];
+function checkRate(rate: number | null): void {
+  if (rate !== null && !(rate > 0 && Number.isFinite(rate)))
+    fail(`Invalid --rate ${rate}. Use a number of inputs per second above 0.`);
+}
+
+function checkTemplates(feed: FeedSpec, { key, value = ID, headers = {} }: DeliveryOptions): void {
+  const templates = [value, key, feed.url, ...Object.values(headers)];
   if (!templates.some((template) => template?.includes(ID))) {
     fail(`The --value template "${value}" has no ${ID}. Add it, as in {"id":${ID}}.`);
   }
-  if (feed.kind === "http") checkHttpHeaders(headers);
-  else if (feed.kind !== "topic" && value.includes("\n")) {
+  if (feed.carries === "request") checkHttpHeaders(headers);
+  else if (feed.carries === "line" && value.includes("\n")) {
     fail(
       `The --value template has a line break, but each input of "${feed.name}" is one line. Remove the line break.`,
     );

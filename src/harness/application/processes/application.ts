@@ -8,6 +8,7 @@ import type { Target } from "../../faults/target.ts";
 import type { ApplicationOptions } from "../options.ts";
 import type { Stream } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
+import { feedSpecOf } from "../delivery/spec.ts";
 import { Instance } from "./instance.ts";
 import { runShell } from "../execution/shell.ts";
 import {
@@ -198,7 +199,7 @@ export class Application {
 
   #instanceOf(spec: InstanceSpec, isAlone: boolean): Instance {
     const { timeline, options, onLine, onOutput, onNotice } = this.#dependencies;
-    const { stdio = "pipe", feed } = options;
+    const { stdio = "pipe" } = options;
     const passOn = (text: string, stream: Stream): void => {
       onOutput(text, stream);
       if (stdio !== "pipe") process[stdio === "inherit" ? stream : "stderr"].write(text);
@@ -206,7 +207,7 @@ export class Application {
     const unfedStdin = isAlone && stdio !== "pipe" ? "inherit" : "ignore";
     return new Instance(spec, {
       timeline,
-      stdin: feed === "stdin" && !spec.isDriver ? "pipe" : unfedStdin,
+      stdin: feedSpecOf(options)?.usesStdin === true && !spec.isDriver ? "pipe" : unfedStdin,
       ...(isAlone && { onText: passOn }),
       onLine: (text, stream) => {
         if (!isAlone) passOn(`${spec.name} | ${text}\n`, stream);

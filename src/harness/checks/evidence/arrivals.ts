@@ -1,81 +1,103 @@
-import type { Delivery, SinkContents } from "../../timeline/observations.ts";
+import type { SinkContentsEvent, SinkGap } from "../../timeline/run-events.ts";
+import type { Deliveries } from "../deliveries.ts";
+import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { getOrCreate } from "./collections.ts";
+import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
-import { IdMatcher } from "./id-matcher.ts";
+import { IdMatcher, textOfRecord } from "./id-matcher.ts";
+import { type IdSearch, type Journey, journeysOf } from "./journeys.ts";
 import type { LogIndexes } from "./log-index.ts";
+import { InputOrder, type OrderedOutputs } from "./order.ts";
 
 const NO_ID = -1;
 const SEVERAL_IDS = -2;
+/** How long the response of a server must have stayed the same after the last input, to stand in for the final one. */
+const SETTLED_RESPONSE_MS = 5_000;
 
-/** The contents of one sink. A position is an index into the sink's lists. */
-export interface SinkArrivals {
-  readonly sink: SinkContents;
-  /** The positions of every arrival of an id but the first, by the index of the id. */
-  readonly repeats: ReadonlyMap<number, readonly number[]>;
-  /** The position of each id whose first arrival follows that of an id that was accepted later. */
-  readonly latePositions: ReadonlyMap<number, number>;
-  /** Whether any two ids have a defined order both in their acceptance and in this sink. */
-  readonly hasOrderedPair: boolean;
-}
+/** The final contents of a sink, as far as the application has written them. */
+export type SinkArrivals = OrderedOutputs &
+  Pick<SinkOutputs, "name" | "topic" | "owedCount"> &
+  Pick<SinkContentsEvent, "offsets">;
 
-/** The accepted ids compared with the sinks. An id is known by its index in `Delivery.ids`. */
-export class Arrivals {
-  readonly delivery: Delivery;
+/** The deliveries of a run that has ended, compared with the ledger and the final logs. */
+export class Arrivals implements IdSearch {
+  readonly deliveries: Deliveries;
   /** The sinks that could be read. */
   readonly sinks: readonly SinkArrivals[];
-  /** The ids that are in no sink, ascending, without those that `excuse` has removed. */
+  /** The owed inputs whose outputs were not found, ascending, without those that `excuse` has removed. */
   absent: readonly number[];
-  /** The number of accepted ids that are in a sink. */
+  /** The reasons why absent inputs may have arrived nevertheless. */
+  readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
+  /** The absent inputs that a gap concerns. */
+  readonly uncertain = new Set<number>();
+  /** The number of inputs that have arrived, and of those that are owed or have arrived. */
   readonly arrivedCount: number;
-  /** The number of arrived ids that are only in other clients' records, in topics that the application writes to. */
+  readonly acceptedCount: number;
+  /** The number of inputs that are only in other clients' records, in topics that the application writes to. */
   readonly foreignOnlyCount: number;
-  /** The most recently accepted id that is in a sink, or -1. */
-  readonly newestArrived: number;
-  /** Whether an absent id is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
+  /** The newest input whose outputs are in the sinks, or -1. */
+  readonly newestArrived: number = -1;
+  /** Whether an absent input is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
   isFinal: boolean;
+  readonly #evidence: Evidence;
+  #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
   /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
   readonly #ledgerIds: number[] = [];
 
-  constructor(delivery: Delivery, logs: LogIndexes) {
-    this.delivery = delivery;
-    const hasArrived = new Uint8Array(delivery.ids.length);
-    for (const { indexes } of delivery.sinks) for (const index of indexes) hasArrived[index] = 1;
+  constructor(evidence: Evidence, deliveries: Deliveries) {
+    const { ids, sinks, source, inputError } = deliveries;
+    this.deliveries = deliveries;
+    this.#evidence = evidence;
     const absent: number[] = [];
-    for (let index = 0; index < hasArrived.length; index += 1) {
-      if (hasArrived[index] === 0) absent.push(index);
+    let ignoredCount = 0;
+    for (let input = 0; input < ids.length; input += 1) {
+      if (deliveries.isComplete((sink) => sink.finalCount(input))) this.newestArrived = input;
+      else if (deliveries.isOwed(input)) absent.push(input);
+      else ignoredCount += 1;
     }
     this.absent = absent;
-    this.arrivedCount = delivery.ids.length - absent.length;
-    this.newestArrived = hasArrived.lastIndexOf(1);
-    const ownSinks = delivery.sinks.map((sink) => withoutForeignRecords(sink, logs));
-    const isOwn = new Uint8Array(delivery.ids.length);
-    for (const { indexes } of ownSinks) for (const index of indexes) isOwn[index] = 1;
-    this.foreignOnlyCount = this.arrivedCount - isOwn.reduce((sum, each) => sum + each, 0);
-    const readable = ownSinks.filter(({ error }) => error === null);
-    this.sinks = readable.map((sink) => compare(delivery, sink));
-    this.isFinal = readable.length === delivery.sinks.length;
+    this.excuse(this.#findCompacted(evidence));
+    this.acceptedCount = ids.length - ignoredCount;
+    this.arrivedCount = this.acceptedCount - this.absent.length;
+    for (const sink of sinks) for (const gap of sink.contents?.gaps ?? []) this.#addGap(sink, gap);
+    this.sinks = sinks.flatMap((sink) =>
+      sink.contents?.error === null ? ownArrivalsOf(sink, sink.contents, evidence.logs) : [],
+    );
+    this.foreignOnlyCount = this.#countForeignOnly();
+    const areIdsComplete = source?.isFed === true || inputError === null;
+    const areAllRead = this.sinks.length === sinks.length && areIdsComplete;
+    this.isFinal = areAllRead && deliveries.hasComeThrough;
   }
 
-  /** Removes the absent ids that other clients may have kept from the sinks. */
-  excuse(indexes: ReadonlySet<number>): void {
-    this.absent = this.absent.filter((index) => !indexes.has(index));
+  /** Removes inputs from `absent`. */
+  excuse(inputs: ReadonlySet<number>): void {
+    if (inputs.size > 0) this.absent = this.absent.filter((input) => !inputs.has(input));
+  }
+
+  /** Returns the expected sinks that lack an output of an input. */
+  sinksLacking(input: number): SinkOutputs[] {
+    return this.deliveries.sinks.filter(
+      (sink) => !sink.isAlternative && sink.finalCount(input) < sink.owedCount,
+    );
   }
 
   /** It is built on first use, which an audit without findings never makes. */
   get matcher(): IdMatcher {
-    return (this.#matcher ??= IdMatcher.of(this.delivery.ids));
+    return (this.#matcher ??= IdMatcher.of(this.deliveries.ids));
+  }
+
+  /** It takes a pass over the ledger, and is built only if the order is checked. */
+  get order(): InputOrder {
+    return (this.#order ??= new InputOrder(this.#evidence, this.deliveries, this));
   }
 
   /** Returns the accepted ids in the key, value and headers of a record. */
   idsIn(records: IdentifiedBatch, index: number): readonly number[] {
-    return this.matcher.find(records.textsAt(index).join("\n"));
+    return this.matcher.find(textOfRecord(records.textsAt(index)));
   }
 
-  /**
-   * Returns `idsIn` for one pass over the ledger, which must call it for every record in order. Later passes
-   * reuse the results, because the search takes most of the time of a pass.
-   */
+  /** Later passes reuse the results of the first, because the search takes most of the time of a pass. */
   beginPass(): Arrivals["idsIn"] {
     let position = -1;
     return (records, index) => {
@@ -89,62 +111,113 @@ export class Arrivals {
   }
 
   isSinkTopic(topic: string): boolean {
-    return this.delivery.sinks.some((sink) => sink.topic === topic);
+    return this.deliveries.sinks.some((sink) => sink.topic === topic);
   }
+
+  /** Rule `stored-is-not-missing`: returns the absent inputs whose outputs only compaction has removed. */
+  #findCompacted(evidence: Evidence): Set<number> {
+    const compacted = new Set<string | null>(
+      evidence.logs.all.filter((log) => log.isCompacted).map(({ topic }) => topic),
+    );
+    const found = new Set<number>();
+    if (!this.deliveries.sinks.some(({ topic }) => compacted.has(topic))) return found;
+    for (const [input, journey] of journeysOf(evidence, this, this.absent)) {
+      const countIn = (sink: SinkOutputs): number =>
+        compacted.has(sink.topic)
+          ? countBeforeCompaction(evidence, sink, input, journey)
+          : sink.finalCount(input);
+      if (this.deliveries.isComplete(countIn)) found.add(input);
+    }
+    return found;
+  }
+
+  #addGap(sink: SinkOutputs, gap: SinkGap): void {
+    if (gap.kind === "server-stopped") {
+      const sinceMs = Math.max(gap.firstMs, this.deliveries.acceptedMs.at(-1) ?? 0);
+      if (gap.lastMs - sinceMs >= SETTLED_RESPONSE_MS) return;
+    }
+    const named = "inputs" in gap ? new Set(gap.inputs) : null;
+    const concerned = this.absent.filter(
+      (input) =>
+        named?.has(input) !== false &&
+        (sink.isAlternative || sink.finalCount(input) < sink.owedCount),
+    );
+    for (const input of concerned) this.uncertain.add(input);
+    if (concerned.length > 0) this.gaps.push({ sink: sink.name, gap });
+  }
+
+  #countForeignOnly(): number {
+    const { ids, sinks } = this.deliveries;
+    const isForeign = new Uint8Array(ids.length);
+    for (const { contents } of sinks)
+      for (const input of contents?.error === null ? contents.inputs : []) isForeign[input] = 1;
+    for (const { inputs } of this.sinks) for (const input of inputs) isForeign[input] = 0;
+    return isForeign.reduce((sum, each) => sum + each, 0);
+  }
+}
+
+/**
+ * Returns the number of different outputs that a compacted topic has had. The ledger shows them, unless they were in a
+ * transaction: compaction removes an aborted one too. The run's reads show those, unless the cluster has lost one since.
+ */
+function countBeforeCompaction(
+  { logs }: Evidence,
+  sink: SinkOutputs,
+  input: number,
+  { attempts }: Journey,
+): number {
+  const stored = new Set<number>();
+  let isAnyLost = false;
+  for (const { send, index, identity, isMissing } of attempts) {
+    if (send.topic !== sink.topic || send.baseOffset < 0) continue;
+    if (isMissing) isAnyLost ||= logs.of(send)?.slotAt(send.baseOffset + index) !== "aborted";
+    else if (send.transactionalId === null) stored.add(identity);
+  }
+  return Math.max(sink.finalCount(input), stored.size, isAnyLost ? 0 : sink.seenCount(input));
+}
+
+/**
+ * Finds the duplicates in a sink: the identical outputs of an input, and those beyond the number that each input had in
+ * the baseline (rule `learned-shape`).
+ */
+function ownArrivalsOf(
+  { name, topic, shape, owedCount }: SinkOutputs,
+  contents: SinkContentsEvent,
+  logs: LogIndexes,
+): SinkArrivals {
+  const { inputs, partitions, offsets, digests } = withoutForeignRecords(topic, contents, logs);
+  const counter = new OutputCounter();
+  const repeats = new Map<number, number[]>();
+  for (const [position, input] of inputs.entries()) {
+    const count = counter.add(input, digests[position] ?? 0);
+    if (count === 0 || count > (shape ?? Infinity))
+      getOrCreate(repeats, input, () => []).push(position);
+  }
+  return { name, topic, owedCount, inputs, partitions, offsets, repeats };
 }
 
 /** A record that another client has written is no duplicate of the application's, and has no order with them. */
-function withoutForeignRecords(sink: SinkContents, logs: LogIndexes): SinkContents {
-  const partitions = new Map(
-    logs.all.filter(({ topic }) => topic === sink.topic).map((log) => [log.partition, log]),
+function withoutForeignRecords(
+  topic: string | null,
+  contents: SinkContentsEvent,
+  logs: LogIndexes,
+): SinkContentsEvent {
+  const byPartition = new Map(
+    logs.all.filter((log) => log.topic === topic).map((log) => [log.partition, log]),
   );
   // If the application does not write to the sink itself, all of its records come from further downstream.
-  if (![...partitions.values()].some((log) => log.isShared && log.recordCount() > 0)) return sink;
+  if (![...byPartition.values()].some((log) => log.isShared && log.recordCount() > 0))
+    return contents;
+  const { inputs, partitions, offsets, digests } = contents;
   const isOwn = (_: number, position: number): boolean => {
-    const log = partitions.get(sink.lanes[position] ?? -1);
-    return log !== undefined && log.slotAt(sink.offsets[position] ?? -1) !== "foreign";
+    const log = byPartition.get(partitions[position] ?? -1);
+    return log !== undefined && log.slotAt(offsets[position] ?? -1) !== "foreign";
   };
-  const { indexes, lanes, offsets } = sink;
   return {
-    ...sink,
-    indexes: indexes.filter(isOwn),
-    lanes: lanes.filter(isOwn),
+    ...contents,
+    inputs: inputs.filter(isOwn),
+    partitions: partitions.filter(isOwn),
     offsets: offsets.filter(isOwn),
+    digests: digests.filter(isOwn),
   };
-}
-
-function compare(delivery: Delivery, sink: SinkContents): SinkArrivals {
-  const hasArrived = new Uint8Array(delivery.ids.length);
-  const repeats = new Map<number, number[]>();
-  for (const [position, index] of sink.indexes.entries()) {
-    if (hasArrived[index] === 1) getOrCreate(repeats, index, () => []).push(position);
-    hasArrived[index] = 1;
-  }
-  return { sink, repeats, ...compareOrder(delivery, { sink, repeats }) };
-}
-
-/** Compares a sink's order with that of acceptance. No id is late for arriving behind one of `unranked`. */
-export function compareOrder(
-  delivery: Delivery,
-  { sink, repeats }: Pick<SinkArrivals, "sink" | "repeats">,
-  unranked: ReadonlySet<number> = new Set(),
-): Pick<SinkArrivals, "latePositions" | "hasOrderedPair"> {
-  const latePositions = new Map<number, number>();
-  let hasOrderedPair = false;
-  // By sink lane and then by source lane, the most recently accepted id that has arrived so far.
-  const maxIndexes = new Map<number, Map<number, number>>();
-  for (const [position, index] of sink.indexes.entries()) {
-    const sourceLane = delivery.lanes[index] ?? -1;
-    const sinkLane = sink.lanes[position] ?? -1;
-    if (Math.min(sourceLane, sinkLane) < 0) continue;
-    const later = repeats.get(index) ?? [];
-    // Only a first arrival counts. Of two arrivals in different lanes, either may have been the first.
-    if (later.some((each) => each === position || sink.lanes[each] !== sinkLane)) continue;
-    const indexes = getOrCreate(maxIndexes, sinkLane, () => new Map<number, number>());
-    const maxIndex = indexes.get(sourceLane);
-    hasOrderedPair ||= maxIndex !== undefined;
-    if (index < (maxIndex ?? -1)) latePositions.set(index, position);
-    else if (!unranked.has(index)) indexes.set(sourceLane, index);
-  }
-  return { latePositions, hasOrderedPair };
 }

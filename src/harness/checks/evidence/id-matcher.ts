@@ -1,7 +1,20 @@
-/** A fed id as a whole number, or as Java and Go print a double. */
-const FED_ID = /(?<!\d)(?:\d{14}|[3-9]\.\d{1,13}[eE]\+?13)(?!\d)/g;
+/** The digits that hold a fed id, or the id as Java and Go print a double. */
+const FED_ID = /\d{14,}|(?<!\d)[3-9]\.\d{1,13}[eE]\+?13(?!\d)/g;
+const FED_ID_LENGTH = 14;
+/** Separates the key, the value and the headers of a record in its text. No byte decodes to it by itself. */
+const FIELD_SEPARATOR = "\uFFFF";
+/** The control characters but white space, and the replacement for a byte that is not UTF-8. */
+const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
 
-/** The search for accepted ids in a text. A run uses it on the sinks and the audit on the ledger, so they agree. */
+/** Returns the text of a record in which ids are searched, given its key, its value and the values of its headers. */
+export function textOfRecord(fields: readonly (string | null | undefined)[]): string {
+  return fields.join(FIELD_SEPARATOR);
+}
+
+/**
+ * The search for accepted ids in a text. A run uses it on the sinks and the audit on the ledger, so they agree. In a
+ * binary format any byte can be next to an id, also a digit or a letter (rule `stored-is-not-missing`).
+ */
 export class IdMatcher {
   readonly #areFed: boolean;
   readonly #indexes = new Map<string, number>();
@@ -35,52 +48,91 @@ export class IdMatcher {
     return this.#indexes.get(id);
   }
 
-  /** Returns the distinct indexes of the ids that are whole tokens of `text`, in the order of the text. */
-  find(text: string): readonly number[] {
-    const found = this.#areFed ? this.#findFed(text) : this.#findReported(text);
+  /** Returns the distinct indexes of the ids in `text`, in its order. Adds those that it may hold to `ambiguous`. */
+  find(text: string, ambiguous?: Set<number>): readonly number[] {
+    const found = this.#areFed
+      ? this.#findFed(text)
+      : text.split(FIELD_SEPARATOR).flatMap((field) => this.#findReported(field, ambiguous));
     return found.length > 1 ? [...new Set(found)] : found;
   }
 
+  /** The first fed id is random, so that its digits do not occur by chance. */
   #findFed(text: string): number[] {
     const found: number[] = [];
     for (const token of text.match(FED_ID) ?? []) {
-      const index = this.#indexes.get(token[1] === "." ? String(Number(token)) : token);
-      if (index !== undefined) found.push(index);
-    }
-    return found;
-  }
-
-  /** Takes the longest id at each position, so that "7-1" is not also found in the id "7-1-2". */
-  #findReported(text: string): number[] {
-    const found: number[] = [];
-    for (let start = 0; start < text.length; start += 1) {
-      const lengths = this.#lengths[text.charCodeAt(start) & 0xff];
-      if (lengths === undefined) continue;
-      for (const length of lengths) {
-        if (!isToken(text, start, length)) continue;
-        const index = this.#indexes.get(text.slice(start, start + length));
-        if (index === undefined) continue;
-        found.push(index);
-        start += length - 1;
-        break;
+      const digits = token[1] === "." ? String(Number(token)) : token;
+      for (let start = 0; start + FED_ID_LENGTH <= digits.length; start += 1) {
+        const index = this.#indexes.get(digits.slice(start, start + FED_ID_LENGTH));
+        if (index !== undefined) found.push(index);
       }
     }
     return found;
   }
+
+  #findReported(text: string, ambiguous: Set<number> | undefined): number[] {
+    const found: number[] = [];
+    const isBinary = BINARY.test(text);
+    for (let start = 0; start < text.length; start += 1) {
+      const lengths = this.#lengths[text.charCodeAt(start) & 0xff];
+      if (lengths === undefined) continue;
+      const indexOf = (length: number) => this.#indexes.get(text.slice(start, start + length));
+      const candidates = lengths.filter(
+        (length) =>
+          start + length <= text.length &&
+          (isBinary || isToken(text, start, length) || hasLengthPrefix(text, start, length)) &&
+          indexOf(length) !== undefined,
+      );
+      if (candidates.length === 0) continue;
+      const { length, isCertain } = choose(text, start, candidates, isBinary);
+      if (!isCertain) for (const each of candidates) ambiguous?.add(indexOf(each) ?? -1);
+      if (length === undefined) continue;
+      found.push(indexOf(length) ?? -1);
+      start += length - 1;
+    }
+    return found;
+  }
+}
+
+/**
+ * Chooses among the ids that begin at `start`, such as order-3 and order-36, given their lengths in descending order.
+ * Unless the choice is certain, the text may hold any of them.
+ */
+function choose(
+  text: string,
+  start: number,
+  lengths: readonly number[],
+  isBinary: boolean,
+): { readonly length: number | undefined; readonly isCertain: boolean } {
+  const prefixed = lengths.find((length) => hasLengthPrefix(text, start, length));
+  if (prefixed !== undefined && !mayBeDelimiter(text, start - 1))
+    return { length: prefixed, isCertain: true };
+  const token = lengths.find((length) => isToken(text, start, length));
+  const isQuoted = token !== undefined && text[start - 1] === '"' && text[start + token] === '"';
+  if (!isBinary || isQuoted) return { length: token, isCertain: true };
+  const isContested = prefixed !== undefined && token !== undefined && prefixed !== token;
+  return { length: isContested ? undefined : (prefixed ?? token), isCertain: false };
+}
+
+/** Protobuf precedes a string with its length, and Avro with twice that. */
+function hasLengthPrefix(text: string, start: number, length: number): boolean {
+  const prefix = text.charCodeAt(start - 1);
+  return prefix === length || prefix === 2 * length;
+}
+
+/** Whether a byte precedes tokens in plain text too, as punctuation and white space do. */
+function mayBeDelimiter(text: string, position: number): boolean {
+  const code = text.charCodeAt(position);
+  if (code >= 32) return !isAlphanumeric(code);
+  // The tags of the Protobuf strings with the field numbers 1 to 3. The first is also a line break.
+  const isAfterTag = [0x0a, 0x12, 0x1a].includes(text.charCodeAt(position - 1));
+  return "\t\n\r".includes(text.charAt(position)) && !isAfterTag;
 }
 
 function isToken(text: string, start: number, length: number): boolean {
-  if (start + length > text.length) return false;
-  if (isBoundary(text, start) && isBoundary(text, start + length)) return true;
-  // Protobuf precedes a string with its length and Avro with twice that, and the bytes around the string may
-  // be letters. Punctuation and white space are left out, because they precede tokens in plain text too.
-  const prefix = start === 0 ? -1 : text.charCodeAt(start - 1);
-  if (prefix !== length && prefix !== 2 * length) return false;
-  return isAlphanumeric(prefix) || (prefix < 32 && !"\t\n\r".includes(text.charAt(start - 1)));
+  return isBoundary(text, start) && isBoundary(text, start + length);
 }
 
 function isBoundary(text: string, position: number): boolean {
-  if (position === 0 || position === text.length) return true;
   return (
     !isAlphanumeric(text.charCodeAt(position - 1)) || !isAlphanumeric(text.charCodeAt(position))
   );

@@ -15,6 +15,8 @@ export interface IdentifiedBatch {
   readonly firstTimestampMs: number;
   /** Returns the start of a record's key as UTF-8 text, or null if it has no key. */
   keyAt(index: number): string | null;
+  /** Returns a hash of a record's whole key. */
+  keyHashAt(index: number): number;
   /** Returns a record's key, its value and then the values of its headers, as UTF-8 text. */
   textsAt(index: number): (string | null)[];
 }
@@ -27,6 +29,7 @@ const NO_RECORDS: IdentifiedBatch = {
   offsetDeltas: [],
   firstTimestampMs: -1,
   keyAt: () => null,
+  keyHashAt: () => 0,
   textsAt: () => [],
 };
 
@@ -71,6 +74,7 @@ function identify(
     offsetDeltas,
     firstTimestampMs,
     keyAt: (index) => readKey(records, keyPositions[index] ?? 0),
+    keyHashAt: (index) => hashKey(records, view, keyPositions[index] ?? 0),
     textsAt: (index) => readTexts(records, keyPositions[index] ?? 0),
   };
 }
@@ -84,6 +88,16 @@ function readKey(records: Buffer, position: number): string | null {
     return records.toString("utf8", cursor.position, end) + (length > MAX_KEY_BYTES ? "…" : "");
   } catch {
     return null;
+  }
+}
+
+function hashKey(records: Buffer, view: DataView, position: number): number {
+  const cursor = new RecordCursor(records, position);
+  try {
+    const length = Math.max(0, cursor.varint());
+    return hash(0, view, position, cursor.position + length);
+  } catch {
+    return 0;
   }
 }
 

@@ -1,7 +1,7 @@
-import type { Arrivals } from "./arrivals.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, Copy } from "./histories.ts";
+import type { IdentifiedBatch } from "./identity.ts";
 import { readSends } from "./sends.ts";
 
 /** An attempt to send a record, with the record's identity. */
@@ -19,6 +19,12 @@ export interface Journey {
   copies: Copy[];
 }
 
+/** The search for the accepted ids in the ledger. */
+export interface IdSearch {
+  /** Returns a function that finds the ids in a record. One pass over the ledger must call it for every record in order. */
+  beginPass(): (records: IdentifiedBatch, index: number) => readonly number[];
+}
+
 const MAX_ATTEMPTS = 12;
 /** The max number of ids whose journeys are in memory at once. */
 const IDS_PER_PASS = 100_000;
@@ -30,13 +36,13 @@ export function emptyJourney(): Journey {
 /** Yields the journey of each of these accepted ids, with one pass over the ledger for many of them. */
 export function* journeysOf(
   evidence: Evidence,
-  arrivals: Arrivals,
+  search: IdSearch,
   indexes: readonly number[],
 ): Generator<readonly [index: number, journey: Journey]> {
   for (let start = 0; start < indexes.length; start += IDS_PER_PASS) {
     const share = indexes.slice(start, start + IDS_PER_PASS);
     const byId = new Map(share.map((index) => [index, emptyJourney()]));
-    fillJourneys(evidence, arrivals, byId, new Map());
+    fillJourneys(evidence, search, byId, new Map());
     yield* byId;
   }
 }
@@ -44,13 +50,13 @@ export function* journeysOf(
 /** Fills empty journeys from the records that contain an id, and from those that have an identity. */
 export function fillJourneys(
   evidence: Evidence,
-  arrivals: Arrivals | null,
+  search: IdSearch | null,
   byId: ReadonlyMap<number, Journey>,
   byIdentity: ReadonlyMap<number, Journey>,
 ): void {
   // An attempt that failed may have stored its record at an offset that only the final log shows.
   const unplaced = new Map<number, Journey[]>();
-  const idsIn = byId.size === 0 ? undefined : arrivals?.beginPass();
+  const idsIn = byId.size === 0 ? undefined : search?.beginPass();
   readSends(evidence.source, (send, records) => {
     const log = evidence.logs.of(send);
     for (const [index, identity] of records.identities.entries()) {

@@ -1,5 +1,7 @@
 import type { Evidence } from "../evidence/evidence.ts";
 import { clientFix } from "./fix.ts";
+import { isReadable, journeysOf } from "../evidence/journeys.ts";
+import type { RunEvidence } from "./check.ts";
 import type { Findings } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 
@@ -20,5 +22,30 @@ export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Fi
       },
     });
     tally.addStored(aborted.offsets.ranges(), aborted.startMs, aborted.endMs);
+  }
+}
+
+/** Finds the ids that have arrived although a consumer has read them only from aborted records (rule `no-aborted-output`). */
+export function findAbortedOutputs(
+  evidence: Evidence,
+  { arrivals }: RunEvidence,
+  findings: Findings,
+): void {
+  const hasAbortedRead = (log: LogIndex) => findings.talliesOf(log, "aborted-read").length > 0;
+  if (arrivals === null || !evidence.logs.all.some(hasAbortedRead)) return;
+  const { ids, acceptedMs } = arrivals.deliveries;
+  const arrived = new Set(arrivals.sinks.flatMap(({ inputs }) => inputs));
+  for (const [index, { copies }] of journeysOf(evidence, arrivals, [...arrived])) {
+    for (const { log, offset } of copies) {
+      const read = findings.tallyAt(log, "aborted-read", offset);
+      const isCommittedToo = copies.some(
+        (copy) => copy.log.topic === log.topic && isReadable(copy),
+      );
+      if (read === undefined || isCommittedToo) continue;
+      read.replaced.add(offset);
+      findings
+        .tally({ ...read.incident, isEndToEnd: true })
+        .addId(ids[index], offset, acceptedMs[index] ?? 0);
+    }
   }
 }

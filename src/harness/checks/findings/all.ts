@@ -1,6 +1,6 @@
 import type { FindingKind } from "../types.ts";
 import { findAbandoned } from "./abandoned.ts";
-import { findAbortedReads } from "./aborted-read.ts";
+import { findAbortedOutputs, findAbortedReads } from "./aborted-read.ts";
 import type { Check } from "./check.ts";
 import { findDuplicated } from "./duplicated.ts";
 import { findHangingTransactions } from "./hanging-transaction.ts";
@@ -22,6 +22,6 @@ export const CHECKS: Readonly<Record<FindingKind, Check>> = {
   abandoned: { onSuspects: findAbandoned },
   duplicated: { onSuspects: findDuplicated, onRun: findRepeatedArrivals },
   reordered: { onSuspects: findReordered, onRun: findLateArrivals },
-  "aborted-read": { onPartition: findAbortedReads },
+  "aborted-read": { onPartition: findAbortedReads, onRun: findAbortedOutputs },
   "hanging-transaction": { onPartition: findHangingTransactions },
 };

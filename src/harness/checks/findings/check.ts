@@ -31,6 +31,8 @@ export interface RunEvidence {
   /** Null if the run had no sink. */
   readonly arrivals: Arrivals | null;
   readonly failOn: readonly FindingKind[];
+  /** Those of `failOn`, and those that the guarantees rule out. */
+  readonly failingKinds: readonly FindingKind[];
 }
 
 /** Records that failed, are missing or are stored twice, each with every attempt to send it. */

@@ -5,7 +5,6 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtForeignInput } from "./other-clients.ts";
 import { doubtOrder } from "./reordered.ts";
-import { records } from "./text.ts";
 import type { CodedDoubt } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
@@ -80,38 +79,32 @@ function doubtArrivals(
   options: AuditOptions,
   arrivals: Arrivals,
   observed: RunResults["doubts"],
-): Doubt[] {
-  const { delivery, absent, isFinal, sinks } = arrivals;
-  const unreadable = delivery.sinks.flatMap(({ error }) =>
-    error === null ||
-    observed.some((each) =>
-      "code" in each ? each.code === "recovery-unobserved" : each.reason === error,
-    )
-      ? []
-      : { reason: error, remedy: "Check that this --expect can be read, and run again." },
-  );
-  if (unreadable.length > 0 || observed.length > 0) return unreadable;
-  if (delivery.ids.length === 0) {
-    const remedy = "Check that --feed or --accepted describes the application's input.";
-    return [{ reason: `No id was accepted from ${delivery.source}.`, remedy }];
-  }
-  if (!isFinal && absent.length > 0) {
-    const reason = `${records(absent.length, "accepted")} had not arrived when the run ended, before the application had its time to recover.`;
-    return [{ reason, remedy: "Let the run finish." }];
-  }
-  if (
-    !failingKindsOf(options).includes("reordered") ||
-    sinks.some(({ hasOrderedPair }) => hasOrderedPair)
-  )
-    return [];
-  return [
-    {
-      reason:
-        "The order could not be checked: no two ids have a defined order both where they were accepted and in a sink.",
-      remedy:
-        "Use a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
-    },
-  ];
+): CodedDoubt[] {
+  const { absent, isFinal, sinks } = arrivals;
+  const doubts = doubtReads(arrivals, observed);
+  if (doubts.length > 0 || observed.length > 0) return doubts;
+  if (!isFinal && absent.length > 0) return [{ code: "inputs-in-flight", count: absent.length }];
+  const isOrderUnchecked =
+    failingKindsOf(options).includes("reordered") &&
+    !sinks.some((sink) => arrivals.order.compare(sink).hasOrderedPair);
+  return isOrderUnchecked ? [{ code: "no-ordered-pair" }] : [];
+}
+
+/** Returns why the final reads may have missed ids. If none has ever come through, `Deliveries.doubts` says why. */
+function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts"]): CodedDoubt[] {
+  const { source, inputError, hasComeThrough, sinks } = deliveries;
+  const doubts = gaps.map(({ sink, gap }): CodedDoubt => ({
+    code: "sink-incomplete",
+    sink,
+    gap: gap.kind,
+  }));
+  if (!hasComeThrough) return doubts;
+  if (source?.isFed === false && inputError !== null)
+    doubts.push({ code: "ids-unreadable", error: inputError });
+  if (observed.some((each) => "code" in each && each.code === "recovery-unobserved")) return doubts;
+  for (const { error } of sinks)
+    if (error !== null) doubts.push({ code: "sink-unreadable", error });
+  return doubts;
 }
 
 function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {

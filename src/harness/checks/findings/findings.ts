@@ -80,6 +80,10 @@ export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs
   readonly explanation: Explanation;
   /** For `missing`, the sinks in which the records are owed. */
   readonly owedTo?: readonly string[];
+  /** For `missing`, whether one of those sinks has some of the outputs that each input owes it. */
+  readonly isPartial?: boolean;
+  /** For `missing`, a topic that has the records, and that the application's description does not name. */
+  readonly unnamedTopic?: string | undefined;
   /** For `lost`, the producer's `acks`. */
   readonly acks?: number;
 }
@@ -175,6 +179,9 @@ export class Findings {
       sink,
       lastSeen,
       sameRecordsAs,
+      incident.owedTo?.join(),
+      incident.isPartial,
+      incident.unnamedTopic,
     ];
     const last = this.#last;
     if (

@@ -55,6 +55,17 @@ export class Sightings {
     );
   }
 
+  /** Returns a topic that has the id, and that is neither a sink nor read by the application, as for dead letters. */
+  unnamedTopicOf({ copies }: Journey): string | undefined {
+    return copies.find(
+      (copy) =>
+        isReadable(copy) &&
+        !copy.log.topic.endsWith("-changelog") &&
+        !this.#arrivals.isSinkTopic(copy.log.topic) &&
+        !this.#isInput(copy.log.topic),
+    )?.log.topic;
+  }
+
   /** Returns the last topic on the way to a sink. One that has no consumer, such as a changelog, is not on it. */
   #lastTopicOf(attempts: Journey["attempts"]): string | undefined {
     if (attempts.length < 2) return attempts[0]?.send.topic;
@@ -67,7 +78,7 @@ export class Sightings {
   }
 
   #isInput(topic: string): boolean {
-    if (topic === this.#arrivals.delivery.inputTopic) return true;
+    if (topic === this.#arrivals.deliveries.source?.topic) return true;
     return this.#evidence.logs.all.some(
       (log) => log.topic === topic && this.#readersOf(log).length > 0,
     );

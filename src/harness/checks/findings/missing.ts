@@ -2,7 +2,12 @@ import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
 import type { FindingKind, LastSeen } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { type IdentifiedAttempt, type Journey, journeysOf } from "../evidence/journeys.ts";
+import {
+  type IdentifiedAttempt,
+  isReadable,
+  type Journey,
+  journeysOf,
+} from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { RunEvidence } from "./check.ts";
@@ -19,10 +24,10 @@ import { faultNear, isInterruption } from "./nearby-fault.ts";
 import { tallyOfStall } from "./stalled.ts";
 
 /** The number of arrived ids that are looked up to learn whether records contain their ids as text. */
-const PROBE_COUNT = 20;
+const SAMPLE_COUNT = 20;
 
 /** The stage at which an id was last seen, in the terms of a finding. */
-interface Place extends Pick<Incident, "log" | "clientId" | "group"> {
+interface Place extends Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
   readonly offset: number | null;
   readonly timeMs: number;
   /** The finding at the brokers that has the same record. */
@@ -31,15 +36,46 @@ interface Place extends Pick<Incident, "log" | "clientId" | "group"> {
 }
 
 /**
- * Accounts for each accepted id that is in no sink, exactly once: as `missing`, as pending in a `stalled`
+ * Accounts for each owed id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
  * application, or as an input that the cluster has `lost`.
  */
 export function findMissing(evidence: Evidence, run: RunEvidence, findings: Findings): void {
   const { arrivals, failOn } = run;
-  if (arrivals === null || !arrivals.isFinal) return;
+  if (arrivals === null) return;
+  excuseSkippedProbes(evidence, arrivals, findings);
+  if (!arrivals.isFinal) return;
   if (arrivals.absent.length > 0) addAbsentIds(evidence, run, arrivals, findings);
   // The application had not accepted the other abandoned writes, or has delivered them in another way.
   if (!failOn.includes("abandoned")) findings.discard("abandoned");
+}
+
+/** A new group that starts at the end of the log skips the probes before it, and may. */
+function excuseSkippedProbes(
+  { logs }: Evidence,
+  { deliveries }: Arrivals,
+  findings: Findings,
+): void {
+  for (const log of logs.all.filter(({ topic }) => topic === deliveries.source?.topic)) {
+    for (const { replaced } of findings.talliesOf(log, "skipped")) {
+      for (const [index, offset] of deliveries.offsets.entries()) {
+        if (deliveries.partitions[index] === log.partition && !deliveries.isOwed(index))
+          replaced.add(offset);
+      }
+    }
+  }
+}
+
+/** Leaves out the records that are in a sink: they do not show what became of an id's other outputs. */
+function withoutArrived(arrivals: Arrivals, journey: Journey): Journey {
+  const arrived = journey.copies.filter(
+    (copy) => isReadable(copy) && arrivals.isSinkTopic(copy.log.topic),
+  );
+  const identities = arrived.map(({ log, offset }) => log.identityAt(offset));
+  return {
+    ...journey,
+    attempts: journey.attempts.filter(({ identity }) => !identities.includes(identity)),
+    copies: journey.copies.filter((copy) => !arrived.includes(copy)),
+  };
 }
 
 function addAbsentIds(
@@ -48,7 +84,8 @@ function addAbsentIds(
   arrivals: Arrivals,
   findings: Findings,
 ): void {
-  const { delivery, absent, newestArrived } = arrivals;
+  const { deliveries, newestArrived, uncertain } = arrivals;
+  const absent = arrivals.absent.filter((index) => !uncertain.has(index));
   const sightings = new Sightings(evidence, arrivals);
   const missing = new MissingRecords(evidence, arrivals, findings);
   const stall = stalls.find(({ downNode }) => downNode === undefined);
@@ -56,16 +93,23 @@ function addAbsentIds(
   const isPending = (index: number, journey: Journey, { known }: Place): boolean =>
     known?.incident.kind !== "lost" &&
     (index > newestArrived || sightings.isAwaitingCommit(journey));
-  const probes = new Set(delivery.sinks.flatMap(({ indexes }) => indexes.slice(0, PROBE_COUNT)));
-  for (const [index, journey] of journeysOf(evidence, arrivals, [...probes, ...absent])) {
-    missing.areIdsVisible ||= journey.attempts.length > 0 && !evidence.source.hasMissingEvents;
-    if (probes.has(index)) continue;
+  const sample = arrivals.sinks.flatMap(({ inputs }) => inputs.slice(0, SAMPLE_COUNT));
+  missing.areIdsVisible =
+    !evidence.source.hasMissingEvents &&
+    [...journeysOf(evidence, arrivals, sample)].some(([, { attempts }]) => attempts.length > 0);
+  for (const [index, whole] of journeysOf(evidence, arrivals, absent)) {
+    missing.areIdsVisible ||= whole.attempts.length > 0 && !evidence.source.hasMissingEvents;
+    const isPartial = deliveries.sinks.some((sink) => sink.finalCount(index) > 0);
+    const journey = isPartial ? withoutArrived(arrivals, whole) : whole;
     const sighting = sightings.of(journey);
     if (sighting.lastSeen === "acknowledged" && missing.addIfLostInput(index, sighting.attempt))
       continue;
-    const place = missing.placeOf(index, sighting);
+    const place = {
+      ...missing.placeOf(index, sighting),
+      unnamedTopic: sightings.unnamedTopicOf(journey),
+    };
     if (pending !== undefined && isPending(index, journey, place))
-      pending.addId(delivery.ids[index], null, place.timeMs);
+      pending.addId(deliveries.ids[index], null, place.timeMs);
     else missing.add(index, sighting.lastSeen, place, failOn);
   }
 }
@@ -101,13 +145,13 @@ class MissingRecords {
       group: null,
       explanation: explainLoss(this.#evidence, { log, offset, nodeId, acks, timeMs }),
     });
-    tally.addId(this.#arrivals.delivery.ids[index], offset, send.arrivalMs);
+    tally.addId(this.#arrivals.deliveries.ids[index], offset, send.arrivalMs);
     return true;
   }
 
   placeOf(index: number, sighting: Sighting): Place {
     const evidence = this.#evidence;
-    const timeMs = this.#arrivals.delivery.acceptedMs[index] ?? 0;
+    const timeMs = this.#arrivals.deliveries.acceptedMs[index] ?? 0;
     if (sighting.lastSeen === "never-sent") {
       const fault = this.#faultBehindUnsent(index, timeMs);
       const explain = () =>
@@ -133,8 +177,9 @@ class MissingRecords {
   }
 
   add(index: number, lastSeen: LastSeen, place: Place, failOn: readonly FindingKind[]): void {
-    const { log, clientId, group, offset, timeMs, known } = place;
-    const { ids, sinks } = this.#arrivals.delivery;
+    const { log, clientId, group, offset, timeMs, known, unnamedTopic } = place;
+    const { ids } = this.#arrivals.deliveries;
+    const lacking = this.#arrivals.sinksLacking(index);
     const tally = this.#findings.tally({
       kind: "missing",
       severity: "error",
@@ -145,7 +190,9 @@ class MissingRecords {
       clientId,
       group,
       explanation: known?.incident.explanation ?? place.explain(),
-      owedTo: sinks.map(({ name }) => name),
+      owedTo: lacking.map(({ name }) => name),
+      isPartial: lacking.some((sink) => sink.finalCount(index) > 0),
+      unnamedTopic,
     });
     tally.addId(ids[index], offset, timeMs);
     if (known?.incident.kind !== "abandoned" || failOn.includes("abandoned")) return;

@@ -1,5 +1,5 @@
-import { FEED_CLIENT_ID, type SinkContents } from "../../timeline/observations.ts";
-import { type Arrivals, compareOrder, type SinkArrivals } from "../evidence/arrivals.ts";
+import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import type { Arrivals, SinkArrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
@@ -20,39 +20,43 @@ const KEEP_ORDER = generalFix("keep-order");
 /** An id that is in a sink at a position where it should not be. */
 interface Arrival {
   readonly kind: "duplicated" | "reordered";
-  readonly sink: SinkContents;
+  readonly sink: SinkArrivals;
   readonly index: number;
   readonly positions: readonly number[];
   readonly journey: Journey;
 }
 
-/** Finds every arrival of an id in a sink but the first. */
+/** Finds the outputs that an input has beyond those that are owed. */
 export function findRepeatedArrivals(
   evidence: Evidence,
   { arrivals }: RunEvidence,
   findings: Findings,
 ): void {
   if (arrivals === null) return;
-  for (const { sink, repeats } of arrivals.sinks) {
+  for (const sink of arrivals.sinks) {
+    const { repeats } = sink;
     for (const [index, journey] of journeysOf(evidence, arrivals, [...repeats.keys()])) {
       // If the feed has stored an input twice, a correct application delivers it twice.
-      const positions = repeats.get(index)?.slice(Math.max(0, countFedCopies(journey) - 1)) ?? [];
+      const excusedCount = Math.max(0, countFedCopies(journey) - 1) * sink.owedCount;
+      const positions = repeats.get(index)?.slice(excusedCount) ?? [];
       report(evidence, arrivals, { kind: "duplicated", sink, index, positions, journey }, findings);
     }
   }
 }
 
-/** Finds the ids that first arrived behind an id that was accepted later. */
+/** Finds the ids that first arrived behind a later one with their key, if the run asks for order (rule `order-per-key`). */
 export function findLateArrivals(
   evidence: Evidence,
-  { arrivals }: RunEvidence,
+  { arrivals, failingKinds }: RunEvidence,
   findings: Findings,
 ): void {
-  if (arrivals === null) return;
-  for (const compared of arrivals.sinks) {
-    const { sink } = compared;
-    const unranked = acceptedAfterRetry(evidence, arrivals, compared);
-    const { latePositions } = compareOrder(arrivals.delivery, compared, unranked);
+  if (!failingKinds.includes("reordered")) findings.discard("reordered");
+  if (arrivals === null || !failingKinds.includes("reordered")) return;
+  for (const sink of arrivals.sinks) {
+    const { latePositions } = arrivals.order.compare(
+      sink,
+      acceptedAfterRetry(evidence, arrivals, sink),
+    );
     for (const [index, journey] of journeysOf(evidence, arrivals, [...latePositions.keys()])) {
       const positions = [latePositions.get(index) ?? 0];
       report(evidence, arrivals, { kind: "reordered", sink, index, positions, journey }, findings);
@@ -68,11 +72,12 @@ export function findLateArrivals(
 function acceptedAfterRetry(
   evidence: Evidence,
   arrivals: Arrivals,
-  { sink, latePositions }: SinkArrivals,
+  sink: SinkArrivals,
 ): Set<number> {
+  const { latePositions } = arrivals.order.compare(sink);
   const ahead: number[] = [];
   let minLateIndex = Infinity;
-  for (const index of sink.topic === null ? [] : sink.indexes.toReversed()) {
+  for (const index of sink.topic === null ? [] : sink.inputs.toReversed()) {
     if (index > minLateIndex) ahead.push(index);
     else if (latePositions.has(index)) minLateIndex = index;
   }
@@ -82,7 +87,7 @@ function acceptedAfterRetry(
       .filter(({ send }) => send.topic === sink.topic)
       .slice(1)
       .at(-1);
-    const acceptedMs = arrivals.delivery.acceptedMs[index] ?? 0;
+    const acceptedMs = arrivals.deliveries.acceptedMs[index] ?? 0;
     if (retry !== undefined && retry.send.arrivalMs <= acceptedMs) found.add(index);
   }
   return found;
@@ -97,17 +102,17 @@ function countFedCopies({ attempts, copies }: Journey): number {
 
 function report(
   evidence: Evidence,
-  { delivery }: Arrivals,
+  { deliveries }: Arrivals,
   arrival: Arrival,
   findings: Findings,
 ): void {
   const { kind, sink, index, positions, journey } = arrival;
-  const acceptedMs = delivery.acceptedMs[index] ?? 0;
+  const acceptedMs = deliveries.acceptedMs[index] ?? 0;
   const lastSend = journey.attempts.findLast(({ send }) => send.topic === sink.topic)?.send;
   const sender = lastSend ?? { arrivalMs: acceptedMs, clientId: null };
   for (const position of positions) {
     const log = evidence.logs.all.find(
-      ({ topic, partition }) => topic === sink.topic && partition === sink.lanes[position],
+      ({ topic, partition }) => topic === sink.topic && partition === sink.partitions[position],
     );
     const offset = sink.offsets[position] ?? null;
     const inSink = log === undefined || offset === null ? [] : [{ log, offset }];
@@ -122,7 +127,7 @@ function report(
       group: null,
       explanation: known?.explanation ?? explain(evidence, arrival, acceptedMs),
     });
-    tally.addId(delivery.ids[index], offset, sender.arrivalMs);
+    tally.addId(deliveries.ids[index], offset, sender.arrivalMs);
   }
 }
 
@@ -182,7 +187,7 @@ function faultBeforeLastSend(
   return fault !== null && fault.startMs <= lastMs ? fault : null;
 }
 
-function redeliveryFix(evidence: Evidence, sink: SinkContents, send?: Send): Fix {
+function redeliveryFix(evidence: Evidence, sink: SinkArrivals, send?: Send): Fix {
   if (sink.topic === null || send === undefined) return DEDUPLICATE;
   return clientFix(evidence, send.clientId, ["transactions"]);
 }
@@ -190,7 +195,7 @@ function redeliveryFix(evidence: Evidence, sink: SinkContents, send?: Send): Fix
 /** Whether the id is in a partition from which some records were fetched more than once. */
 function mayBeRedelivered(
   { consumers }: Evidence,
-  sink: SinkContents,
+  sink: SinkArrivals,
   { copies }: Journey,
 ): boolean {
   return copies.some((copy) => {

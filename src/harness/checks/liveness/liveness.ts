@@ -1,5 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import type { GroupMembersEvent, RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
+import type { Deliveries } from "../deliveries.ts";
 import { Completion } from "./completion.ts";
 import { FailoverWait } from "./failover-wait.ts";
 import { RecoveryWait } from "./recovery-wait.ts";
@@ -63,6 +64,10 @@ export class Liveness {
   get hasRecovered(): boolean {
     const { failovers, afterFault } = this.#outcomes;
     return failovers.length === 0 && (afterFault?.state ?? "recovered") === "recovered";
+  }
+
+  get deliveries(): Deliveries {
+    return this.#work.deliveries;
   }
 
   read(event: RunEvent): void {

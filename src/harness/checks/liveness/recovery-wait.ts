@@ -266,13 +266,13 @@ export class RecoveryWait {
   }
 
   #doubt(waitedMs: number): LivenessDoubt | null {
-    const { run, isFed, feedError } = this.#work;
+    const { run, isFed, deliveries } = this.#work;
     const [silent] = (this.#previous ?? this).#silentWriters();
     if (silent !== undefined) return { code: "silent-writer", process: silent.name, waitedMs };
     // The sink is incomplete, which another check reports, or a group is only slow to commit.
     if (run.hasSink && this.#goal === "drain") return null;
     if (isFed && this.#hasDelivered.size === 0)
-      return { code: "input-rejected", waitedMs, error: feedError };
+      return { code: "input-rejected", waitedMs, error: deliveries.inputError };
     return { code: "no-progress", waitedMs, hasSink: run.hasSink };
   }
 }

@@ -22,10 +22,7 @@ export class Work {
   readonly starts = new Starts();
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
-  /** Why the last input was rejected, unless a later one was accepted. */
-  feedError: string | null = null;
   #run: RunBeginEvent | undefined;
-  #oldestPending = 0;
   #hasHadFault = false;
   /** The longest time that an input took to arrive before the first fault. */
   #maxLatencyMs = 0;
@@ -45,10 +42,7 @@ export class Work {
 
   /** The number of the oldest input that has not arrived, or `inputCount` if there is none or no sink. */
   get oldestPending(): number {
-    if (!this.run.hasSink) return this.inputCount;
-    while (this.#oldestPending < this.inputCount && !this.deliveries.isPending(this.#oldestPending))
-      this.#oldestPending += 1;
-    return this.#oldestPending;
+    return this.run.hasSink ? this.deliveries.firstPending : this.inputCount;
   }
 
   /** When the oldest input that has not arrived was accepted, or Infinity. */
@@ -73,11 +67,7 @@ export class Work {
     for (const reader of [this.traffic, this.deliveries, this.starts]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
-    else if (event.kind === "input-rejected") this.feedError = event.error;
-    else if (event.kind === "input") {
-      this.partitions.add(event.partition);
-      this.feedError = null;
-    }
+    else if (event.kind === "input") this.partitions.add(event.partition);
     const { justArrived, acceptedMs } = this.deliveries;
     for (const input of this.#hasHadFault ? [] : justArrived) {
       const latencyMs = event.timeMs - (acceptedMs[input] ?? Infinity);

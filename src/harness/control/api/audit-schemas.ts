@@ -108,6 +108,7 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     delivered: z.int(),
     accepted: z.int().optional(),
     arrived: z.int().optional(),
+    outputsPerInput: z.array(z.object({ sink: z.string(), count: z.int() })).optional(),
   }),
   timeline: z.object({
     startMs: timeMs,

@@ -163,8 +163,7 @@ function sharedResourceOf(options: RunOptions): string | null {
     ...sinks.map((sink) => ["the sink", sink] as const),
   ] as const;
   for (const [role, endpoint] of endpoints) {
-    if (endpoint !== null && !["topic", "stdout", "stdin"].includes(endpoint.kind))
-      return `${role} ${endpoint.name}`;
+    if (endpoint?.isPerRun === false) return `${role} ${endpoint.name}`;
   }
   const ready = processesOf(options).find(
     ([, each]) => each.ready?.startsWith("stdout:") === false,
@@ -184,9 +183,7 @@ function sharedResourceOf(options: RunOptions): string | null {
 
 function fingerprintOf(options: RunOptions, seed: number): Fingerprint {
   const { feed, accepted, sinks } = deliverySpecOf(options);
-  const outputs = [feed, accepted, ...sinks].flatMap((each) =>
-    each?.kind === "file" ? each.path : [],
-  );
+  const outputs = [feed, accepted, ...sinks].flatMap((each) => each?.path ?? []);
   const paths = [
     ...processesOf(options).flatMap(([, { command }]) => command),
     ...(isModuleList(options.scenarios) ? options.scenarios : []),

@@ -55,8 +55,8 @@ export const APPLICATION_OPTIONS = {
   key: {
     type: values.template,
     flag: "--key <template>",
-    help: "The key of an input, with {id}",
-    defaultHelp: "the id",
+    help: "The key of an input, which may have {id}",
+    defaultHelp: "the id, or one key per partition if ordered",
     save: save.asIs,
   },
   value: {
@@ -90,6 +90,12 @@ export const APPLICATION_OPTIONS = {
     type: values.texts,
     flag: "--expect <sink>",
     help: "Where each id must arrive: topic:NAME, file:PATH, stdout:REGEX, exec:COMMAND or an HTTP URL",
+    save: save.asIs,
+  },
+  orExpect: {
+    type: values.texts,
+    flag: "--or-expect <sink>",
+    help: "Where an id may arrive instead, such as a dead letter topic",
     save: save.asIs,
   },
   guarantee: {

@@ -5,7 +5,7 @@ import { groupLag } from "../../../client/group-lag.ts";
 import { sleep } from "../../../client/wait.ts";
 import { describeTopic } from "../../../client/live-topic.ts";
 import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
-import type { DeliveryProgress, DeliveryTracker } from "../../application/delivery/tracker.ts";
+import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { RunFact } from "../../timeline/run-events.ts";
 import { type SharedCluster, stableMembersOf } from "./shared-cluster.ts";
@@ -35,14 +35,10 @@ export interface MonitorDependencies {
 /** The live state of the application, on which the phases of a run base their decisions. */
 export interface LiveState extends EventSink {
   readonly traffic: Traffic;
-  readonly delivery: DeliveryProgress & { readonly timeMs: number };
+  /** When the last complete poll of the accepted ids and the sinks began. */
+  readonly deliveryPollMs: number;
   /** The time on the clock of the timeline, in ms since the epoch. */
   readonly nowMs: number;
-  /**
-   * A number that grows while the application's groups work off records from before the run, which come before its
-   * input. It is bounded, so other clients' records cannot prolong a wait for ever.
-   */
-  readonly backlogProgress: number;
   /** Resolves with true once `condition` holds, or with false when `signal` aborts. */
   until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean>;
 }
@@ -50,16 +46,7 @@ export interface LiveState extends EventSink {
 /** Polls the brokers and the sinks, and appends what it finds to the timeline. Each source is polled on its own, so that a slow sink delays no other. */
 export class Monitor implements LiveState {
   readonly traffic = new Traffic();
-  delivery: LiveState["delivery"] = {
-    accepted: 0,
-    arrived: 0,
-    arrivals: 0,
-    firstPendingIndex: 0,
-    lastArrivedIndex: -1,
-    feedError: null,
-    sinkError: null,
-    timeMs: 0,
-  };
+  deliveryPollMs = 0;
   readonly #dependencies: MonitorDependencies;
   readonly #tails: RequestLogTail[] = [];
   readonly #stopped = new AbortController();
@@ -83,10 +70,6 @@ export class Monitor implements LiveState {
 
   get nowMs(): number {
     return this.#dependencies.timeline.nowMs();
-  }
-
-  get backlogProgress(): number {
-    return this.traffic.backlogProgress;
   }
 
   append(fact: RunFact): void {
@@ -144,10 +127,8 @@ export class Monitor implements LiveState {
 
   async #readDelivery(): Promise<void> {
     const timeMs = this.nowMs;
-    const { feedError: lastError } = this.delivery;
-    this.delivery = { ...(await this.#dependencies.tracker.poll()), timeMs };
-    const { feedError: error } = this.delivery;
-    if (error !== null && error !== lastError) this.append({ kind: "input-rejected", error });
+    await this.#dependencies.tracker.poll();
+    this.deliveryPollMs = timeMs;
   }
 
   async #readTopicConfigs(): Promise<void> {

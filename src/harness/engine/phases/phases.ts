@@ -1,4 +1,3 @@
-import type { Doubt } from "../../checks/types.ts";
 import { SystemClock, type Timer } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { errorBodyOf } from "../../../client/errors.ts";
@@ -31,8 +30,6 @@ export interface PhaseDependencies {
 
 /** Takes an application through the baseline, the faults and the recovery. It leaves the application running. */
 export class Phases {
-  /** Why the application did not work even without faults. */
-  readonly doubts: Doubt[] = [];
   /** The event for which the baseline or the recovery is waiting, or last waited. */
   waitingFor = "the application to start";
   readonly #dependencies: PhaseDependencies;
@@ -84,19 +81,17 @@ export class Phases {
       await faults.waitForFirstRequest(deadlineMs, signal);
       return true;
     }
-    // A fault at the first start may delay a consumer's position. Input must not begin before it has one.
+    // The time that a fault at the first start takes is not the application's.
     const faultMs = await faults.waitForArmedSteps();
     const onWait = (subject: string): void => void (this.waitingFor = subject);
-    const doubt = await waitForBaseline({
+    return await waitForBaseline({
       state,
       tracker,
-      config,
+      startTimeoutMs: config.startTimeoutMs,
       deadlineMs: deadlineMs + faultMs,
       signal,
       onWait,
     });
-    if (doubt !== null) this.doubts.push(doubt);
-    return doubt === null && state.traffic.isActive;
   }
 
   async #injectFaults(signal: AbortSignal): Promise<void> {

@@ -51,7 +51,7 @@ export class Recovery {
   async #wait(goal: WaitGoal, signal: AbortSignal, isCalledOff = () => false): Promise<WaitStatus> {
     const [state, liveness, callMs] = [this.#state, this.#liveness, this.#state.nowMs];
     // The inputs and arrivals from before the wait must precede it on the timeline.
-    await state.until(() => state.delivery.timeMs >= callMs, signal);
+    await state.until(() => state.deliveryPollMs >= callMs, signal);
     state.append({ kind: "wait-begin", ...goal });
     await state.until(
       (nowMs) => liveness.statusAt(nowMs).state !== "waiting" || isCalledOff(),

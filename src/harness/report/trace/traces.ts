@@ -1,4 +1,5 @@
-import type { Delivery, OutputLine } from "../../timeline/observations.ts";
+import type { OutputLine } from "../../timeline/observations.ts";
+import type { Deliveries } from "../../checks/deliveries.ts";
 import type { Trace, TraceStep } from "../types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
 import { describeLastRequest } from "../causes.ts";
@@ -32,14 +33,14 @@ export function traceFindings(
   outputLines: readonly OutputLine[],
 ): { finding: TalliedFinding; trace: Trace }[] {
   if (findings.length === 0) return [];
-  const delivery = arrivals?.delivery ?? null;
+  const deliveries = arrivals?.deliveries ?? null;
   const subjects = findSubjects(evidence, findings, arrivals);
   const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
   const output = new OutputSelector(outputLines, arrivals?.matcher ?? null);
   const drafts = subjects.map((subject) => {
     const index = subject.id === undefined ? undefined : arrivals?.matcher.indexOf(subject.id);
     const own = [
-      ...acceptanceOf(delivery, index),
+      ...acceptanceOf(deliveries, index),
       ...(ledgerSteps.get(subject.journey) ?? []),
       ...stallSteps(subject.tally),
     ].sort(byTime);
@@ -49,7 +50,7 @@ export function traceFindings(
       ...faultSteps(evidence, subject, own),
       ...leaderSteps(evidence, subject),
     ];
-    return { subject, steps, lines, outcome: outcomeOf(evidence, subject, delivery, index) };
+    return { subject, steps, lines, outcome: outcomeOf(evidence, subject, deliveries, index) };
   });
   const outputSteps = stepsOfLines(
     evidence.source,
@@ -93,10 +94,11 @@ function labelOf({ id, key, offset, tally }: Subject): string {
   return `the record ${key === null ? "" : `with key ${quote(key)} `}${place}`;
 }
 
-function acceptanceOf(delivery: Delivery | null, index: number | undefined): TraceStep[] {
-  const timeMs = delivery?.acceptedMs[index ?? -1];
-  if (delivery === null || timeMs === undefined) return [];
-  return [{ kind: "accepted", timeMs, text: `It was accepted (${delivery.source}).` }];
+function acceptanceOf(deliveries: Deliveries | null, index: number | undefined): TraceStep[] {
+  const timeMs = deliveries?.acceptedMs[index ?? -1];
+  const source = deliveries?.source?.name;
+  if (source === undefined || timeMs === undefined) return [];
+  return [{ kind: "accepted", timeMs, text: `It was accepted (${source}).` }];
 }
 
 /** Returns the finding's fault, and the last others that were in force during the record's own steps. */
@@ -148,14 +150,15 @@ function leaderSteps({ cluster }: Evidence, { journey }: Subject): TraceStep[] {
 function outcomeOf(
   evidence: Evidence,
   subject: Subject,
-  delivery: Delivery | null,
+  deliveries: Deliveries | null,
   index: number | undefined,
 ): string {
   const { omittedCount } = subject.journey;
   const { kind } = subject.tally.incident;
   const sentences = describeLogs(evidence, subject);
   if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
-  if (delivery !== null && index !== undefined) sentences.push(describeArrivals(delivery, index));
+  if (deliveries !== null && index !== undefined)
+    sentences.push(describeArrivals(deliveries, index));
   if (subject.tally.incident.explanation.cause.code === "stall")
     sentences.push("The run stopped waiting for progress.");
   if (kind === "reordered") sentences.push("A later record is ahead of it.");
@@ -188,9 +191,9 @@ function describeDisplaced(log: LogIndex, offset: number): string {
   return `${nameOf(log)} does not have it: the log ${content} offset ${offset}.`;
 }
 
-function describeArrivals({ sinks }: Delivery, index: number): string {
-  const arrivals = sinks.flatMap(({ name, indexes }) => {
-    const count = indexes.filter((each) => each === index).length;
+function describeArrivals({ sinks }: Deliveries, index: number): string {
+  const arrivals = sinks.flatMap(({ name, contents }) => {
+    const count = contents?.inputs.filter((each) => each === index).length ?? 0;
     return count === 0 ? [] : `${count === 1 ? "once" : `${count} times`} in ${name}`;
   });
   if (arrivals.length > 0) return `It arrived ${list(arrivals)}.`;

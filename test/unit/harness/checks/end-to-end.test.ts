@@ -1,51 +1,13 @@
 import { describe, expect, test } from "vitest";
-import {
-  type Delivery,
-  FEED_CLIENT_ID,
-  type Observations,
-  type SinkContents,
-} from "../../../../src/harness/timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/observations.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
 import type { RunEvent } from "../../../../src/harness/timeline/run-events.ts";
+import { delivered, IDS } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
 import { eventsOfRun, ScriptedRun } from "./support/scripted-run.ts";
 
-const IDS = ["101", "102", "103", "104"];
 const FED = { clientId: FEED_CLIENT_ID };
-
-/** A run that accepted `IDS` in one lane, and found those with these indexes in a file. */
-function observed(
-  indexes: number[],
-  changes: Partial<Observations> & {
-    sink?: Partial<SinkContents>;
-    input?: Partial<Delivery>;
-    runEvents?: RunEvent[];
-  } = {},
-): { observations: Observations; runEvents: RunEvent[] } {
-  const lanes = indexes.map(() => 0);
-  const sink = {
-    name: "file:out",
-    topic: null,
-    error: null,
-    indexes,
-    lanes,
-    offsets: [],
-    ...changes.sink,
-  };
-  const delivery = {
-    source: "stdin",
-    inputTopic: null,
-    ids: IDS,
-    acceptedMs: IDS.map((_, index) => 1002 + index),
-    lanes: IDS.map(() => 0),
-    offsets: [],
-    sinks: [sink],
-    ...changes.input,
-  };
-  const { sink: _sink, input: _input, runEvents = eventsOfRun(), ...others } = changes;
-  return { observations: { delivery, doubts: [], ...others }, runEvents };
-}
 
 function linesOf({ findings }: AuditReport): string[] {
   return findings.map(({ severity, kind, lastSeen, count, sampleIds = [] }) =>
@@ -65,7 +27,7 @@ function pipeline(): Script {
 
 describe("missing", () => {
   test("passes if every id has arrived, and leaves the feed out of totals and warnings", async () => {
-    const report = await pipeline().audit(observed([0, 1, 2, 3]));
+    const report = await pipeline().audit(delivered([0, 1, 2, 3]));
     expect(report).toMatchObject({
       verdict: "passed",
       scope: "end-to-end",
@@ -80,11 +42,12 @@ describe("missing", () => {
       delivered: 3,
       accepted: 4,
       arrived: 4,
+      outputsPerInput: [],
     });
   });
 
   test("tells stored, fetched and committed inputs apart", async () => {
-    const report = await pipeline().audit(observed([0]));
+    const report = await pipeline().audit(delivered([0]));
     expect(linesOf(report)).toEqual([
       "error missing committed 1 102",
       "error missing fetched 1 103",
@@ -103,7 +66,7 @@ describe("missing", () => {
       script.send(IDS, FED);
       script.join();
       if (isLate) script.lookUpLatest();
-      expect((await script.audit(observed([3]))).findings[0]!.fix.configs).toMatchObject(configs);
+      expect((await script.audit(delivered([3]))).findings[0]!.fix.configs).toMatchObject(configs);
     },
   );
 
@@ -113,7 +76,7 @@ describe("missing", () => {
   ])("blames the exit only for the last unsent ids: %j have arrived", async (arrived, cause) => {
     const script = new Script();
     script.send(arrived.map((index) => String(101 + index)));
-    expect((await script.audit(observed(arrived))).findings[0]!.cause).toContain(cause);
+    expect((await script.audit(delivered(arrived))).findings[0]!.cause).toContain(cause);
   });
 
   test.each([
@@ -127,7 +90,7 @@ describe("missing", () => {
       script.fault("kill", [1]);
       const acceptedMs = [1002, script.nowMs, script.wait(15_000), script.wait(15_000)];
       script.fault(kind);
-      const { findings } = await script.audit(observed([0], { input: { acceptedMs } }));
+      const { findings } = await script.audit(delivered([0], { input: { acceptedMs } }));
       expect(findings.map(({ count, fault }) => `${count} ${fault?.kind}`).sort()).toEqual(
         expected,
       );
@@ -142,7 +105,7 @@ describe("missing", () => {
     script.fault("kill", [1]);
     script.elect(2, { keep: 1 });
     script.send(["1040", "x104"]);
-    const report = await script.audit(observed([0]));
+    const report = await script.audit(delivered([0]));
     expect(linesOf(report)).toEqual([
       "error missing never-sent 1 104",
       "error missing rejected 1 102",
@@ -169,7 +132,7 @@ describe("missing", () => {
       script.send(["101", "102", "103"]);
       script.fault("blackhole", [1], { id: 1, durationMs: 0, scenario });
       script.fault("application-crash", [], { scenario: "application-crash" });
-      const { findings } = await script.audit(observed([0, 1, 2]));
+      const { findings } = await script.audit(delivered([0, 1, 2]));
       expect(findings).toMatchObject([{ lastSeen: "never-sent", fault: { kind }, causeCode }]);
     },
   );
@@ -177,7 +140,7 @@ describe("missing", () => {
   test("finds a record that a request without a response has stored", async () => {
     const script = new Script();
     script.send(["104"], { result: "no-response", isStored: true });
-    expect(linesOf(await script.audit(observed([0, 1, 2])))).toEqual([
+    expect(linesOf(await script.audit(delivered([0, 1, 2])))).toEqual([
       "error missing stored 1 104",
     ]);
   });
@@ -185,7 +148,7 @@ describe("missing", () => {
   test("does not claim that an id was never sent if the records show no id at all", async () => {
     const script = new Script();
     script.sendUnique(3);
-    const { findings } = await script.audit(observed([0, 1, 2]));
+    const { findings } = await script.audit(delivered([0, 1, 2]));
     expect(findings[0]!.cause).toContain("not known");
   });
 
@@ -194,7 +157,7 @@ describe("missing", () => {
     script.send(IDS, FED);
     script.fault("kill", [1]);
     script.elect(2, { keep: 3, isUnclean: true });
-    const report = await script.audit(observed([0, 1, 2]));
+    const report = await script.audit(delivered([0, 1, 2]));
     expect(linesOf(report)).toEqual(["error lost 1 104"]);
     expect(report.findings[0]!.clientId).toBeNull();
   });
@@ -207,15 +170,16 @@ describe("missing", () => {
       "3 accepted records had not arrived",
     ],
   ])("is inconclusive if %s", async (_, changes, reason) => {
-    const report = await pipeline().audit(observed([0], changes));
+    const report = await pipeline().audit(delivered([0], changes));
     expect(report).toMatchObject({ verdict: "inconclusive", ok: false, findings: [] });
     expect(report.doubts[0]!.reason).toContain(reason);
   });
 
-  test("lists an unreadable sink once if the run has reported it too", async () => {
-    const doubts = [{ reason: "The query failed.", remedy: "Check --expect." }];
-    const changes = { doubts, sink: { error: "The query failed." } };
-    expect((await pipeline().audit(observed([], changes))).doubts).toEqual(doubts);
+  test("lists a sink once that could never be read", async () => {
+    const { doubts } = await pipeline().audit(
+      delivered([], { sink: { error: "The query failed." } }),
+    );
+    expect(doubts.map(({ reason }) => reason)).toEqual(["The query failed."]);
   });
 
   test("an abandoned write is a doubt without a sink, and harmless if it was not accepted", async () => {
@@ -223,7 +187,7 @@ describe("missing", () => {
     script.send(["100"], { result: "MESSAGE_TOO_LARGE" });
     script.send(IDS);
     expect((await script.audit()).verdict).toBe("inconclusive");
-    expect(await script.audit(observed([0, 1, 2, 3]))).toMatchObject({ ok: true, findings: [] });
+    expect(await script.audit(delivered([0, 1, 2, 3]))).toMatchObject({ ok: true, findings: [] });
   });
 });
 
@@ -232,7 +196,7 @@ describe("stalled", () => {
     const script = pipeline();
     script.fault("move-coordinator");
     const report = await script.audit(
-      observed([1], { runEvents: eventsOfRun({ isStalled: true }) }),
+      delivered([1], { runEvents: eventsOfRun({ isStalled: true }) }),
     );
     expect(linesOf(report)).toEqual(["error missing committed 1 101", "error stalled 2 103 104"]);
     const { message, cause, fault } = report.findings[1]!;
@@ -265,41 +229,42 @@ describe("stalled", () => {
         (second) => (second === seconds ? run.send("Fetch") : undefined),
       );
       run.wait("end", () => run.deliver());
-      const report = await pipeline().audit(observed([0, 1, 2, 3], { runEvents: run.events }));
+      const report = await pipeline().audit(delivered([0, 1, 2, 3], { runEvents: run.events }));
       expect(conclusionOf(report).headline).toMatch(headline);
       expect(report.findings[0]!.message).toContain(message);
     },
   );
 
   test("has the run's own count if there is no sink", async () => {
-    const report = await pipeline().audit(
-      observed([], { delivery: null, runEvents: eventsOfRun({ isStalled: true, hasSink: false }) }),
-    );
+    const report = await pipeline().audit({
+      observations: { doubts: [] },
+      runEvents: eventsOfRun({ isStalled: true, hasSink: false }),
+    });
     expect([report.scope, linesOf(report)]).toEqual(["brokers", ["error stalled 99"]]);
   });
 });
 
 describe("guarantees", () => {
   test.each([
-    ["at-least-once", ["warning duplicated 1 101", "warning reordered 1 102"]],
-    ["exactly-once", ["error duplicated 1 101", "warning reordered 1 102"]],
+    ["at-least-once", ["warning duplicated 1 101"]],
+    ["exactly-once", ["error duplicated 1 101"]],
     ["ordered", ["error reordered 1 102", "warning duplicated 1 101"]],
   ] as const)(
     "%s sets the severities, and a first arrival decides the order",
     async (guarantee, lines) => {
-      const report = await pipeline().audit({
+      const report = await new Script().audit({
         guarantee: [guarantee],
-        ...observed([0, 2, 0, 1, 3]),
+        ...delivered([0, 2, 0, 1, 3]),
       });
       expect(linesOf(report)).toEqual(lines);
     },
   );
 
-  test("compares only ids that share a lane on both sides", async () => {
-    const changes = { input: { lanes: [0, 0, 0, 1] }, sink: { lanes: [0, 1, 0, 0] } };
-    const report = await pipeline().audit({
+  test("compares only ids that share a partition on both sides", async () => {
+    const changes = { input: { partitions: [0, 0, 0, 1] }, sink: { partitions: [0, 1, 0, 0] } };
+    const report = await new Script().audit({
       guarantee: ["ordered"],
-      ...observed([3, 2, 0, 1], changes),
+      ...delivered([3, 2, 0, 1], changes),
     });
     expect(report).toMatchObject({ verdict: "passed", findings: [] });
   });
@@ -317,16 +282,16 @@ describe("guarantees", () => {
     const input = { ids: ["101", "102"], acceptedMs };
     const report = await script.audit({
       guarantee: ["ordered"],
-      ...observed([1, 0], { input, sink: { topic: "orders", offsets: [0, 1] } }),
+      ...delivered([1, 0], { input, sink: { topic: "orders", offsets: [0, 1] } }),
     });
     expect(linesOf(report)).toEqual(lines);
   });
 
   test("is inconclusive if order is promised and the sink has none", async () => {
-    const changes = { sink: { lanes: [-1, -1, -1, -1] } };
-    const report = await pipeline().audit({
+    const changes = { sink: { partitions: [-1, -1, -1, -1] } };
+    const report = await new Script().audit({
       guarantee: ["ordered"],
-      ...observed([3, 2, 1, 0], changes),
+      ...delivered([3, 2, 1, 0], changes),
     });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });
   });
@@ -337,10 +302,10 @@ describe("guarantees", () => {
     script.send(IDS, { connection: "second" });
     const guarantee = ["exactly-once"] as const;
     const sink = { topic: "orders", offsets: [0, 1, 2, 3, 4] };
-    const report = await script.audit({ guarantee, ...observed([0, 0, 1, 2, 3], { sink }) });
+    const report = await script.audit({ guarantee, ...delivered([0, 0, 1, 2, 3], { sink }) });
     expect(linesOf(report)).toEqual(["error duplicated 1 101"]);
     expect(report.findings[0]!.cause).toContain("Without idempotence");
-    expect(linesOf(await script.audit({ guarantee, ...observed([0, 1, 2, 3]) }))).toEqual([
+    expect(linesOf(await script.audit({ guarantee, ...delivered([0, 1, 2, 3]) }))).toEqual([
       "warning duplicated 1",
     ]);
   });
@@ -355,7 +320,7 @@ describe("traces", () => {
       ...eventsOfRun(),
       { kind: "output", ...line, text: "Cannot store value of 102" },
     ];
-    const { findings } = await script.audit(observed([0, 2, 3], { runEvents }));
+    const { findings } = await script.audit(delivered([0, 2, 3], { runEvents }));
     const { record, steps, outcome } = findings[0]!.trace;
     expect(record).toBe("id 102");
     expect(steps.map(({ text }) => text)).toEqual([
@@ -395,7 +360,7 @@ describe("traces", () => {
     const script = new Script();
     for (let count = 0; count < 100; count += 1)
       script.send(["104"], { result: "NOT_ENOUGH_REPLICAS" });
-    const { trace } = (await script.audit(observed([0, 1, 2]))).findings[0]!;
+    const { trace } = (await script.audit(delivered([0, 1, 2]))).findings[0]!;
     expect(trace.steps).toHaveLength(25);
     expect(trace.outcome).toContain("leaves out 88 of its attempts");
   });

@@ -88,7 +88,7 @@ describe("recover-each-partition", () => {
   test("a gateway that rejects all input has not recovered because an older id arrives", () => {
     const run = pipeline({ inputTopic: null });
     run.accept(-1);
-    run.append({ kind: "input-rejected", error: "HTTP 503" });
+    run.append({ kind: "input-error", error: "HTTP 503" });
     expect(run.wait("recovery", () => run.deliver())).toMatchObject({
       doubt: { code: "input-rejected", error: "HTTP 503" },
     });

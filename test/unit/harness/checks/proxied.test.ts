@@ -1,15 +1,13 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import {
-  FEED_CLIENT_ID,
-  type Observations,
-} from "../../../../src/harness/timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/observations.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { hideForeignRecords } from "../../../../src/harness/checks/evidence/foreign-records.ts";
 import { openTimeline } from "../../../../src/harness/timeline/saved.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { batchBaseOffset, batchRecordCount } from "../../../../src/protocol/records/batch.ts";
+import { delivered } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
 import { eventsOfRun } from "./support/scripted-run.ts";
 import { record } from "../timeline/support.ts";
@@ -303,14 +301,11 @@ describe("other members of the group", () => {
   }
 
   function arrived(indexes: number[], { isStalled = false, offsets = [] as number[] } = {}) {
-    const topic = offsets.length === 0 ? null : "orders";
-    const sinks = [
-      { name: "sink", topic, error: null, indexes, lanes: indexes.map(() => 0), offsets },
-    ];
-    const input = { ids: ["101", "102", "103"], acceptedMs: [1002, 1003, 1004], lanes: [0, 0, 0] };
-    const delivery = { source: "stdin", inputTopic: null, offsets: [], sinks, ...input };
-    const observations: Observations = { delivery, doubts: [] };
-    return { observations, runEvents: eventsOfRun({ isStalled }) };
+    return delivered(indexes, {
+      input: { ids: ["101", "102", "103"] },
+      sink: offsets.length === 0 ? {} : { topic: "orders", offsets },
+      runEvents: eventsOfRun({ isStalled }),
+    });
   }
 
   test.each([

@@ -6,6 +6,7 @@ import {
   redactObservations,
   redactorOf,
 } from "../../../../src/harness/engine/secrets.ts";
+import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { propertiesFile } from "../../../support/properties-file.ts";
 
 const redact = redactorOf(
@@ -55,22 +56,24 @@ test.for([
 
 test("no text of the observations keeps a secret", () => {
   const text = "with hunter22";
-  const lists = { indexes: [], lanes: [], offsets: [] };
-  const sinks = [{ ...lists, name: text, topic: null, error: text }];
-  const redacted = redactObservations(
+  const redacted = redactObservations({ doubts: [{ reason: text, remedy: "" }] }, redact);
+  const named = { name: text, topic: null };
+  const quoting: RunFact[] = [
+    { kind: "engine-error", error: text },
+    { kind: "sink-read", sink: text, arrived: [], arrivalCount: 0, error: text },
     {
-      delivery: { ...lists, source: text, inputTopic: null, ids: [], acceptedMs: [], sinks },
-      doubts: [{ reason: text, remedy: "" }],
+      kind: "description",
+      source: { ...named, isFed: true, hasDriver: false },
+      sinks: [{ ...named, isAlternative: false }],
     },
-    redact,
-  );
-  const facts = [redactFact({ kind: "engine-error", error: text }, redact)];
+  ];
+  const facts = quoting.map((fact) => redactFact(fact, redact));
   const recordLine = outputRecorderOf({ append: (fact) => void facts.push(fact) }, redact, {
     nowMs: () => 0,
   });
   recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
   expect(JSON.stringify([redacted, facts])).not.toContain("hunter22");
-  expect(facts).toHaveLength(2);
+  expect(facts).toHaveLength(4);
 });
 
 test.for(['p"a\\ss wörd', "pw1"])(

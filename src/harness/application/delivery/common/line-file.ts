@@ -1,5 +1,4 @@
-import { constants, type FileHandle, mkdir, open, writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
+import { constants, type FileHandle, open } from "node:fs/promises";
 
 /** An offset in a file, with the bytes before it. They reveal a file that has been truncated and written again. */
 interface Position {
@@ -88,14 +87,6 @@ export class LineFile {
       await file.close();
     }
   }
-}
-
-/** Creates an empty file with its directory, or truncates the file. */
-export async function emptyFile(path: string): Promise<void> {
-  await mkdir(dirname(path), { recursive: true });
-  await writeFile(path, "", {
-    flag: constants.O_WRONLY | constants.O_CREAT | constants.O_TRUNC | constants.O_NONBLOCK,
-  });
 }
 
 async function isUnchanged(file: FileHandle, { offset, preceding }: Position): Promise<boolean> {

@@ -3,7 +3,7 @@ import type { OutputLine } from "../../../timeline/observations.ts";
 /** Applies the regular expression of a `stdout:` option to the application's output. */
 export class OutputMatcher {
   readonly #pattern: RegExp;
-  readonly #lanes = new Map<string, number>();
+  readonly #partitions = new Map<string, number>();
 
   /** `pattern` has the global flag. */
   constructor(pattern: RegExp) {
@@ -25,9 +25,9 @@ export class OutputMatcher {
   }
 
   /** Returns the number of the line's process. */
-  laneOf({ process }: OutputLine): number {
-    const lane = this.#lanes.get(process) ?? this.#lanes.size;
-    this.#lanes.set(process, lane);
-    return lane;
+  partitionOf({ process }: OutputLine): number {
+    const partition = this.#partitions.get(process) ?? this.#partitions.size;
+    this.#partitions.set(process, partition);
+    return partition;
   }
 }

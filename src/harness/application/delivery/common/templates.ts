@@ -1,6 +1,7 @@
 /** The templates of an input, in which `{id}` stands for its id. */
 export interface Templates {
-  readonly key: string;
+  /** Null for one key per partition. */
+  readonly key: string | null;
   readonly value: string;
   readonly headers: Readonly<Record<string, string>>;
 }

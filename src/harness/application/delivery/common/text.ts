@@ -19,6 +19,14 @@ export function reasonOf(error: unknown): string {
   );
 }
 
+/** Returns a 32-bit hash of a text (FNV-1a). */
+export function digestOf(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let index = 0; index < text.length; index += 1)
+    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
+  return hash;
+}
+
 /** Reads a stream to its end. Rejects if it is longer than MAX_OUTPUT_BYTES. */
 export async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
   const chunks: Buffer[] = [];

@@ -1,7 +1,6 @@
 import { type Clock, delay } from "../../../../base/clock.ts";
+import type { Deliveries } from "../../../checks/deliveries.ts";
 import type { FeedControl } from "../../../faults/application.ts";
-import type { AcceptedIds } from "../common/accepted-ids.ts";
-import type { Arrivals } from "../common/arrivals.ts";
 import type { Feeder } from "./feeder.ts";
 import type { TopicFeed } from "./topic.ts";
 
@@ -12,17 +11,15 @@ const DRAIN_TIMEOUT_MS = 10_000;
 interface FeedControlDependencies {
   readonly feed: TopicFeed;
   readonly feeder: Feeder;
-  readonly accepted: AcceptedIds;
-  /** Null if the run has no sink. */
-  readonly arrivals: Arrivals | null;
+  readonly deliveries: Deliveries;
   readonly clock: Clock;
 }
 
 /** Returns the means by which scenarios steer a topic feed. */
 export function feedControlOf(dependencies: FeedControlDependencies): FeedControl {
-  const { feed, feeder, accepted, arrivals, clock } = dependencies;
+  const { feed, feeder, deliveries, clock } = dependencies;
   const inputCount = (partition: number): number =>
-    accepted.lanes.filter((lane) => lane === partition).length;
+    deliveries.partitions.filter((each) => each === partition).length;
   const until = async (condition: () => boolean, timeoutMs: number): Promise<boolean> => {
     const endMs = clock.nowMs() + timeoutMs;
     while (!condition() && feeder.isRunning && clock.nowMs() < endMs) await delay(clock, POLL_MS);
@@ -38,7 +35,7 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
       feeder.isPaused = true;
       try {
         const hasArrived = (): boolean =>
-          arrivals === null || arrivals.count === accepted.ids.length;
+          deliveries.sinks.length === 0 || deliveries.firstPending === deliveries.ids.length;
         await until(() => feeder.isIdle && hasArrived(), DRAIN_TIMEOUT_MS);
         await action();
       } finally {

@@ -1,4 +1,22 @@
-import type { Receipt } from "../common/accepted-ids.ts";
+import type { InputEvent } from "../../../timeline/run-events.ts";
+import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
+import type { Templates } from "../common/templates.ts";
+
+/** The position at which an input was accepted. */
+export type Receipt = Pick<InputEvent, "partition" | "offset">;
+
+/** A parsed `feed` option, with the traits of its kind. */
+export interface FeedSpec extends Endpoint {
+  /** The form of an input. A record has a key and headers, and a request has headers. */
+  readonly carries: "record" | "request" | "line";
+  /** Whether an accepted input lies in a pipe or socket of one process, and is lost if that process is killed. */
+  readonly isPiped: boolean;
+  /** Whether it writes to the stdin of the application's processes. */
+  readonly usesStdin?: true;
+  /** How long it must pause before a graceful shutdown, for the application to read what was written. */
+  readonly drainMs?: number;
+  open(templates: Templates, context: EndpointContext): Feed;
+}
 
 /** A way to supply input to the application. */
 export interface Feed {

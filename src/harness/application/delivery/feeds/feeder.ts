@@ -1,16 +1,17 @@
 import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts";
 import { within } from "../../../../client/wait.ts";
-import type { AcceptedIds } from "../common/accepted-ids.ts";
 import { reasonOf } from "../common/text.ts";
-import type { Feed } from "./feed.ts";
+import type { Feed, Receipt } from "./feed.ts";
 
 export interface FeederOptions {
   readonly feed: Feed;
-  readonly accepted: AcceptedIds;
   readonly clock: Clock;
   readonly firstId: number;
   /** Inputs per second, or null to adapt to the arrivals. */
   readonly rate: number | null;
+  readonly onAccepted: (id: string, receipt: Receipt) => void;
+  /** Called for each input, with the reason why it was not accepted or with null. */
+  readonly onResult: (error: string | null) => void;
 }
 
 const DEFAULT_RATE = 20;
@@ -20,15 +21,13 @@ const TRICKLE_MS = 500;
 const THROUGHPUT_WINDOW_MS = 10_000;
 const [MIN_OUTSTANDING, MAX_OUTSTANDING] = [10, 100];
 /** After a delay, the feeder makes up for at most this much time. */
-const MAX_BURST_MS = 50;
+const MAX_CATCH_UP_MS = 50;
 const INPUTS_PER_TICK = 256;
 /** How long `stop` waits for the inputs in flight. */
 const STOP_TIMEOUT_MS = 5_000;
 
-/** Sends consecutive ids through a feed at a limited rate, and records those that are accepted. */
+/** Sends consecutive ids through a feed at a limited rate, and reports those that are accepted. */
 export class Feeder {
-  /** Why the last input was not accepted. Null after a success. */
-  error: string | null = null;
   /** While true, no input is sent. */
   isPaused = false;
   /** While true, the application counts as behind, whatever has arrived. */
@@ -36,6 +35,7 @@ export class Feeder {
   readonly #options: FeederOptions;
   readonly #inFlight = new Set<Promise<void>>();
   #sentCount = 0;
+  #acceptedCount = 0;
   #state: "new" | "running" | "stopping" | "stopped" = "new";
   #stopped: Promise<void> | null = null;
   #onSettled: (() => void) | null = null;
@@ -99,7 +99,7 @@ export class Feeder {
           this.#onSettled = resolve;
         });
       } else {
-        dueMs = Math.max(dueMs, nowMs - MAX_BURST_MS) + 1_000 / (rate ?? DEFAULT_RATE);
+        dueMs = Math.max(dueMs, nowMs - MAX_CATCH_UP_MS) + 1_000 / (rate ?? DEFAULT_RATE);
         if (
           this.isPaused ||
           (rate === null && this.#isBehind() && nowMs - lastSentMs < this.#trickleMs())
@@ -130,9 +130,7 @@ export class Feeder {
       MIN_OUTSTANDING,
       Math.min(MAX_OUTSTANDING, newest.arrived - oldest.arrived),
     );
-    return (
-      this.#options.accepted.ids.length - 1 - this.#lastArrivedIndex + this.#inFlight.size >= limit
-    );
+    return this.#acceptedCount - 1 - this.#lastArrivedIndex + this.#inFlight.size >= limit;
   }
 
   #send(): void {
@@ -146,14 +144,15 @@ export class Feeder {
   }
 
   async #deliver(id: string): Promise<void> {
-    const { feed, accepted, clock } = this.#options;
+    const { feed, onAccepted, onResult } = this.#options;
     try {
       const receipt = await feed.send(id);
       if (this.#state === "stopped") return;
-      accepted.add(id, clock.wallMs(), receipt);
-      this.error = null;
+      this.#acceptedCount += 1;
+      onAccepted(id, receipt);
+      onResult(null);
     } catch (error) {
-      if (this.#state !== "stopped") this.error = reasonOf(error);
+      if (this.#state !== "stopped") onResult(reasonOf(error));
     }
   }
 }

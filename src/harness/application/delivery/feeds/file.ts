@@ -1,11 +1,19 @@
 import { appendFile } from "node:fs/promises";
-import type { Receipt } from "../common/accepted-ids.ts";
-import { emptyFile } from "../common/line-file.ts";
+import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
 import { render } from "../common/templates.ts";
-import type { Feed } from "./feed.ts";
+import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+
+export const FILE_FEED: EndpointKind<FeedSpec> = {
+  ...FILE,
+  parse(argument) {
+    const endpoint = parseFile(argument);
+    const open: FeedSpec["open"] = ({ value }) => new FileFeed(endpoint.path, value);
+    return { ...endpoint, carries: "line", isPiped: false, open };
+  },
+};
 
 /** Appends each input to a file as a line. It opens the file each time, because the application may move it away. */
-export class FileFeed implements Feed {
+class FileFeed implements Feed {
   readonly maxInFlight = 1;
   readonly #path: string;
   readonly #template: string;
@@ -15,12 +23,8 @@ export class FileFeed implements Feed {
     this.#template = template;
   }
 
-  prepare(): Promise<void> {
-    return emptyFile(this.#path);
-  }
-
   async send(id: string): Promise<Receipt> {
     await appendFile(this.#path, `${render(this.#template, id)}\n`);
-    return { lane: 0 };
+    return { partition: 0 };
   }
 }

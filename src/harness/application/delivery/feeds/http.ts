@@ -1,13 +1,23 @@
 import { setMaxListeners } from "node:events";
-import type { Receipt } from "../common/accepted-ids.ts";
+import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { httpRequest } from "../common/http-request.ts";
 import { render, type Templates } from "../common/templates.ts";
-import type { Feed } from "./feed.ts";
+import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 
 const TIMEOUT_MS = 10_000;
 
+export const HTTP_FEED: EndpointKind<FeedSpec> = {
+  ...HTTP,
+  parse: (url) => ({
+    ...parseUrl(url),
+    carries: "request",
+    isPiped: false,
+    open: (templates) => new HttpFeed(url, templates),
+  }),
+};
+
 /** Sends each input as a POST request. A 2xx response accepts it. */
-export class HttpFeed implements Feed {
+class HttpFeed implements Feed {
   readonly maxInFlight = 8;
   readonly #url: string;
   readonly #templates: Templates;
@@ -40,7 +50,7 @@ export class HttpFeed implements Feed {
         timeoutMs: TIMEOUT_MS,
         signal,
       });
-      return { lane: wasIdle && number === this.#startedCount ? 0 : -1 };
+      return { partition: wasIdle && number === this.#startedCount ? 0 : -1 };
     } finally {
       this.#inFlightCount -= 1;
     }

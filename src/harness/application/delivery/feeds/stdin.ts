@@ -1,13 +1,26 @@
-import type { Receipt } from "../common/accepted-ids.ts";
+import type { EndpointKind } from "../common/endpoint.ts";
 import { render } from "../common/templates.ts";
-import type { Feed } from "./feed.ts";
+import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+
+export const STDIN_FEED: EndpointKind<FeedSpec> = {
+  form: "stdin",
+  prefix: /^(?=stdin$)/,
+  parse: () => ({
+    isPerRun: true,
+    carries: "line",
+    isPiped: true,
+    usesStdin: true,
+    open: ({ value }, { writeStdin, instanceCount }) =>
+      new StdinFeed(writeStdin, value, instanceCount),
+  }),
+};
 
 /** Writes each input as a line to the stdin of whichever instance is running. */
-export class StdinFeed implements Feed {
+class StdinFeed implements Feed {
   readonly maxInFlight = 1;
   readonly #writeLine: (line: string) => Promise<boolean>;
   readonly #template: string;
-  readonly #lane: number;
+  readonly #partition: number;
 
   /** The lines that go to different instances have no defined order. */
   constructor(
@@ -17,11 +30,11 @@ export class StdinFeed implements Feed {
   ) {
     this.#writeLine = writeLine;
     this.#template = template;
-    this.#lane = instanceCount === 1 ? 0 : -1;
+    this.#partition = instanceCount === 1 ? 0 : -1;
   }
 
   async send(id: string): Promise<Receipt> {
-    if (await this.#writeLine(render(this.#template, id))) return { lane: this.#lane };
+    if (await this.#writeLine(render(this.#template, id))) return { partition: this.#partition };
     throw new Error("no running process has its stdin open");
   }
 }

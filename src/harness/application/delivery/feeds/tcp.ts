@@ -1,18 +1,35 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { ignore } from "../../../../base/ignore.ts";
-import type { Receipt } from "../common/accepted-ids.ts";
+import type { EndpointKind } from "../common/endpoint.ts";
 import { render } from "../common/templates.ts";
-import type { Feed } from "./feed.ts";
+import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+
+export const TCP_FEED: EndpointKind<FeedSpec> = {
+  form: "tcp:PORT",
+  prefix: /^tcp:/,
+  parse(argument) {
+    const port = /^\d+$/.test(argument) ? Number(argument) : 0;
+    if (port < 1 || port > 65_535) throw new Error("Use tcp:PORT with a port from 1 to 65535");
+    return {
+      isPerRun: false,
+      carries: "line",
+      isPiped: true,
+      // As behind a load balancer: a line is lost with a socket that the application has not read.
+      drainMs: 1_000,
+      open: ({ value }) => new TcpFeed(port, value),
+    };
+  },
+};
 
 /** Writes each input as a line to a port of localhost, and connects again when the connection has closed. */
-export class TcpFeed implements Feed {
+class TcpFeed implements Feed {
   readonly maxInFlight = 1;
   readonly #port: number;
   readonly #template: string;
   #socket: Socket | null = null;
   /** The number of the current connection. */
-  #lane = -1;
+  #partition = -1;
 
   constructor(port: number, template: string) {
     this.#port = port;
@@ -26,7 +43,7 @@ export class TcpFeed implements Feed {
         error ? reject(error) : resolve(),
       );
     });
-    return { lane: this.#lane };
+    return { partition: this.#partition };
   }
 
   close(): void {
@@ -39,7 +56,7 @@ export class TcpFeed implements Feed {
     // Only a socket that is being read notices that the application has closed the connection.
     this.#socket = socket.on("error", ignore).resume();
     await once(socket, "connect");
-    this.#lane += 1;
+    this.#partition += 1;
     return socket;
   }
 }

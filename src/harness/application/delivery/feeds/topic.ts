@@ -6,12 +6,24 @@ import { PartitionProducer } from "../../../../client/producer.ts";
 import { Deadline, Pending } from "../../../../client/wait.ts";
 import { APIS } from "../../../../protocol/apis.ts";
 import { errorName, isRetriable } from "../../../../protocol/errors/kafka-error.ts";
-import type { Receipt } from "../common/accepted-ids.ts";
+import { FEED_CLIENT_ID } from "../../../timeline/observations.ts";
+import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import { render, type Templates } from "../common/templates.ts";
-import type { Feed } from "./feed.ts";
+import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 
 const NEW_TOPIC_PARTITIONS = 3;
 const CREATE_TIMEOUT_MS = 5_000;
+
+export const TOPIC_FEED: EndpointKind<FeedSpec> = {
+  ...TOPIC,
+  parse: (topic) => ({
+    ...parseTopic(topic),
+    carries: "record",
+    isPiped: false,
+    open: (templates, { connect, mayCreateTopics }) =>
+      new TopicFeed(connect(FEED_CLIENT_ID), topic, templates, { mayCreate: mayCreateTopics }),
+  }),
+};
 
 /** Produces each input as a record, to the partition that Kafka's Java producer would choose for its key. */
 export class TopicFeed implements Feed {
@@ -33,11 +45,6 @@ export class TopicFeed implements Feed {
     this.#client = client;
     this.topic = topic;
     this.#templates = templates;
-  }
-
-  /** The number of partitions over which inputs are spread. */
-  get partitionCount(): number {
-    return this.#producers.length;
   }
 
   /** Creates the topic if it does not exist, or rejects if it may not. */
@@ -64,15 +71,15 @@ export class TopicFeed implements Feed {
 
   async send(id: string): Promise<Receipt> {
     const bytesOf = (template: string) => Buffer.from(render(template, id));
-    const key = bytesOf(this.#templates.key);
+    const key = this.#templates.key === null ? this.#sharedKeyOf(id) : bytesOf(this.#templates.key);
     const headers = Object.entries(this.#templates.headers).map(([name, template]) => ({
       key: name,
       value: bytesOf(template),
     }));
-    const lane = partitionForKey(key, this.#producers.length);
-    const producer = must(this.#producers[lane], "the feed has been prepared");
+    const partition = partitionForKey(key, this.#producers.length);
+    const producer = must(this.#producers[partition], "the feed has been prepared");
     return {
-      lane,
+      partition,
       offset: await producer.send({ key, value: bytesOf(this.#templates.value), headers }),
     };
   }
@@ -80,6 +87,15 @@ export class TopicFeed implements Feed {
   close(): void {
     this.#closed.abort();
     this.#client.close();
+  }
+
+  /** Takes the partitions in turn, and returns the first of the keys key-0, key-1, … that leads to this id's. */
+  #sharedKeyOf(id: string): Buffer {
+    const { length } = this.#producers;
+    for (let number = 0; ; number += 1) {
+      const key = Buffer.from(`key-${number}`);
+      if (partitionForKey(key, length) === Number(id) % length) return key;
+    }
   }
 
   async #create(): Promise<void> {

@@ -1,5 +1,13 @@
+import type { SinkGap } from "../../../timeline/run-events.ts";
 import { runShell } from "../../execution/shell.ts";
-import { type Caveat, QUERY_TIMEOUT_MS, type Sink, type Visit, visitLines } from "./sink.ts";
+import type { EndpointKind } from "../common/endpoint.ts";
+import { QUERY_TIMEOUT_MS, type Sink, type SinkSpec, type Visit, visitLines } from "./sink.ts";
+
+export const EXEC_SINK: EndpointKind<SinkSpec> = {
+  form: "exec:COMMAND",
+  prefix: /^exec:/,
+  parse: (command) => ({ isPerRun: false, open: ({ env }) => new ExecSink(command, env) }),
+};
 
 /** The lines that a shell command prints, such as the rows of a query. */
 export class ExecSink implements Sink {
@@ -28,7 +36,7 @@ export class ExecSink implements Sink {
     visitLines(await this.#run(signal), visit);
   }
 
-  async readFinal(visit: Visit): Promise<readonly Caveat[]> {
+  async readFinal(visit: Visit): Promise<readonly SinkGap[]> {
     await this.read(visit, this.#closed.signal);
     return [];
   }

@@ -1,13 +1,21 @@
+import type { SinkGap } from "../../../timeline/run-events.ts";
+import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
 import { LineFile } from "../common/line-file.ts";
-import type { Caveat, Sink, Visit } from "./sink.ts";
+import type { Sink, SinkSpec, Visit } from "./sink.ts";
+
+export const FILE_SINK: EndpointKind<SinkSpec> = {
+  ...FILE,
+  parse(argument) {
+    const endpoint = parseFile(argument);
+    return { ...endpoint, open: () => new FileSink(endpoint.path) };
+  },
+};
 
 /** The lines that the application appends to a file, which need not exist yet. */
-export class FileSink implements Sink {
-  readonly #path: string;
+class FileSink implements Sink {
   readonly #file: LineFile;
 
   constructor(path: string) {
-    this.#path = path;
     this.#file = new LineFile(path);
   }
 
@@ -23,11 +31,10 @@ export class FileSink implements Sink {
     this.#file.rewind();
   }
 
-  async readFinal(visit: Visit): Promise<readonly Caveat[]> {
+  async readFinal(visit: Visit): Promise<readonly SinkGap[]> {
     this.rewind();
     // The application has stopped, so a last line without a line break is as complete as it will get.
     visit(await this.#file.read((line) => visit(line, 0)), 0);
-    const reason = `The file ${this.#path} was replaced during the run. Turn off its rotation, or read all its parts with --expect exec:COMMAND.`;
-    return this.#file.wasRotated ? [{ reason }] : [];
+    return this.#file.wasRotated ? [{ kind: "rotated" }] : [];
   }
 }

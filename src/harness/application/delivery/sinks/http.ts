@@ -1,12 +1,16 @@
 import type { Clock } from "../../../../base/clock.ts";
+import type { SinkGap } from "../../../timeline/run-events.ts";
+import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { httpRequest } from "../common/http-request.ts";
-import { type Caveat, QUERY_TIMEOUT_MS, type Sink, type Visit, visitLines } from "./sink.ts";
+import { QUERY_TIMEOUT_MS, type Sink, type SinkSpec, type Visit, visitLines } from "./sink.ts";
 
-/** How long a response must have stayed the same after the last input, to stand in for the final one. */
-const SETTLED_MS = 5_000;
+export const HTTP_SINK: EndpointKind<SinkSpec> = {
+  ...HTTP,
+  parse: (url) => ({ ...parseUrl(url), open: ({ clock }) => new HttpSink(url, clock) }),
+};
 
 /** The lines of the response to a GET request. */
-export class HttpSink implements Sink {
+class HttpSink implements Sink {
   oldLines: readonly string[] = [];
   readonly #url: string;
   readonly #clock: Clock;
@@ -32,7 +36,7 @@ export class HttpSink implements Sink {
   }
 
   /** If the server has stopped with the application, its last response counts. */
-  async readFinal(visit: Visit, lastAcceptedMs: number): Promise<readonly Caveat[]> {
+  async readFinal(visit: Visit): Promise<readonly SinkGap[]> {
     try {
       await this.read(visit, this.#closed.signal);
       return [];
@@ -41,12 +45,7 @@ export class HttpSink implements Sink {
       if (!hasStopped || this.#last === null) throw error;
       const { body, firstMs, lastMs } = this.#last;
       visitLines(body, visit);
-      if (lastMs - Math.max(firstMs, lastAcceptedMs) >= SETTLED_MS) return [];
-      return [
-        {
-          reason: `The server of ${this.#url} stopped while ids could still arrive. Use a sink that outlives the application.`,
-        },
-      ];
+      return [{ kind: "server-stopped", firstMs, lastMs }];
     }
   }
 

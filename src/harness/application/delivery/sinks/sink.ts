@@ -1,15 +1,17 @@
 import type { OutputLine } from "../../../timeline/observations.ts";
+import type { SinkGap } from "../../../timeline/run-events.ts";
+import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 
-/** Receives a record or line. `SinkContents` in src/harness/timeline/observations.ts defines the lane and the offset. */
-export type Visit = (text: string, lane: number, offset?: number) => void;
-
-/** A reason why an id that was not found in a sink may have arrived nevertheless. */
-export interface Caveat {
-  /** A sentence with the remedy. */
-  readonly reason: string;
-  /** The caveat concerns the ids in these texts. Default: all ids. */
-  readonly texts?: readonly string[];
+/** A parsed `expect` or `orExpect` option. */
+export interface SinkSpec extends Endpoint {
+  open(context: EndpointContext): Sink;
 }
+
+/** Receives a record or line. `SinkContentsEvent` defines the partition and the offset. */
+export type Visit = (text: string, partition: number, offset?: number) => void;
+
+/** Returns the numbers of the inputs whose ids are in these texts. */
+export type InputsIn = (texts: readonly string[]) => number[];
 
 /** A place where ids arrive. Calls do not overlap, and reject if the sink cannot be read. */
 export interface Sink {
@@ -22,8 +24,8 @@ export interface Sink {
   read(visit: Visit, signal: AbortSignal): Promise<void>;
   /** Makes the next read start from the beginning. */
   rewind?(): void;
-  /** Visits the final contents from the beginning. `lastAcceptedMs` is the wall-clock time of the last acceptance. */
-  readFinal(visit: Visit, lastAcceptedMs: number): Promise<readonly Caveat[]>;
+  /** Visits the final contents from the beginning, and resolves with the reasons why it may have missed some. */
+  readFinal(visit: Visit, inputsIn: InputsIn): Promise<readonly SinkGap[]>;
   close?(): void;
 }
 

@@ -1,15 +1,27 @@
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { CommittedReader, type ReadBatch, recordsOf } from "../../../../client/committed-reader.ts";
 import { Deadline } from "../../../../client/wait.ts";
+import { SUPERVISOR_CLIENT_ID } from "../../../../intercept/call.ts";
 import { batchProducerId } from "../../../../protocol/records/batch.ts";
 import type { LogRecord } from "../../../../protocol/records/record.ts";
-import type { Caveat, Sink, Visit } from "./sink.ts";
+import { textOfRecord } from "../../../checks/evidence/id-matcher.ts";
+import type { SinkGap } from "../../../timeline/run-events.ts";
+import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
+import type { InputsIn, Sink, SinkSpec, Visit } from "./sink.ts";
 
 /** How long reads are retried. During the run, the next poll tries again. */
 const [POLL_TIMEOUT_MS, FINAL_TIMEOUT_MS] = [50, 20_000];
 
+export const TOPIC_SINK: EndpointKind<SinkSpec> = {
+  ...TOPIC,
+  parse: (topic) => ({
+    ...parseTopic(topic),
+    open: ({ connect }) => new TopicSink(() => connect(SUPERVISOR_CLIENT_ID), topic),
+  }),
+};
+
 /** The committed records of a topic, which need not exist yet. */
-export class TopicSink implements Sink {
+class TopicSink implements Sink {
   readonly #connect: () => ClusterClient;
   readonly #topic: string;
   readonly #closed = new AbortController();
@@ -51,18 +63,16 @@ export class TopicSink implements Sink {
     this.#reader = new CommittedReader(this.#client, this.#topic, new Map(starts));
   }
 
-  async readFinal(visit: Visit): Promise<readonly Caveat[]> {
+  async readFinal(visit: Visit, inputsIn: InputsIn): Promise<readonly SinkGap[]> {
     this.#client.close();
     this.#client = this.#connect();
     this.rewind();
     const deadline = () => new Deadline(this.#closed.signal, FINAL_TIMEOUT_MS);
     await this.#reader.read(deadline(), (batch) => visitBatch(batch, visit));
-    const hidden = {
-      reason: `An open transaction hides later records of topic ${this.#topic}. Set the producer's transaction.timeout.ms below --recovery-timeout.`,
-      texts: await this.#readHidden(deadline()),
-    };
-    const reason = `Records of topic ${this.#topic} were deleted during the run. Raise its retention.ms and retention.bytes.`;
-    return this.#reader.hasSkippedRecords ? [{ reason }] : [hidden];
+    const inputs = inputsIn(await this.#readHidden(deadline()));
+    return [
+      this.#reader.hasSkippedRecords ? { kind: "deleted" } : { kind: "open-transaction", inputs },
+    ];
   }
 
   close(): void {
@@ -93,7 +103,6 @@ async function visitBatch(batch: ReadBatch, visit: Visit): Promise<void> {
 }
 
 function textOf({ key, value, headers }: LogRecord): string {
-  let text = `${key?.toString() ?? ""}\n${value?.toString() ?? ""}`;
-  for (const header of headers) text += `\n${header.value?.toString() ?? ""}`;
-  return text;
+  const fields = [key, value, ...headers.map((header) => header.value)];
+  return textOfRecord(fields.map((field) => field?.toString()));
 }

@@ -1,18 +1,22 @@
 import { expect, test } from "vitest";
-import { AcceptedIds } from "../../../../../src/harness/application/delivery/common/accepted-ids.ts";
 import type { Feed } from "../../../../../src/harness/application/delivery/feeds/feed.ts";
 import { Feeder } from "../../../../../src/harness/application/delivery/feeds/feeder.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 
-function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ lane: 0 })) {
-  const [clock, accepted] = [
-    new ManualClock(),
-    new AcceptedIds("fed", { append: () => undefined }),
-  ];
-  const feeder = new Feeder({ feed: { maxInFlight: 2, send }, accepted, clock, firstId: 1, rate });
+function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ partition: 0 })) {
+  const clock = new ManualClock();
+  const [ids, results]: [string[], (string | null)[]] = [[], []];
+  const feeder = new Feeder({
+    feed: { maxInFlight: 2, send },
+    clock,
+    firstId: 1,
+    rate,
+    onAccepted: (id) => void ids.push(id),
+    onResult: (error) => void results.push(error),
+  });
   feeder.onProgress(0, -1);
   feeder.start();
-  return { clock, feeder, ids: accepted.ids };
+  return { clock, feeder, ids, results };
 }
 
 test("keeps an explicit rate although nothing arrives", async () => {
@@ -39,20 +43,19 @@ test("keeps the default rate although most ids are lost", async () => {
 });
 
 test("never sends a failed id again", async () => {
-  const { clock, feeder, ids } = start(1, (id) =>
-    id === "1" ? Promise.reject(new Error("refused")) : Promise.resolve({ lane: 0 }),
+  const { clock, ids, results } = start(1, (id) =>
+    id === "1" ? Promise.reject(new Error("refused")) : Promise.resolve({ partition: 0 }),
   );
-  await clock.advance(1);
-  expect(feeder.error).toBe("refused");
-  await clock.advance(1_000);
-  expect([ids, feeder.error]).toEqual([["2"], null]);
+  await clock.advance(1_001);
+  expect(ids).toEqual(["2"]);
+  expect(results).toEqual(["refused", null]);
 });
 
 test("stop waits for the inputs in flight, and abandons one that hangs", async () => {
   const accepts: (() => void)[] = [];
   const { clock, feeder, ids } = start(
     10,
-    () => new Promise((resolve) => void accepts.push(() => resolve({ lane: 0 }))),
+    () => new Promise((resolve) => void accepts.push(() => resolve({ partition: 0 }))),
   );
   await clock.advance(1_000);
   const stopped = feeder.stop();

@@ -1,10 +1,12 @@
 import { expect, test } from "vitest";
-import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
-import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
+import {
+  type DeliveryOptions,
+  deliverySpecOf,
+} from "../../../../../src/harness/application/delivery/spec.ts";
 
 const feed = "topic:in";
 
-test.each<[RunOptions, string]>([
+test.each<[DeliveryOptions, string]>([
   [
     { feed: "orders" },
     'Unknown --feed "orders". Use topic:NAME, an HTTP URL, file:PATH, stdin or tcp:PORT.',
@@ -19,8 +21,9 @@ test.each<[RunOptions, string]>([
   [{ feed, expect: ["stdout:("] }, "Invalid regular expression"],
   [{ feed, expect: [feed] }, "also the source"],
   [{ feed, expect: ["file:a", "file:./a"] }, "given twice"],
+  [{ feed, expect: ["file:a"], orExpect: ["file:a"] }, '--or-expect "file:a" is given twice'],
+  [{ feed, orExpect: ["file:a"] }, "Add --expect"],
   [{ feed, value: "{}" }, "has no {id}"],
-  [{ feed, key: "k" }, "has no {id}"],
   [{ feed, rate: 0 }, "above 0"],
   [{ feed, accepted: "file:a" }, "exclude each other"],
   [{ feed: "stdin", key: "{id}" }, "--key needs topic:NAME"],
@@ -36,7 +39,8 @@ test.each<[RunOptions, string]>([
   expect(() => deliverySpecOf(options)).toThrow(message);
 });
 
-test.each<RunOptions>([
+test.each<DeliveryOptions>([
+  { feed, key: "constant" },
   { feed, key: "{id}", value: "constant" },
   { feed: "http://localhost/orders/{id}", value: "" },
   { feed: "https://localhost/orders", expect: ["https://localhost/orders"] },

@@ -16,10 +16,10 @@ import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import { httpRequest } from "../../../../../src/harness/application/delivery/common/http-request.ts";
 import { ExecSink } from "../../../../../src/harness/application/delivery/sinks/exec.ts";
-import { DeliveryTracker } from "../../../../../src/harness/application/delivery/tracker.ts";
-import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
+import type { DeliveryOptions } from "../../../../../src/harness/application/delivery/spec.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { until } from "../../../../support/until.ts";
+import { finish, trackerOf } from "./support.ts";
 
 const accepted = String.raw`stdout:accepted (\S+)`;
 const { signal } = new AbortController();
@@ -32,29 +32,27 @@ beforeEach(() => {
 });
 
 async function prepare(
-  options: RunOptions,
+  options: DeliveryOptions,
   writeStdin = (_line: string) => Promise.resolve(false),
 ) {
   const clock = new ManualClock();
-  const tracker = new DeliveryTracker({
-    timeline: { append: () => undefined },
-    options,
-    clock,
-    writeStdin,
-    connect: () => expect.unreachable(),
-  });
+  const tracker = trackerOf(options, { clock, writeStdin });
   await tracker.prepare();
   const print = (line: string, process = "application") =>
     tracker.onOutput({ timeMs: clock.wallMs(), process, stream: "stdout", text: line });
   const accept = (...ids: string[]) => {
     for (const id of ids) print(`accepted ${id}`);
   };
+  const poll = async () => {
+    await tracker.poll();
+    return tracker.deliveries;
+  };
   const pollLater = async () => {
     await clock.advance(1_000);
-    return tracker.poll();
+    return poll();
   };
-  const finalSink = async () => (await tracker.finish())!.sinks[0]!;
-  return { tracker, clock, print, accept, pollLater, finalSink };
+  const finalSink = async () => (await finish(tracker)).sinks[0]!.contents!;
+  return { tracker, clock, print, accept, poll, pollLater, finalSink };
 }
 
 async function listen(server: Server): Promise<number> {
@@ -65,48 +63,73 @@ async function listen(server: Server): Promise<number> {
 
 describe("accepted ids", () => {
   test("an arrival counts although it was read before its acceptance", async () => {
-    const { tracker, print, accept, pollLater } = await prepare({
+    const { print, accept, poll, pollLater, finalSink } = await prepare({
       accepted,
       expect: ["stdout:done (.*)"],
     });
     accept("a");
     print("done b");
     print("done b", "other");
-    expect(await tracker.poll()).toMatchObject({ accepted: 1, arrived: 0 });
+    expect(await poll()).toMatchObject({ ids: ["a"], arrivedCount: 0 });
     accept("b", "c", "b");
     expect(await pollLater()).toMatchObject({
-      accepted: 3,
-      arrived: 1,
-      arrivals: 2,
-      firstPendingIndex: 0,
-      lastArrivedIndex: 1,
-    });
-    expect(await tracker.finish()).toMatchObject({
       ids: ["a", "b", "c"],
-      sinks: [{ indexes: [1, 1], lanes: [0, 1], error: null }],
+      arrivedCount: 1,
+      arrivalCount: 2,
+      firstPending: 0,
+      newestArrived: 1,
     });
+    expect(await finalSink()).toMatchObject({ inputs: [1, 1], partitions: [0, 1], error: null });
+  });
+
+  test("polls count the different outputs of an input once, however often they read them", async () => {
+    const { print, accept, pollLater } = await prepare({ accepted, expect: ["stdout:done (.*)"] });
+    accept("a", "pending");
+    for (const side of ["debit", "credit", "debit"]) print(`done a ${side}`);
+    await pollLater();
+    expect((await pollLater()).sinks[0]!.seenCount(0)).toBe(2);
   });
 
   test("a poll before the preparation does not accept the ids of an earlier run", async () => {
+    const options = { accepted: `file:${path}`, expect: ["stdout:(.*)"] };
+    await prepare(options);
     writeFileSync(path, "old\n");
-    const tracker = new DeliveryTracker({
-      timeline: { append: () => undefined },
-      options: { accepted: `file:${path}`, expect: ["stdout:(.*)"] },
-      writeStdin: () => expect.unreachable(),
-      connect: () => expect.unreachable(),
-    });
+    const tracker = trackerOf(options);
     await tracker.poll();
     await tracker.prepare();
-    expect((await tracker.finish())?.ids).toEqual([]);
+    expect((await finish(tracker)).ids).toEqual([]);
   });
 
-  test("the accepted file is emptied, and its incomplete last line never counts", async () => {
-    writeFileSync(path, "old\n");
-    const { tracker } = await prepare({ accepted: `file:${path}`, expect: ["stdout:(.*)"] });
+  test("the incomplete last line of the accepted file never counts", async () => {
+    const { tracker, poll } = await prepare({ accepted: `file:${path}`, expect: ["stdout:(.*)"] });
     appendFileSync(path, "a\r\n\nb-");
-    expect(await tracker.poll()).toMatchObject({ accepted: 1 });
+    expect((await poll()).ids).toEqual(["a"]);
     appendFileSync(path, "1\nc-");
-    expect((await tracker.finish())?.ids).toEqual(["a", "b-1"]);
+    expect((await finish(tracker)).ids).toEqual(["a", "b-1"]);
+  });
+});
+
+describe.each(["feed", "accepted"] as const)("the file of --%s", (option) => {
+  const options = () => ({ [option]: `file:${path}`, expect: ["stdout:(.*)"] });
+
+  test("is refused and kept if no run has written it", async () => {
+    writeFileSync(path, "a year of work\n");
+    await expect(prepare(options())).rejects.toThrow("no run has written it");
+    expect(readFileSync(path, "utf8")).toBe("a year of work\n");
+  });
+
+  test.each(["has ended", "was killed"])("is emptied after a run that %s", async (end) => {
+    const { tracker } = await prepare(options());
+    appendFileSync(path, "order-1\n");
+    if (end === "has ended") await tracker.finish();
+    await prepare(options());
+    expect(readFileSync(path, "utf8")).toBe("");
+  });
+
+  test("is refused if the user has written it since the last run", async () => {
+    await finish((await prepare(options())).tracker);
+    writeFileSync(path, "a year of work\n");
+    await expect(prepare(options())).rejects.toThrow("no run has written it");
   });
 });
 
@@ -118,9 +141,9 @@ describe("file sink", () => {
     const { accept, pollLater, finalSink } = await prepare(options());
     accept("7-1", "7-2", "7-12");
     appendFileSync(path, "7-1");
-    expect(await pollLater()).toMatchObject({ arrived: 0 });
+    expect(await pollLater()).toMatchObject({ arrivedCount: 0 });
     appendFileSync(path, "2\n");
-    expect(await finalSink()).toMatchObject({ indexes: [2], error: null });
+    expect(await finalSink()).toMatchObject({ inputs: [2], error: null });
   });
 
   test("reflects a file that the application has truncated and written again", async () => {
@@ -128,19 +151,19 @@ describe("file sink", () => {
     const { accept, pollLater, finalSink } = await prepare(options());
     accept("a", "b", "c");
     appendFileSync(path, "a\n");
-    expect(await pollLater()).toMatchObject({ arrived: 1 });
+    expect(await pollLater()).toMatchObject({ arrivedCount: 1 });
     writeFileSync(path, "b\nc\nc");
-    expect(await finalSink()).toMatchObject({ indexes: [1, 2, 2], error: null });
+    expect(await finalSink()).toMatchObject({ inputs: [1, 2, 2], error: null });
   });
 
-  test("has an error if ids may be in a rotated file", async () => {
+  test("has a gap if ids may be in a rotated file", async () => {
     const { accept, pollLater, finalSink } = await prepare(options());
     accept("a", "b");
     appendFileSync(path, "a\n");
     await pollLater();
     renameSync(path, `${path}.1`);
     appendFileSync(path, "b\n");
-    expect((await finalSink()).error).toContain("Turn off its rotation");
+    expect((await finalSink()).gaps).toEqual([{ kind: "rotated" }]);
   });
 });
 
@@ -156,22 +179,22 @@ describe("exec sink", () => {
     expect(readFileSync(path, "utf8")).toBe("\n\n");
   });
 
-  test("does not count old rows, and has an error if one may stand for a new one", async () => {
+  test("does not count old rows, and has a gap if one may stand for a new one", async () => {
     writeFileSync(path, "a\nb\n");
     const { accept, finalSink } = await prepare({ accepted, expect: [`exec:cat ${path}`] });
     accept("a", "b", "c");
     appendFileSync(path, "c\na\n");
     const sink = await finalSink();
-    expect(sink).toMatchObject({ indexes: [2, 0], lanes: [-1, -1] });
-    expect(sink.error).toContain("--reset");
+    expect(sink).toMatchObject({ inputs: [2, 0], partitions: [-1, -1] });
+    expect(sink.gaps).toEqual([{ kind: "old-rows", inputs: [0, 1] }]);
   });
 
   test("has an error if the command fails", async () => {
-    const { tracker, finalSink } = await prepare({
+    const { poll, finalSink } = await prepare({
       accepted,
       expect: ["exec:echo oops >&2; exit 3"],
     });
-    expect((await tracker.poll()).sinkError).toContain("exited with code 3 (oops).");
+    expect((await poll()).sinkError).toContain("exited with code 3 (oops).");
     expect((await finalSink()).error).toContain("exited with code 3 (oops).");
   });
 
@@ -188,26 +211,22 @@ describe("exec sink", () => {
 });
 
 describe("HTTP", () => {
-  test.each([
-    [1, true],
-    [6, false],
-  ])(
-    "after %i polls of a server that then stops, a missing id is in doubt: %s",
-    async (pollCount, isInDoubt) => {
-      let body = "";
-      const server = createHttpServer((_, response) => response.end(body));
-      const { accept, pollLater, finalSink } = await prepare({
-        accepted,
-        expect: [`http://127.0.0.1:${await listen(server)}`],
-      });
-      accept("a", "b");
-      body = '["b"]';
-      for (let poll = 0; poll < pollCount; poll += 1) await pollLater();
-      await once(server.close(), "close");
-      const { indexes, error } = await finalSink();
-      expect([indexes, error !== null]).toEqual([[1], isInDoubt]);
-    },
-  );
+  test("the last response of a server that has stopped is its final contents", async () => {
+    let body = "";
+    const server = createHttpServer((_, response) => response.end(body));
+    const { clock, accept, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: [`http://127.0.0.1:${await listen(server)}`],
+    });
+    accept("a", "b");
+    body = '["b"]';
+    for (let poll = 0; poll < 3; poll += 1) await pollLater();
+    await once(server.close(), "close");
+    expect(await finalSink()).toMatchObject({
+      inputs: [1],
+      gaps: [{ kind: "server-stopped", firstMs: clock.wallMs() - 2_000, lastMs: clock.wallMs() }],
+    });
+  });
 
   test("a request without a response rejects", async () => {
     const url = `http://127.0.0.1:${await listen(createHttpServer())}`;
@@ -225,19 +244,16 @@ describe("HTTP", () => {
       });
     });
     const feed = `http://127.0.0.1:${await listen(server)}/{id}`;
-    const { tracker, clock } = await prepare({
+    const { tracker, clock, poll } = await prepare({
       feed,
       headers: { "X-Id": "{id}" },
       expect: ["stdout:(.*)"],
     });
     tracker.startFeed();
-    await until(
-      async () => (await tracker.poll()).feedError === "HTTP 503: busy",
-      "the input fails",
-    );
+    await until(async () => (await poll()).inputError === "HTTP 503: busy", "the input fails");
     await clock.advance(50);
-    const { ids, lanes } = (await tracker.finish())!;
-    expect(lanes).toEqual([0]);
+    const { ids, partitions } = await finish(tracker);
+    expect(partitions).toEqual([0]);
     expect(requests[1]).toBe(`/${ids[0]} application/json ${ids[0]} {"id":${ids[0]}}`);
   });
 });
@@ -250,7 +266,7 @@ describe("line feeds", () => {
     for (let run = 0; run < 2; run += 1) {
       const { tracker } = await prepare({ feed: `file:${path}`, ...options });
       tracker.startFeed();
-      const [id] = (await tracker.finish())!.ids;
+      const [id] = (await finish(tracker)).ids;
       expect(id).toMatch(/^[3-9]\d{13}$/);
       expect(readFileSync(path, "utf8")).toBe(`n=${id}\n`);
       firstIds.add(id);
@@ -265,7 +281,7 @@ describe("line feeds", () => {
     );
     tracker.startFeed();
     await clock.advance(100);
-    expect((await tracker.finish())?.ids.map((id) => `n=${id}`)).toEqual([lines[0], lines[2]]);
+    expect((await finish(tracker)).ids.map((id) => `n=${id}`)).toEqual([lines[0], lines[2]]);
   });
 
   test("the TCP feed connects again after the server has closed the connection", async () => {
@@ -278,7 +294,7 @@ describe("line feeds", () => {
     await until(() => lines.length === 1, "the first connection has closed");
     await clock.advance(50);
     await until(() => lines.length === 2, "the second connection has closed");
-    const { ids, lanes } = (await tracker.finish())!;
-    expect([ids.map((id) => `n=${id}\n`), lanes]).toEqual([lines, [0, 1]]);
+    const { ids, partitions } = await finish(tracker);
+    expect([ids.map((id) => `n=${id}\n`), partitions]).toEqual([lines, [0, 1]]);
   });
 });

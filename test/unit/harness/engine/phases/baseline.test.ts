@@ -1,78 +1,89 @@
 import { expect, test } from "vitest";
+import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
 import { waitForBaseline } from "../../../../../src/harness/engine/phases/baseline.ts";
-import { ScriptedState } from "./support.ts";
+import { PipelineRun } from "../../checks/support/pipeline-run.ts";
 
-function setUp({ fedPartitionCount = 1 } = {}) {
-  const state = new ScriptedState();
-  const startMs = state.nowMs;
-  const feed = { startMs: null as number | null };
-  const waits: [subject: string, afterMs: number][] = [];
-  const baseline = () =>
-    waitForBaseline({
-      state,
-      tracker: { fedPartitionCount, startFeed: () => (feed.startMs = state.nowMs) },
-      config: { options: { feed: "topic:orders", expect: ["topic:invoices"] } },
-      deadlineMs: startMs + 60_000,
-      signal: new AbortController().signal,
-      onWait: (subject) => waits.push([subject, state.nowMs - startMs]),
-    });
-  return { state, startMs, feed, waits, baseline };
+const START_TIMEOUT_MS = 60_000;
+
+/** Runs a baseline with two inputs per second, one on each partition. The application acts once a second. */
+async function baseline(
+  application: (run: PipelineRun, second: number, inputs: readonly number[]) => void,
+  run = new PipelineRun(),
+) {
+  const [traffic, startMs] = [new Traffic(), run.nowMs];
+  const secondOf = () => (run.nowMs - startMs) / 1_000;
+  let isFeeding = false;
+  const works = await waitForBaseline({
+    state: {
+      traffic,
+      get nowMs() {
+        return run.nowMs;
+      },
+      until(condition) {
+        while (!condition(run.nowMs)) {
+          const known = run.events.length;
+          run.poll();
+          application(run, secondOf(), isFeeding ? run.feed(0, 1) : []);
+          for (const event of run.events.slice(known)) traffic.read(event);
+        }
+        return Promise.resolve(true);
+      },
+    },
+    tracker: { deliveries: run.deliveries, startFeed: () => (isFeeding = true) },
+    startTimeoutMs: START_TIMEOUT_MS,
+    deadlineMs: startMs + START_TIMEOUT_MS,
+    signal: new AbortController().signal,
+    onWait: () => undefined,
+  });
+  return { works, seconds: secondOf(), doubts: run.deliveries.doubts() };
 }
 
-test("feeds a topic only once the application fetches from it, and names each wait", async () => {
-  const { state, startMs, feed, waits, baseline } = setUp();
-  state.onTick = () => {
-    if (state.nowMs === startMs + 20_000) state.send("Fetch");
-    if (feed.startMs !== null) state.deliver(5, 5);
-  };
-  expect(await baseline()).toBeNull();
-  expect(feed.startMs).toBe(startMs + 21_000);
-  expect(waits.slice(0, 2)).toEqual([
-    ["the application to fetch from orders", 0],
-    ["the first inputs to reach topic:invoices", 21_000],
-  ]);
+test("feeds a consumer that fetches only when there is input", async () => {
+  const result = await baseline((run, _, inputs) => {
+    if (inputs.length > 0) run.send("Fetch");
+    run.write(inputs);
+  });
+  expect(result).toEqual({ works: true, seconds: 4, doubts: [] });
 });
 
 test.each([
-  { when: "once the application fetches from all its partitions", lastMs: 4_000, feedMs: 4_000 },
-  { when: "after a while if a partition is never fetched", lastMs: Infinity, feedMs: 11_000 },
-])("feeds a topic $when", async ({ lastMs, feedMs }) => {
-  const { state, startMs, feed, baseline } = setUp({ fedPartitionCount: 2 });
-  state.send("Fetch");
-  state.onTick = () => {
-    if (state.nowMs === startMs + lastMs) state.send("Fetch", { partition: 1 });
-    if (feed.startMs !== null) state.deliver(5, 5);
-  };
-  expect(await baseline()).toBeNull();
-  expect(feed.startMs).toBe(startMs + feedMs);
+  ["flushes after 40 s", new PipelineRun()],
+  ["starts 40 s after its driver", new PipelineRun(undefined, { isFed: false, topic: null })],
+])("gives the whole start timeout to an application that %s", async (_, described) => {
+  const result = await baseline((run, second) => {
+    run.send("Fetch");
+    if (second === 40) run.write([...run.deliveries.ids.keys()]);
+  }, described);
+  expect(result).toEqual({ works: true, seconds: 42, doubts: [] });
 });
 
-test("names the topic that the application reads instead of the fed one", async () => {
-  const { state, feed, baseline } = setUp();
-  state.send("Fetch", { topic: "order" });
-  expect((await baseline())?.reason).toBe(
-    "The application never fetched from orders, only from order.",
-  );
-  expect(feed.startMs).toBeNull();
+test.each([
+  { when: "waits for a partition that is read late", readSecond: 20, seconds: 22 },
+  { when: "goes on in the end without one that is never read", readSecond: Infinity, seconds: 63 },
+])("$when", async ({ readSecond, seconds }) => {
+  const result = await baseline((run, second, inputs) => {
+    run.send("Fetch");
+    run.write(second < readSecond ? inputs.slice(0, 1) : inputs);
+  });
+  expect(result).toEqual({ works: true, seconds, doubts: [] });
 });
 
-test("doubts the description long before the start timeout if no input arrives", async () => {
-  const { state, startMs, baseline } = setUp();
-  state.send("Fetch");
-  state.deliver(40, 0);
-  const doubt = await baseline();
-  expect(doubt?.reason).toContain("none of 40 accepted inputs reached topic:invoices");
-  expect(doubt?.remedy).toContain("does not create its output topic, pass --topic");
-  expect(state.nowMs - startMs).toBeLessThan(20_000);
-});
+test.each([
+  ["order", { code: "input-not-fetched", topic: "orders", fetchedTopics: ["order"] }],
+  ["orders", { code: "nothing-arrived", sinks: ["file:out"] }],
+])(
+  "doubts the description of an application that reads %s and writes nothing",
+  async (topic, doubt) => {
+    const result = await baseline((run) => run.send("Fetch", { topic }));
+    expect(result).toMatchObject({ works: false, seconds: 61, doubts: [doubt] });
+  },
+);
 
 test("waits for the first input as long as the group works off an older backlog", async () => {
-  const { state, startMs, baseline } = setUp();
-  state.send("Fetch");
-  state.deliver(40, 0);
-  state.onTick = () => {
-    if (state.nowMs < startMs + 200_000) state.backlogProgress += 1;
-    else state.deliver(40, 40);
-  };
-  expect(await baseline()).toBeNull();
+  const result = await baseline((run, second, inputs) => {
+    run.send("Fetch");
+    run.lags.set("billing", { pending: 0, committed: 0, committedBacklog: second });
+    if (second >= 200) run.write(inputs);
+  });
+  expect(result.works).toBe(true);
 });

@@ -6,18 +6,8 @@ import { requestFacts, type RequestOptions } from "../../checks/support/scripted
 /** A live state on a scripted clock. Each tick of a wait takes a second, and runs `onTick`. */
 export class ScriptedState implements LiveState {
   readonly traffic = new Traffic();
-  delivery: LiveState["delivery"] = {
-    accepted: 0,
-    arrived: 0,
-    arrivals: 0,
-    firstPendingIndex: 0,
-    lastArrivedIndex: -1,
-    feedError: null,
-    sinkError: null,
-    timeMs: 0,
-  };
+  deliveryPollMs = 0;
   nowMs = 1_000_000;
-  backlogProgress = 0;
   onTick = (): void => undefined;
 
   append(fact: RunFact): void {
@@ -33,14 +23,8 @@ export class ScriptedState implements LiveState {
     for (let index = 0; index < count; index += 1) {
       this.nowMs += 1_000;
       this.onTick();
-      this.delivery = { ...this.delivery, timeMs: this.nowMs };
+      this.deliveryPollMs = this.nowMs;
     }
-  }
-
-  /** Sets the number of accepted ids, and of the oldest ones that have arrived. */
-  deliver(accepted: number, arrived: number): void {
-    const counts = { accepted, arrived, arrivals: arrived, firstPendingIndex: arrived };
-    this.delivery = { ...this.delivery, ...counts, lastArrivedIndex: arrived - 1 };
   }
 
   send(api: string, options: RequestOptions = {}): void {

@@ -1,0 +1,73 @@
+import { resolve } from "node:path";
+import type { Clock } from "../../../../base/clock.ts";
+import type { ClusterClient } from "../../../../client/cluster-client.ts";
+import { validateTopicName } from "../../../../protocol/topic-names.ts";
+
+/** A place from which ids come, or at which they arrive. */
+export interface Endpoint {
+  /** The text of its option, such as `topic:orders`. */
+  readonly name: string;
+  readonly topic?: string;
+  /** The absolute path of a file. */
+  readonly path?: string;
+  readonly url?: string;
+  /** Whether each run has its own, so that several can run at a time. */
+  readonly isPerRun: boolean;
+}
+
+/** The definition of one kind of feed, sink or source of accepted ids. */
+export interface EndpointKind<Parsed extends Endpoint> {
+  /** Its form in messages, such as "topic:NAME". */
+  readonly form: string;
+  /** Matches the start of an option of this kind. The rest is the argument of `parse`. */
+  readonly prefix: RegExp;
+  /** Throws an Error that says what is wrong with the argument. */
+  parse(argument: string): Omit<Parsed, "name">;
+}
+
+/** The means of a run with which a feed or sink is opened. */
+export interface EndpointContext {
+  readonly clock: Clock;
+  /** Creates a client for the cluster with this client id. Its user closes it. */
+  readonly connect: (clientId: string) => ClusterClient;
+  readonly mayCreateTopics: boolean;
+  /** The variables that the run adds to the environment of a command. */
+  readonly env: Readonly<Record<string, string>>;
+  /** The number of instances of the application, without its drivers. */
+  readonly instanceCount: number;
+  /** Writes a line, given without a line break, to the stdin of a running instance. Resolves with whether it was written. */
+  readonly writeStdin: (line: string) => Promise<boolean>;
+}
+
+// The syntax that a feed and a sink of one kind share.
+export const TOPIC = { form: "topic:NAME", prefix: /^topic:/ };
+export const FILE = { form: "file:PATH", prefix: /^file:/ };
+export const STDOUT = { form: "stdout:REGEX", prefix: /^stdout:/ };
+export const HTTP = { form: "an HTTP URL", prefix: /^(?=https?:)/ };
+
+export function parseTopic(topic: string): { topic: string; isPerRun: true } {
+  const problem = validateTopicName(topic);
+  if (problem !== null) throw new Error(problem);
+  return { topic, isPerRun: true };
+}
+
+export function parseFile(path: string): { path: string; isPerRun: false } {
+  return { path: resolve(path), isPerRun: false };
+}
+
+export function parseUrl(url: string): { url: string; isPerRun: false } {
+  if (!/^https?:\/\//.test(url) || !URL.canParse(url))
+    throw new Error("Use a URL such as http://localhost:8080/orders");
+  return { url, isPerRun: false };
+}
+
+export function parsePattern(source: string): RegExp {
+  const pattern = new RegExp(source, "g");
+  // With an empty alternative the pattern matches any text, and the match has an element per group.
+  if (new RegExp(`${source}|`).exec("")?.length === 1) {
+    throw new Error(
+      String.raw`The regular expression has no group. Put parentheses around the id, as in stdout:done (\S+)`,
+    );
+  }
+  return pattern;
+}

@@ -1,0 +1,109 @@
+import type { SinkContentsEvent, SinkDescription, SinkReadEvent } from "../timeline/run-events.ts";
+
+/** How long after the first output of an input its other outputs are taken to be there too. */
+const SETTLE_MS = 1_000;
+
+/** Tells the different outputs of each input from the identical ones. */
+export class OutputCounter {
+  readonly #firstDigests: (number | null)[] = [];
+  readonly #otherDigests = new Map<number, Set<number>>();
+
+  /** Returns how many different outputs the input has with this one, or 0 if it has had an identical one. */
+  add(input: number, digest: number): number {
+    while (this.#firstDigests.length <= input) this.#firstDigests.push(null);
+    if (this.#firstDigests[input] === digest) return 0;
+    if (this.#firstDigests[input] === null) {
+      this.#firstDigests[input] = digest;
+      return 1;
+    }
+    const others = this.#otherDigests.get(input) ?? new Set();
+    if (others.has(digest)) return 0;
+    this.#otherDigests.set(input, others.add(digest));
+    return 1 + others.size;
+  }
+}
+
+/** The outputs in one sink. An output is a record or line with the id of an input. */
+export class SinkOutputs implements SinkDescription {
+  readonly name: string;
+  readonly topic: string | null;
+  readonly isAlternative: boolean;
+  /** The number of different outputs that each input had in the baseline. Null if it varied, or is not known. */
+  shape: number | null = null;
+  /** The number of outputs, including duplicates. */
+  arrivalCount = 0;
+  /** Why the sink could not be read the last time. */
+  error: string | null = null;
+  /** The final read, once it has been made. */
+  contents: SinkContentsEvent | null = null;
+  /** By input, the max number of different outputs that a read has found, and their number in the final read. */
+  readonly #seenCounts: number[] = [];
+  #finalCounts = new Uint32Array();
+  /** When each input was first found. Null once the shape is learned. */
+  #firstSeenMs: Map<number, number> | null = new Map();
+  #lastReadMs = -Infinity;
+
+  constructor({ name, topic, isAlternative }: SinkDescription) {
+    this.name = name;
+    this.topic = topic;
+    this.isAlternative = isAlternative;
+  }
+
+  /** The number of different outputs that each input must have here. */
+  get owedCount(): number {
+    return this.isAlternative ? 1 : (this.shape ?? 1);
+  }
+
+  /** The inputs from which the shape can be learned: the sink has been read well after their first output. */
+  get settledInputs(): number[] {
+    return [...(this.#firstSeenMs ?? [])]
+      .filter(([, timeMs]) => timeMs + SETTLE_MS <= this.#lastReadMs)
+      .map(([input]) => input);
+  }
+
+  seenCount(input: number): number {
+    return this.#seenCounts[input] ?? 0;
+  }
+
+  /** Returns the number of different outputs that remain. Before the final read, these are all that were seen. */
+  finalCount(input: number): number {
+    return this.contents === null ? this.seenCount(input) : (this.#finalCounts[input] ?? 0);
+  }
+
+  readPoll({ timeMs, arrived, arrivalCount, error }: SinkReadEvent & { timeMs: number }): void {
+    this.arrivalCount = arrivalCount;
+    this.error = error;
+    if (error === null) this.#lastReadMs = timeMs;
+    for (const input of arrived) {
+      if (this.seenCount(input) === 0) this.#firstSeenMs?.set(input, timeMs);
+      this.#see(input, this.seenCount(input) + 1);
+    }
+  }
+
+  readContents(contents: SinkContentsEvent, inputCount: number): void {
+    const { inputs, digests, error } = contents;
+    const counter = new OutputCounter();
+    this.contents = contents;
+    this.error = error;
+    this.arrivalCount = Math.max(this.arrivalCount, inputs.length);
+    this.#finalCounts = new Uint32Array(inputCount);
+    for (const [position, input] of inputs.entries()) {
+      const count = counter.add(input, digests[position] ?? 0);
+      if (count > 0) this.#finalCounts[input] = count;
+      this.#see(input, count);
+    }
+  }
+
+  /** Rule `learned-shape`. An input that has not settled may have fewer outputs than the others, but not more. */
+  learnShape(): void {
+    const [count, ...others] = new Set(this.settledInputs.map((input) => this.seenCount(input)));
+    if (count !== undefined && others.length === 0 && this.#seenCounts.every((n) => n <= count))
+      this.shape = count;
+    this.#firstSeenMs = null;
+  }
+
+  #see(input: number, count: number): void {
+    while (this.#seenCounts.length <= input) this.#seenCounts.push(0);
+    this.#seenCounts[input] = Math.max(this.seenCount(input), count);
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * The first inputs of a feed, which need not arrive (rule `learned-shape`): an application may rightly ignore what was
+ * sent before it was ready, as a new group does with auto.offset.reset=latest. A consumer gets its position on each
+ * partition at another time, so the probes end on each partition separately. An input is known by its number.
+ */
+export class Probes {
+  /** By partition, the first input that was sent, and the first that has come through. */
+  readonly #firstSent = new Map<number, number>();
+  readonly #firstThrough = new Map<number, number>();
+  /** By partition, the first input after a consumer had its position there. */
+  readonly #firstPositioned = new Map<number, number>();
+  /** The first input from which a position is enough to owe it. */
+  #firstTrusted = Infinity;
+  #firstAfterBaseline = Infinity;
+  #inputCount = 0;
+
+  /** The partitions that have got probes, of which none has come through. */
+  get silentPartitions(): number[] {
+    return [...this.#firstSent]
+      .filter(([partition, input]) => this.has(input, partition))
+      .map(([partition]) => partition)
+      .filter((partition) => !this.#firstThrough.has(partition));
+  }
+
+  has(input: number, partition: number): boolean {
+    return (
+      input < this.#firstAfterBaseline &&
+      input < (this.#firstThrough.get(partition) ?? Infinity) &&
+      input < Math.max(this.#firstTrusted, this.#firstPositioned.get(partition) ?? Infinity)
+    );
+  }
+
+  onInput(partition: number): void {
+    if (!this.#firstSent.has(partition)) this.#firstSent.set(partition, this.#inputCount);
+    this.#inputCount += 1;
+  }
+
+  onPosition(partition: number): void {
+    if (!this.#firstPositioned.has(partition))
+      this.#firstPositioned.set(partition, this.#inputCount);
+  }
+
+  onThrough(input: number, partition: number): void {
+    const first = this.#firstThrough.get(partition) ?? Infinity;
+    this.#firstThrough.set(partition, Math.min(first, input));
+    this.#firstTrusted = Math.min(this.#firstTrusted, this.#inputCount);
+  }
+
+  /** A fault at the application's start may destroy the first inputs, and that loss must not pass for a slow start. */
+  onFault(): void {
+    this.#firstTrusted = 0;
+  }
+
+  onBaselineEnd(): void {
+    this.#firstAfterBaseline = this.#inputCount;
+  }
+}

@@ -1,0 +1,82 @@
+import type { DeliveryDoubt } from "../checks/deliveries.ts";
+import type { Doubt } from "../checks/types.ts";
+import type { SinkGap } from "../timeline/run-events.ts";
+import { list, records, type WordsByCode } from "./text.ts";
+
+const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
+
+const GAPS: Readonly<Record<SinkGap["kind"], (sink: string) => Doubt>> = {
+  rotated: (sink) => ({
+    reason: `The file of ${sink} was replaced during the run.`,
+    remedy: "Turn off its rotation, or read all its parts with --expect exec:COMMAND.",
+  }),
+  deleted: (sink) => ({
+    reason: `Records of ${sink} were deleted during the run.`,
+    remedy: "Raise its retention.ms and retention.bytes.",
+  }),
+  "server-stopped": (sink) => ({
+    reason: `The server of ${sink} stopped while ids could still arrive.`,
+    remedy: "Use a sink that outlives the application.",
+  }),
+  "open-transaction": (sink) => ({
+    reason: `An open transaction hides later records of ${sink}.`,
+    remedy: "Set the producer's transaction.timeout.ms below --recovery-timeout.",
+  }),
+  "old-rows": (sink) => ({
+    reason: `${sink} held some of the accepted ids before the run.`,
+    remedy: "Clear it with --reset.",
+  }),
+  ambiguous: (sink) => ({
+    reason: `Some ids occur in ${sink} only within binary data that does not show where an id begins or ends.`,
+    remedy: "Use ids of one length, such as UUIDs, or put the id in the key or a header too.",
+  }),
+};
+
+/** The words for the doubts about a run's input and sinks. */
+export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
+  "no-input": ({ source, isFed, error }) => ({
+    reason: `${isFed ? `${source} accepted no input` : `The application reported no id in ${source}`}${error === null ? "" : `: ${error}`}.`,
+    remedy: isFed
+      ? `Check --feed, --value and --header. ${SLOW_START}`
+      : "Check --accepted against the application's output.",
+  }),
+  "input-not-fetched": ({ topic, fetchedTopics }) => ({
+    reason: `The application never fetched from ${topic}${fetchedTopics.length === 0 ? "" : `, only from ${fetchedTopics.join(", ")}`}.`,
+    remedy: `Name the topic that it consumes in --feed. ${SLOW_START}`,
+  }),
+  "output-unchecked": ({ source }) => ({
+    reason: `Nothing checked what became of the inputs of ${source}.`,
+    remedy: "Say with --expect where each id must arrive.",
+  }),
+  "nothing-arrived": ({ inputCount, isFed, sinks, hasEmptyTopic, hasOtherOutput }) => ({
+    reason: `Even without faults, none of ${inputCount} accepted inputs reached ${list(sinks)}.`,
+    remedy: [
+      "Check that --expect names the application's output, that the output contains the id, and that the application",
+      `does not filter the input${isFed ? " (--value)" : ""}. If its first output takes longer, raise --start-timeout.`,
+      // Some clients, such as @platformatic/kafka, do not ask the broker to create a missing topic.
+      hasEmptyTopic && "If the application does not create its output topic, pass --topic NAME.",
+      hasOtherOutput && "Each --expect is owed every id: name an alternative with --or-expect.",
+    ]
+      .filter(Boolean)
+      .join(" "),
+  }),
+  "ids-unreadable": ({ error }) => ({
+    reason: `Cannot read the accepted ids: ${error}.`,
+    remedy: "Check --accepted.",
+  }),
+  "sink-unreadable": ({ error }) => ({
+    reason: error,
+    remedy: "Check that this --expect can be read, and run again.",
+  }),
+  "sink-incomplete": ({ sink, gap }) => GAPS[gap](sink),
+  "inputs-in-flight": ({ count }) => ({
+    reason: `${records(count, "accepted")} had not arrived when the run ended, before the application had its time to recover.`,
+    remedy: "Let the run finish.",
+  }),
+  "no-ordered-pair": () => ({
+    reason:
+      "The order could not be checked: no two ids with one key have a defined order both where they were accepted and in a sink.",
+    remedy:
+      "Use keys that repeat, a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
+  }),
+};

@@ -1,0 +1,45 @@
+import { expect } from "vitest";
+import { SystemClock } from "../../../../../src/base/clock.ts";
+import {
+  type DeliveryOptions,
+  deliverySpecOf,
+} from "../../../../../src/harness/application/delivery/spec.ts";
+import {
+  DeliveryTracker,
+  type DeliveryTrackerDependencies,
+} from "../../../../../src/harness/application/delivery/tracker.ts";
+import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
+
+/** Returns a tracker whose timeline has only live readers. */
+export function trackerOf(
+  options: DeliveryOptions,
+  dependencies: Partial<DeliveryTrackerDependencies> = {},
+): DeliveryTracker {
+  const { clock = new SystemClock() } = dependencies;
+  const readers: EventReader[] = [];
+  return new DeliveryTracker(deliverySpecOf(options), {
+    timeline: {
+      follow(reader) {
+        readers.push(reader);
+        return reader;
+      },
+      append(fact) {
+        for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
+      },
+    },
+    clock,
+    env: {},
+    instanceCount: 1,
+    hasDriver: false,
+    mayCreateTopics: true,
+    connect: () => expect.unreachable(),
+    writeStdin: () => expect.unreachable(),
+    ...dependencies,
+  });
+}
+
+/** Ends the run, and resolves with its deliveries. */
+export async function finish(tracker: DeliveryTracker): Promise<DeliveryTracker["deliveries"]> {
+  await tracker.finish();
+  return tracker.deliveries;
+}

@@ -1,0 +1,61 @@
+import type {
+  RunEvent,
+  SinkContentsEvent,
+} from "../../../../../src/harness/timeline/run-events.ts";
+import { eventsOfRun } from "./scripted-run.ts";
+
+/** How a run differs from one that accepted its ids in one order, and has found them in a file. */
+export interface DeliveryChanges {
+  readonly sink?: Partial<SinkContentsEvent> & { readonly topic?: string };
+  readonly input?: {
+    readonly ids?: readonly string[];
+    readonly acceptedMs?: readonly number[];
+    readonly partitions?: readonly number[];
+    readonly hasDriver?: boolean;
+  };
+  /** The run's other events. Its inputs are the first of the ids. */
+  readonly runEvents?: readonly RunEvent[];
+}
+
+export const IDS = ["101", "102", "103", "104"];
+
+/** Returns the request to audit a run whose sink has an identical output for each element of `inputs`. */
+export function delivered(inputs: readonly number[], changes: DeliveryChanges = {}) {
+  const { ids = IDS, acceptedMs = [], partitions = [], hasDriver = false } = changes.input ?? {};
+  const { topic = null, ...contents } = changes.sink ?? {};
+  const sink = "file:out";
+  let usedCount = 0;
+  const [begin, ...others] = (changes.runEvents ?? eventsOfRun()).map((event): RunEvent => {
+    if (event.kind === "input") return { ...event, id: ids[usedCount++]! };
+    return event.kind === "sink-read" ? { ...event, sink } : event;
+  });
+  const accepted = ids.map((id, index): RunEvent => {
+    const timeMs = acceptedMs[index] ?? 1002 + index;
+    return { kind: "input", timeMs, id, partition: partitions[index] ?? 0 };
+  });
+  const zeros = inputs.map(() => 0);
+  const runEvents: RunEvent[] = [
+    begin!,
+    {
+      kind: "description",
+      timeMs: 0,
+      source: { name: "stdin", topic: null, isFed: true, hasDriver },
+      sinks: [{ name: sink, topic, isAlternative: false }],
+    },
+    ...others,
+    ...accepted.slice(usedCount),
+    {
+      kind: "sink-contents",
+      timeMs: others.at(-1)?.timeMs ?? 0,
+      sink,
+      inputs,
+      partitions: zeros,
+      offsets: [],
+      digests: zeros,
+      gaps: [],
+      error: null,
+      ...contents,
+    },
+  ];
+  return { observations: { doubts: [] }, runEvents };
+}
