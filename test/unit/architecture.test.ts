@@ -46,7 +46,6 @@ const LAYERS: Readonly<Record<string, string>> = {
 /** The imports that still contradict LAYERS, relative to src/harness. */
 const KNOWN_UPWARD_IMPORTS = [
   // timeline
-  "timeline/observations.ts imports checks/types.ts",
   "timeline/source.ts imports faults/faults.ts",
 ];
 

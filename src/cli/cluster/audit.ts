@@ -62,7 +62,7 @@ async function auditSavedRun(directory: string, given: AuditOptions): Promise<Au
   const { auditCluster } = await import("../../harness/report/audit.ts");
   const { source, request } = openSavedEvidence(directory);
   const { failOn = request?.failOn, guarantee = request?.guarantee } = given;
-  return auditCluster(source, { ...request, failOn, guarantee });
+  return auditCluster(source, { failOn, guarantee });
 }
 
 async function save(report: AuditReport, directory: string): Promise<void> {

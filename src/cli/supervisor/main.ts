@@ -66,8 +66,7 @@ const calls: SupervisorCalls = {
     const method = Reflect.get(object, name) as (...args: unknown[]) => Promise<unknown>;
     return await method.apply(object, args);
   },
-  auditAndSave: (options, observations) =>
-    started().audit(parseInput("audit", options), { observations }),
+  auditAndSave: (options) => started().audit(parseInput("audit", options), { endsRun: true }),
   brokers: () => Promise.resolve(brokersOf(started())),
   startOffsets: async (options) => (await started().external?.startOffsets(options)) ?? [],
 };

@@ -4,7 +4,6 @@ import { countUnresolved } from "./findings/abandoned.ts";
 import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
-import type { Observations } from "../timeline/observations.ts";
 import type { Arrivals } from "./evidence/arrivals.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
@@ -12,15 +11,10 @@ import { readHistories } from "./evidence/histories.ts";
 import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import type { AuditOptions, AuditTotals, Doubt, Timeline } from "./types.ts";
+import type { AuditOptions, AuditTotals, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { type CheckedRun, readRun } from "./run.ts";
 import { verdictOf } from "./verdict.ts";
-
-/** The options of an audit, and what a run has observed if there is one. */
-export interface AuditRequest extends AuditOptions {
-  readonly observations?: Observations | undefined;
-}
 
 /** The limits that bound the memory of an audit and the size of its report. Tests change them. */
 export interface AuditLimits {
@@ -36,13 +30,13 @@ export interface AuditLimits {
  */
 export async function runChecks(
   source: AuditSource,
-  { observations, ...options }: AuditRequest = {},
+  options: AuditOptions = {},
   { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
 ) {
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
-  const run = observations && readRun(evidence, observations);
+  const run = readRun(evidence);
   const { arrivals = null, output = [] } = run ?? {};
   const producerResults = auditProducers(evidence, collected, {
     mustBeUnique: arrivals === null && failingKindsOf(options).includes("duplicated"),
@@ -53,7 +47,11 @@ export async function runChecks(
   const runDoubts = auditRun(evidence, run, options, collected);
   const findings = collected.finish((tally) => severityOf(tally, options, run));
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
-  const doubts = [...runDoubts, ...findDoubts(evidence, options, run, results)];
+  // The end of a timeline explains whatever it lacks.
+  const doubts: CodedDoubt[] =
+    source.isCutShort === true
+      ? [{ code: "timeline-cut-short" }]
+      : [...runDoubts, ...findDoubts(evidence, options, run, results)];
   const verdict = verdictOf({ findings, doubts });
   return {
     verdict,
@@ -149,7 +147,7 @@ function auditRun(
   run: CheckedRun | undefined,
   options: AuditOptions,
   findings: Findings,
-): readonly (Doubt | CodedDoubt)[] {
+): readonly CodedDoubt[] {
   if (run === undefined) return [];
   const { liveness, arrivals } = run;
   const kinds = { failOn: options.failOn ?? [], failingKinds: failingKindsOf(options) };

@@ -1,3 +1,4 @@
+import type { Obstacle } from "../timeline/run-events.ts";
 import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
 
@@ -5,6 +6,7 @@ import type { LivenessDoubt } from "./liveness/types.ts";
 export type CodedDoubt =
   | LivenessDoubt
   | DeliveryDoubt
+  | Obstacle
   | { readonly code: "fault-missed"; readonly names: readonly string[] }
   | { readonly code: "nothing-to-test"; readonly names: readonly string[] }
   | { readonly code: "no-fault-hit" }

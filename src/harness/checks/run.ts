@@ -1,12 +1,11 @@
-import type { Observations, OutputLine } from "../timeline/observations.ts";
+import type { Obstacle, OutputLine } from "../timeline/run-events.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import { FatalExits } from "./fatal-exits.ts";
-import { Liveness, type LivenessResult } from "./liveness/liveness.ts";
-import type { Doubt } from "./types.ts";
+import { type FinalSinks, Liveness, type LivenessResult } from "./liveness/liveness.ts";
 
 /** The last lines of the application's output that traces can quote. */
 const MAX_OUTPUT_LINES = 20_000;
@@ -19,31 +18,32 @@ export interface CheckedRun {
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
   readonly output: readonly OutputLine[];
-  readonly doubts: readonly (Doubt | CodedDoubt)[];
+  readonly doubts: readonly CodedDoubt[];
 }
 
-/** Passes the saved events of a run to the same checks that have read them live (rule `pure-verdict`). */
-export function readRun(evidence: Evidence, observations: Observations): CheckedRun {
+/**
+ * Passes the saved events of a run to the same checks that have read them live (rule `pure-verdict`). Returns undefined
+ * if the timeline has no run.
+ */
+export function readRun(evidence: Evidence): CheckedRun | undefined {
   const [check, coverage, fatalExits] = [new Liveness(), new Coverage(), new FatalExits()];
   const output: OutputLine[] = [];
+  const obstacles: Obstacle[] = [];
+  let isRun = false;
   for (const event of evidence.source.runEvents()) {
     check.read(event);
     coverage.read(event);
     fatalExits.read(event);
-    if (event.kind === "output" && output.push(event) >= 2 * MAX_OUTPUT_LINES)
-      output.splice(0, MAX_OUTPUT_LINES);
+    isRun ||= event.kind === "run-begin";
+    if (event.kind === "obstacle") obstacles.push(event);
+    if (event.kind === "output") keepRecent(output, event);
   }
+  if (!isRun) return undefined;
   const { deliveries } = check;
   const arrivals = deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries);
-  const liveness = check.result(
-    arrivals && {
-      arrivedCount: deliveries.hasComeThrough ? deliveries.arrivedCount : 0,
-      absentCount: arrivals.absent.length,
-      isReadable: arrivals.isFinal && arrivals.gaps.length === 0,
-    },
-  );
+  const liveness = check.result(arrivals && finalSinksOf(arrivals));
   if (arrivals !== null) arrivals.isFinal &&= liveness.hasRecoveryEnded;
-  const doubts = [...liveness.doubts, ...observations.doubts, ...deliveries.doubts()];
+  const doubts = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
   // A run that has ended early has left faults out, but the reason for its end says more than that.
   const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
   return {
@@ -53,6 +53,18 @@ export function readRun(evidence: Evidence, observations: Observations): Checked
     arrivals,
     output,
     doubts: [...(hasEndedEarly ? doubts : coverage.doubts()), ...doubtUnchecked(deliveries)],
+  };
+}
+
+function keepRecent(lines: OutputLine[], line: OutputLine): void {
+  if (lines.push(line) >= 2 * MAX_OUTPUT_LINES) lines.splice(0, MAX_OUTPUT_LINES);
+}
+
+function finalSinksOf({ deliveries, absent, isFinal, gaps }: Arrivals): FinalSinks {
+  return {
+    arrivedCount: deliveries.hasComeThrough ? deliveries.arrivedCount : 0,
+    absentCount: absent.length,
+    isReadable: isFinal && gaps.length === 0,
   };
 }
 

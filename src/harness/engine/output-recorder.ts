@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
-import type { OutputLine } from "../timeline/observations.ts";
+import type { OutputLine } from "../timeline/run-events.ts";
 import type { EventSink } from "../timeline/writer.ts";
 import type { Redact } from "./secrets.ts";
 

@@ -1,5 +1,6 @@
 // Moves a saved run to another target, and compares the result with the saved one.
-import { type Doubt, FINDING_KINDS } from "../checks/types.ts";
+import { FINDING_KINDS } from "../checks/types.ts";
+import type { Obstacle } from "../timeline/run-events.ts";
 import type { AuditReport } from "../report/types.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { ClusterSpec, Config } from "../control/api/types.ts";
@@ -94,19 +95,22 @@ function replacementsFor(kind: TargetKind, saved: ClusterSpec, dropped: Set<stri
  */
 export function withoutUnsupportedSteps(config: RunConfig): {
   readonly config: RunConfig;
-  readonly doubts: readonly Doubt[];
+  readonly obstacles: readonly Obstacle[];
 } {
   const { schedule, target, scenarios } = config;
-  if (schedule.kind !== "plan") return { config, doubts: [] };
+  if (schedule.kind !== "plan") return { config, obstacles: [] };
   const { steps } = schedule.plan;
   const { kept, leftOut } = splitBySupport(target.kind, steps, scenarios);
-  if (kept.length === 0 || leftOut.length === 0) return { config, doubts: [] };
-  const doubt = {
-    reason: `The replay left out ${leftOut.length} of the plan's ${steps.length} steps: ${describeUnsupported(target, leftOut, scenarios)}`,
-    remedy: "To play the whole plan, use --target holdfast.",
-  };
+  if (kept.length === 0 || leftOut.length === 0) return { config, obstacles: [] };
+  const error = describeUnsupported(target, leftOut, scenarios) ?? "";
+  const obstacle = {
+    code: "steps-left-out",
+    count: leftOut.length,
+    total: steps.length,
+    error,
+  } as const;
   const plan = { ...schedule.plan, steps: kept };
-  return { config: { ...config, schedule: { kind: "plan", plan } }, doubts: [doubt] };
+  return { config: { ...config, schedule: { kind: "plan", plan } }, obstacles: [obstacle] };
 }
 
 /** Compares a replay with its saved run. Returns undefined if the saved run has no error. */

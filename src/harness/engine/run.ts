@@ -1,8 +1,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { FEED_CLIENT_ID, type Observations } from "../timeline/observations.ts";
-import type { Doubt } from "../checks/types.ts";
+import { FEED_CLIENT_ID, type Obstacle, type RunBeginEvent } from "../timeline/run-events.ts";
 import type { AuditReport } from "../report/types.ts";
 import { SystemClock } from "../../base/clock.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
@@ -43,13 +42,12 @@ import {
 } from "./replay.ts";
 import { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
-import { type Redact, redacting, redactObservations, redactorOf } from "./secrets.ts";
+import { type Redact, redacting, redactFact, redactorOf } from "./secrets.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
 import { timelineDirectoryOf } from "../timeline/files.ts";
-import type { RunBeginEvent } from "../timeline/run-events.ts";
 import { type EventReader, type EventSink, TimelineWriter } from "../timeline/writer.ts";
 
 /** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
@@ -73,13 +71,13 @@ export async function replayRun(
 ): Promise<RunReport> {
   checkPlatform();
   const whole = configOf(options);
-  const { config, doubts } =
+  const { config, obstacles } =
     replay?.skipsUnsupported === true
       ? withoutUnsupportedSteps(whole)
-      : { config: whole, doubts: [] };
+      : { config: whole, obstacles: [] };
   const doubt = unsupportedDoubtOf(config, replay !== undefined);
   if (doubt === null)
-    return (await trial(config, { strategy: strategyOf(config), replay, doubts })).report;
+    return (await trial(config, { strategy: strategyOf(config), replay, obstacles })).report;
   // Starting the target could take a download and minutes, and would not change this result.
   const report = unstartedReportOf(config, doubt, clock.wallMs());
   if (options.report !== undefined) await RunDirectory.prepare(options.report, config);
@@ -158,7 +156,7 @@ export interface TrialContext {
   readonly readers?: readonly EventReader[];
   readonly replay?: Replay | undefined;
   /** The reasons why the run cannot pass that are known before it starts. */
-  readonly doubts?: readonly Doubt[];
+  readonly obstacles?: readonly Obstacle[];
 }
 
 interface RunDependencies extends TrialContext {
@@ -265,9 +263,9 @@ class Run {
     await directory?.save({ version: PLAN_VERSION, ...(catchUp && { catchUp }), steps });
     this.#enter("auditing");
     const redact = this.#redact;
-    const observations = redactObservations(await this.#observe(), redact);
+    await this.#finishTimeline();
     const { failOn, guarantee } = options;
-    const audit = await owned.auditAndSave({ failOn, guarantee }, observations);
+    const audit = await owned.auditAndSave({ failOn, guarantee });
     const notices = [...(this.#dependencies.replay?.notices ?? []), ...this.#notices];
     const details: RunDetails = {
       command: processesOf(options)[0]?.[1].command.map(redact) ?? [],
@@ -366,10 +364,11 @@ class Run {
     return exit;
   }
 
-  async #observe(): Promise<Observations> {
+  async #finishTimeline(): Promise<void> {
     await this.#tracker.finish();
-    const { doubts: known = [], stack } = this.#dependencies;
-    return { doubts: [...known, ...(stack?.doubts() ?? [])] };
+    const { obstacles = [], stack } = this.#dependencies;
+    for (const obstacle of [...obstacles, ...(stack?.obstacles() ?? [])])
+      this.#timeline.append(redactFact({ kind: "obstacle", ...obstacle }, this.#redact));
   }
 
   #notify(sentence: string): void {

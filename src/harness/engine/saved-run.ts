@@ -3,8 +3,7 @@ import { existsSync } from "node:fs";
 import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import * as z from "zod";
-import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
-import type { AuditRequest } from "../checks/audit.ts";
+import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
 import { openTimeline, type SavedTimeline } from "../timeline/saved.ts";
 import { PRIVATE_DIRECTORY_MODE } from "../../base/disk.ts";
@@ -148,7 +147,7 @@ function errorKindsIn(directory: string): FindingKind[] {
  * Opens the timeline of a run as the input of `auditCluster`, with the request of the run's own audit. Throws
  * INVALID_ARGUMENT if it was not saved, is damaged or is of a newer version.
  */
-export function openSavedEvidence(directory: string): SavedTimeline<AuditRequest> {
+export function openSavedEvidence(directory: string): SavedTimeline<AuditOptions> {
   return openTimeline(filesOf(directory).evidence);
 }
 

@@ -1,5 +1,4 @@
 // Keeps passwords out of the report files, which users share.
-import type { Observations } from "../timeline/observations.ts";
 import type { TimelineWriter } from "../timeline/writer.ts";
 import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
@@ -55,11 +54,6 @@ export function redactorOf(options: RunOptions, inherited: Environment): Redact 
 /** Returns a function that hides only the secrets of `commandConfig`. */
 export function commandConfigRedactorOf(options: RunOptions): Redact {
   return hiderOf(commandConfigSecretsOf(options));
-}
-
-/** Hides the secrets in the texts that the audit quotes. */
-export function redactObservations({ doubts }: Observations, redact: Redact): Observations {
-  return { doubts: doubts.map((doubt) => ({ ...doubt, reason: redact(doubt.reason) })) };
 }
 
 /** Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote. */

@@ -1,4 +1,5 @@
-import { type AuditLimits, type AuditRequest, runChecks } from "../checks/audit.ts";
+import { type AuditLimits, runChecks } from "../checks/audit.ts";
+import type { AuditOptions } from "../checks/types.ts";
 import type { AuditReport } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeDoubt } from "./doubts.ts";
@@ -9,14 +10,14 @@ import { traceFindings } from "./trace/traces.ts";
 /** Runs the checks on a timeline, and puts their results into words. It blocks the event loop while it reads. */
 export async function auditCluster(
   source: AuditSource,
-  request: AuditRequest = {},
+  request: AuditOptions = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
   const { evidence, arrivals, output, ...results } = await runChecks(source, request, limits);
   const traced = traceFindings(evidence, results.findings, arrivals, output);
   return {
     ...results,
-    doubts: results.doubts.map((doubt) => ("code" in doubt ? describeDoubt(doubt) : doubt)),
+    doubts: results.doubts.map((doubt) => describeDoubt(doubt)),
     findings: traced.map(({ finding, trace }) => describeFinding(finding, trace)),
     warnings: results.warnings.map(describeWarning),
   };

@@ -8,6 +8,19 @@ import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.t
 const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   ...LIVENESS_WORDS,
   ...DELIVERY_WORDS,
+  "steps-left-out": ({ count, total, error }) => ({
+    reason: `The replay left out ${count} of the plan's ${total} steps: ${error}`,
+    remedy: "To play the whole plan, use --target holdfast.",
+  }),
+  "container-unrecognized": ({ container, service, kafkaService }) => ({
+    reason: `${container} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
+    remedy: `Give ${service} "depends_on: [${kafkaService}]", if need be in a second --compose file.`,
+  }),
+  "container-not-started": ({ error }) => ({ reason: error, remedy: "Then run it again." }),
+  "docker-failed": ({ command, container, error }) => ({
+    reason: `"docker ${command}" failed for ${container} (${error}), so a fault may have had no effect.`,
+    remedy: "Use an engine that can pause and kill containers.",
+  }),
   "fault-missed": ({ names }) => ({
     reason: `These faults never hit the application: ${names.join(", ")}.`,
     remedy:

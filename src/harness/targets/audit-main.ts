@@ -3,7 +3,7 @@
 import { auditCluster } from "../report/audit.ts";
 import { withRunWarnings } from "../report/warnings.ts";
 import { hideForeignRecords } from "../checks/evidence/foreign-records.ts";
-import type { AuditRequest } from "../checks/audit.ts";
+import type { AuditOptions } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
 import type { AuditJob } from "../timeline/job.ts";
 import { copyLogs, sourceOf } from "../timeline/open.ts";
@@ -12,7 +12,7 @@ import { endTimeline } from "../timeline/saved.ts";
 
 /** The message from the supervisor, to which this process responds with the AuditReport. */
 export interface AuditMessage extends AuditJob {
-  readonly request: AuditRequest;
+  readonly request: AuditOptions;
   /** Set if the audit is to end the timeline and save it. */
   readonly evidence?: EvidenceDestination | undefined;
 }

@@ -1,6 +1,9 @@
 // The events that a run records beside those of the brokers. They are facts: what they mean is for the checks to decide.
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 
+/** The client id of the run's feed. Its requests are on the timeline, but they are not the application's. */
+export const FEED_CLIENT_ID = "holdfast-feed";
+
 /** An event with its time, in ms since the epoch. */
 export type RunEvent = RunFact & { readonly timeMs: number };
 
@@ -12,6 +15,7 @@ export type RunFact =
   | WaitEndEvent
   | InterruptionEvent
   | EngineErrorEvent
+  | ObstacleEvent
   | ClusterHealthEvent
   | ProcessEvent
   | NotReadyEvent
@@ -111,6 +115,29 @@ export interface EngineErrorEvent {
   readonly error: string;
 }
 
+/** A part of the run has not been carried out as described. The run goes on, but cannot pass. */
+export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
+export type Obstacle =
+  | {
+      readonly code: "steps-left-out";
+      readonly count: number;
+      readonly total: number;
+      readonly error: string;
+    }
+  | {
+      readonly code: "container-unrecognized";
+      readonly container: string;
+      readonly service: string;
+      readonly kafkaService: string;
+    }
+  | { readonly code: "container-not-started"; readonly error: string }
+  | {
+      readonly code: "docker-failed";
+      readonly command: string;
+      readonly container: string;
+      readonly error: string;
+    };
+
 /** The cluster has reported its problems, after a wait for the application had run out. */
 export interface ClusterHealthEvent {
   readonly kind: "cluster-health";
@@ -146,6 +173,9 @@ export interface OutputEvent {
   readonly stream: "stdout" | "stderr";
   readonly text: string;
 }
+
+/** A line of the application's output, with its time. */
+export type OutputLine = Omit<OutputEvent, "kind"> & { readonly timeMs: number };
 
 /** The options have chosen the faults of the run. The lists have names of scenarios and kinds of fault. */
 export interface FaultsChosenEvent {

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Doubt } from "../../checks/types.ts";
+import type { Obstacle } from "../../timeline/run-events.ts";
 import { type Address, parseAddress } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
@@ -67,7 +67,7 @@ export class ComposeStack implements Deployment {
   /** The start of the services that depend on the application. */
   #lateStart: Promise<void> | null = null;
   /** The failures since the application was started. Each makes the run inconclusive. */
-  readonly #failures: Doubt[] = [];
+  readonly #failures: Obstacle[] = [];
 
   private constructor(config: StackConfig, name: string, original: Project, plan: ComposePlan) {
     this.#config = config;
@@ -175,13 +175,15 @@ export class ComposeStack implements Deployment {
   }
 
   /** Returns the reasons why the run cannot pass: a part of the project that did not run, or that got no faults. */
-  doubts(): Doubt[] {
+  obstacles(): Obstacle[] {
     const { roles, kafka } = this.#plan;
     const unrecognized = this.#containers
       .filter(({ name, service }) => roles.get(service) === "support" && this.hasConnected(name))
-      .map(({ name, service }) => ({
-        reason: `${name} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
-        remedy: `Give ${service} "depends_on: [${kafka.services[0]}]", if need be in a second --compose file.`,
+      .map(({ name: container, service }): Obstacle => ({
+        code: "container-unrecognized",
+        container,
+        service,
+        kafkaService: kafka.services[0] ?? "",
       }));
     return [...unrecognized, ...this.#failures];
   }
@@ -261,7 +263,7 @@ export class ComposeStack implements Deployment {
         .startDependent(this.#closed.signal)
         .catch(
           (error: unknown) =>
-            void this.#failures.push({ reason: messageOf(error), remedy: "Then run it again." }),
+            void this.#failures.push({ code: "container-not-started", error: messageOf(error) }),
         );
       // As with Docker's own restarts, only the first start waits.
       await (dependencies ??= startup.waitForDependencies(service, signal));
@@ -269,10 +271,7 @@ export class ComposeStack implements Deployment {
     };
     const openPorts = (): number[] => this.#relay.openPortsOf(name);
     const onRejected = (command: string, reason: string): void =>
-      void this.#failures.push({
-        reason: `"docker ${command}" failed for ${name} (${reason}), so a fault may have had no effect.`,
-        remedy: "Use an engine that can pause and kill containers.",
-      });
+      void this.#failures.push({ code: "docker-failed", command, container: name, error: reason });
     return {
       name,
       launch: (streams) => {

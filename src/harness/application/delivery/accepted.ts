@@ -1,4 +1,4 @@
-import type { OutputLine } from "../../timeline/observations.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
 import {
   type Endpoint,
   type EndpointKind,

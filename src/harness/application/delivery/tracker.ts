@@ -5,7 +5,7 @@ import { within } from "../../../client/wait.ts";
 import { Deliveries } from "../../checks/deliveries.ts";
 import { IdMatcher } from "../../checks/evidence/id-matcher.ts";
 import type { FeedControl } from "../../faults/application.ts";
-import type { OutputLine } from "../../timeline/observations.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import type { AcceptedIds } from "./accepted.ts";
 import type { EndpointContext } from "./common/endpoint.ts";

@@ -1,4 +1,4 @@
-import type { OutputLine } from "../../timeline/observations.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";

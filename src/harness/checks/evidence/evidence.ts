@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { OffsetRange } from "../types.ts";
 import type { DeleteRecordsEvent, LedgerEvent, OffsetFetchEvent } from "../../timeline/events.ts";
 import type { AuditSource } from "../../timeline/source.ts";

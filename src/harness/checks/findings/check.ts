@@ -24,7 +24,7 @@ export interface Check {
   readonly onRun?: (evidence: Evidence, run: RunEvidence, findings: Findings) => void;
 }
 
-/** A run's observations of the application from the outside. */
+/** What the checks of a run's events have found. */
 export interface RunEvidence {
   readonly stalls: readonly Stall[];
   readonly pauses: readonly Pause[];

@@ -1,5 +1,5 @@
 import type { LivenessResult } from "../liveness/liveness.ts";
-import type { AuditOptions, Doubt, FindingKind } from "../types.ts";
+import type { AuditOptions, FindingKind } from "../types.ts";
 import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -21,7 +21,7 @@ export interface CheckResults {
 /** What the checks of a run have found before. */
 interface RunResults {
   readonly liveness: LivenessResult;
-  readonly doubts: readonly (Doubt | CodedDoubt)[];
+  readonly doubts: readonly CodedDoubt[];
 }
 
 /** Returns the kinds of finding that the options turn into errors. */
@@ -38,9 +38,8 @@ export function findDoubts(
   options: AuditOptions,
   run: RunResults | undefined,
   results: CheckResults,
-): (Doubt | CodedDoubt)[] {
+): CodedDoubt[] {
   const { source } = evidence;
-  if (source.isCutShort === true) return [{ code: "timeline-cut-short" }];
   const { arrivals } = results;
   return [
     ...doubtTraffic(evidence, run, arrivals),
@@ -101,7 +100,7 @@ function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts
   if (!hasComeThrough) return doubts;
   if (source?.isFed === false && inputError !== null)
     doubts.push({ code: "ids-unreadable", error: inputError });
-  if (observed.some((each) => "code" in each && each.code === "recovery-unobserved")) return doubts;
+  if (observed.some((each) => each.code === "recovery-unobserved")) return doubts;
   for (const { error } of sinks)
     if (error !== null) doubts.push({ code: "sink-unreadable", error });
   return doubts;

@@ -70,7 +70,7 @@ export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs
   readonly kind: FindingKind;
   /** The severity unless an option makes it an error. */
   readonly severity: CodedFinding["severity"];
-  /** Whether it follows from a run's observations, and not from the ledger alone. */
+  /** Whether it follows from a run's events, and not from the ledger alone. */
   readonly isEndToEnd?: boolean;
   /** The sink that it is about, if it is about one. */
   readonly sink?: string;

@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { FindingKind, LastSeen } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";

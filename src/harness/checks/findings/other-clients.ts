@@ -12,7 +12,7 @@ import type { CodedDoubt } from "../doubt.ts";
 // On an external target, clients that bypass the proxy can keep records from the application or from a sink. That
 // is no finding, and no pass either.
 
-/** The part of a run's observations that other clients do not explain, and a doubt for the rest. */
+/** The stalls that other clients do not explain, and a doubt for the rest. */
 export interface Interference {
   readonly excusedIndexes: ReadonlySet<number>;
   readonly stalls: readonly Stall[];

@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { Arrivals, SinkArrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";

@@ -1,6 +1,5 @@
 // What a supervisor and its owner, the process that started it, call on each other (decision 0036).
 import type { BrokerAddress, StartOffset } from "../../timeline/job.ts";
-import type { Observations } from "../../timeline/observations.ts";
 import type { AuditOptions } from "../../checks/types.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { AuditReport } from "../../report/types.ts";
@@ -41,10 +40,7 @@ export interface SupervisorCalls {
   readonly openSession: (options: SessionOptions) => Promise<RemoteObject>;
   readonly callMethod: (objectId: number, name: string, ...args: unknown[]) => Promise<unknown>;
   /** Audits the cluster and its run, and completes the timeline in `evidence`. */
-  readonly auditAndSave: (
-    options: AuditOptions,
-    observations: Observations,
-  ) => Promise<AuditReport>;
+  readonly auditAndSave: (options: AuditOptions) => Promise<AuditReport>;
   /** Returns the brokers' addresses with the supervisor's credentials, which only the owner may have. */
   readonly brokers: () => Promise<readonly BrokerAddress[]>;
   /** Returns the offsets at which the run began on an external cluster. With `relists`, it begins now. */

@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import type { HeldRequest, Target, TargetSession } from "../../faults/target.ts";
 import type { Application } from "../../application/processes/application.ts";

@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { FEED_CLIENT_ID, type RunFact } from "../../timeline/run-events.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import type { ClusterClient } from "../../../client/cluster-client.ts";
 import { groupLag } from "../../../client/group-lag.ts";
@@ -7,7 +7,6 @@ import { describeTopic } from "../../../client/live-topic.ts";
 import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
-import type { RunFact } from "../../timeline/run-events.ts";
 import { type SharedCluster, stableMembersOf } from "./shared-cluster.ts";
 import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";

@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID } from "../../timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { TraceStep } from "../types.ts";
 import { acksConfig, quote } from "../text.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";

@@ -1,4 +1,4 @@
-import type { OutputLine } from "../../timeline/observations.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
 import type { TraceStep } from "../types.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { IdMatcher } from "../../checks/evidence/id-matcher.ts";

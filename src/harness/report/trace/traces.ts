@@ -1,4 +1,4 @@
-import type { OutputLine } from "../../timeline/observations.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../../checks/deliveries.ts";
 import type { Trace, TraceStep } from "../types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";

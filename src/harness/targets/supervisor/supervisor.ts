@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
-import type { Observations } from "../../timeline/observations.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
@@ -246,24 +245,24 @@ export class Supervisor implements Operations {
     return { requests };
   }
 
-  /** With `run`, it is the audit that ends the run: it reads the run's events too, and saves the timeline. */
+  /** With `endsRun`, it reads the run's events too, and saves the timeline. */
   async audit(
     { timeoutMs, ...options }: InputOf<"audit">,
-    run?: { readonly observations: Observations },
+    { endsRun = false } = {},
   ): Promise<OutputOf<"audit">> {
     const deadline = this.#deadline({ timeoutMs });
     await this.#backend.refreshLedger?.();
     const job = {
       target: this.currentInfo.target,
-      timeline: { ...(await this.#timeline.range()), omitsRun: run === undefined },
+      timeline: { ...(await this.#timeline.range()), omitsRun: !endsRun },
       brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
       startOffsets: await this.external?.startOffsets({ relists: false }),
       timeoutMs: deadline.remainingMs,
-      request: { ...options, ...run },
-      evidence: run && this.#host.evidence,
+      request: options,
+      evidence: endsRun ? this.#host.evidence : undefined,
     };
     const report = await runAudit(job, { dataDir: this.#host.dataDir, signal: this.#host.signal });
-    if (run !== undefined) this.#timeline.writer.append({ kind: "timeline-end" });
+    if (endsRun) this.#timeline.writer.append({ kind: "timeline-end" });
     return report;
   }
 

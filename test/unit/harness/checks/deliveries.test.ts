@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
-import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
 import { delivered, IDS } from "./support/delivered.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
 import { Script } from "./support/script.ts";

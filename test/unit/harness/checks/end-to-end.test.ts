@@ -1,8 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/observations.ts";
+import { FEED_CLIENT_ID, type RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
-import type { RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import { delivered, IDS } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
 import { eventsOfRun, ScriptedRun } from "./support/scripted-run.ts";
@@ -237,7 +236,6 @@ describe("stalled", () => {
 
   test("has the run's own count if there is no sink", async () => {
     const report = await pipeline().audit({
-      observations: { doubts: [] },
       runEvents: eventsOfRun({ isStalled: true, hasSink: false }),
     });
     expect([report.scope, linesOf(report)]).toEqual(["brokers", ["error stalled 99"]]);
@@ -363,5 +361,14 @@ describe("traces", () => {
     const { trace } = (await script.audit(delivered([0, 1, 2]))).findings[0]!;
     expect(trace.steps).toHaveLength(25);
     expect(trace.outcome).toContain("leaves out 88 of its attempts");
+  });
+});
+
+test("a run of which a part was not carried out cannot pass", async () => {
+  const obstacle = { kind: "obstacle", code: "container-not-started", error: "No image." } as const;
+  const runEvents = [...eventsOfRun({ hasSink: false }), { ...obstacle, timeMs: 1_100 }];
+  expect(await pipeline().audit({ runEvents })).toMatchObject({
+    verdict: "inconclusive",
+    doubts: [{ reason: "No image." }],
   });
 });

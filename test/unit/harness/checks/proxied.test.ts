@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { hideForeignRecords } from "../../../../src/harness/checks/evidence/foreign-records.ts";
 import { openTimeline } from "../../../../src/harness/timeline/saved.ts";

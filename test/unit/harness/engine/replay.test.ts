@@ -9,6 +9,7 @@ import {
   retargeted,
   withoutUnsupportedSteps,
 } from "../../../../src/harness/engine/replay.ts";
+import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
 import { replayRun, run } from "../../../../src/harness/engine/run.ts";
 import { replayCommandsAt } from "../../../../src/harness/engine/saved-run.ts";
 import { auditReport, DUPLICATED, KILL, LOST } from "../../../support/audit-reports.ts";
@@ -103,10 +104,12 @@ describe("a fault that the target cannot do", () => {
 
   test("leaves a doubt when it is skipped, so that the replay cannot pass", () => {
     const whole = configOf({ ...KAFKA, plan: planOf("lost-ack", "power-loss-all") });
-    const { config, doubts } = withoutUnsupportedSteps(whole);
+    const { config, obstacles } = withoutUnsupportedSteps(whole);
     expect(config.schedule).toEqual({ kind: "plan", plan: planOf("lost-ack") });
-    expect(doubts[0]?.reason).toContain("left out 1 of the plan's 2 steps: power-loss-all");
-    expect(withoutUnsupportedSteps(config).doubts).toEqual([]);
+    expect(obstacles.map((each) => describeDoubt(each).reason).join()).toContain(
+      "left out 1 of the plan's 2 steps: power-loss-all",
+    );
+    expect(withoutUnsupportedSteps(config).obstacles).toEqual([]);
   });
 });
 

@@ -1,11 +1,7 @@
 import { expect, test } from "vitest";
 import { jaasConfig, propertiesText } from "../../../../src/harness/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
-import {
-  redactFact,
-  redactObservations,
-  redactorOf,
-} from "../../../../src/harness/engine/secrets.ts";
+import { redactFact, redactorOf } from "../../../../src/harness/engine/secrets.ts";
 import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { propertiesFile } from "../../../support/properties-file.ts";
 
@@ -54,12 +50,11 @@ test.for([
   expect(redact(text)).toBe(expected);
 });
 
-test("no text of the observations keeps a secret", () => {
+test("no text of the timeline keeps a secret", () => {
   const text = "with hunter22";
-  const redacted = redactObservations({ doubts: [{ reason: text, remedy: "" }] }, redact);
   const named = { name: text, topic: null };
   const quoting: RunFact[] = [
-    { kind: "engine-error", error: text },
+    { kind: "obstacle", code: "container-not-started", error: text },
     { kind: "sink-read", sink: text, arrived: [], arrivalCount: 0, error: text },
     {
       kind: "description",
@@ -72,7 +67,7 @@ test("no text of the observations keeps a secret", () => {
     nowMs: () => 0,
   });
   recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
-  expect(JSON.stringify([redacted, facts])).not.toContain("hunter22");
+  expect(JSON.stringify(facts)).not.toContain("hunter22");
   expect(facts).toHaveLength(4);
 });
 

@@ -1,4 +1,4 @@
-import type { OutputLine } from "../../../timeline/observations.ts";
+import type { OutputLine } from "../../../timeline/run-events.ts";
 
 /** Applies the regular expression of a `stdout:` option to the application's output. */
 export class OutputMatcher {

@@ -6,7 +6,7 @@ import { PartitionProducer } from "../../../../client/producer.ts";
 import { Deadline, Pending } from "../../../../client/wait.ts";
 import { APIS } from "../../../../protocol/apis.ts";
 import { errorName, isRetriable } from "../../../../protocol/errors/kafka-error.ts";
-import { FEED_CLIENT_ID } from "../../../timeline/observations.ts";
+import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import { render, type Templates } from "../common/templates.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";

@@ -1,5 +1,4 @@
-import type { OutputLine } from "../../../timeline/observations.ts";
-import type { SinkGap } from "../../../timeline/run-events.ts";
+import type { OutputLine, SinkGap } from "../../../timeline/run-events.ts";
 import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 
 /** A parsed `expect` or `orExpect` option. */

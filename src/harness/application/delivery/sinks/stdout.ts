@@ -1,5 +1,4 @@
-import type { OutputLine } from "../../../timeline/observations.ts";
-import type { SinkGap } from "../../../timeline/run-events.ts";
+import type { OutputLine, SinkGap } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parsePattern, STDOUT } from "../common/endpoint.ts";
 import { OutputMatcher } from "../common/output-matcher.ts";
 import type { Sink, SinkSpec, Visit } from "./sink.ts";

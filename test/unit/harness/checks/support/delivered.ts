@@ -57,5 +57,5 @@ export function delivered(inputs: readonly number[], changes: DeliveryChanges = 
       ...contents,
     },
   ];
-  return { observations: { doubts: [] }, runEvents };
+  return { runEvents };
 }

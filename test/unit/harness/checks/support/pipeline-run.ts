@@ -93,6 +93,6 @@ export class PipelineRun extends ScriptedRun {
         ...changes,
       });
     }
-    return script.audit({ ...options, observations: { doubts: [] }, runEvents: this.events });
+    return script.audit({ ...options, runEvents: this.events });
   }
 }

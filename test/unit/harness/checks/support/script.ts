@@ -1,5 +1,5 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
-import type { AuditRequest } from "../../../../../src/harness/checks/audit.ts";
+import type { AuditOptions } from "../../../../../src/harness/checks/types.ts";
 import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/harness/report/audit.ts";
 import type { AuditReport } from "../../../../../src/harness/report/types.ts";
@@ -356,13 +356,13 @@ export class Script {
   async audit({
     runEvents = [],
     ...options
-  }: AuditRequest & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
+  }: AuditOptions & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
     const source = { ...this.source(), runEvents: () => runEvents };
     return auditCluster(await hideForeignRecords(source), options);
   }
 
   /** Returns each finding as a line such as "error lost orders-0 3 at 2-4". */
-  async findings(options: AuditRequest = {}): Promise<string[]> {
+  async findings(options: AuditOptions = {}): Promise<string[]> {
     const { findings } = await this.audit(options);
     return findings.map(({ severity, kind, topic, partition, count, offsets }) => {
       const ranges = offsets.map(({ first, last }) =>
