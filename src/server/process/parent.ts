@@ -113,7 +113,7 @@ export type BrokerMessage =
   | { readonly kind: "listening"; readonly listeners: Broker["listeners"] }
   /** The result of a {@link NodeCall}. */
   | { readonly kind: "result"; readonly id: number; readonly output: unknown }
-  /** A disk fault that the supervisor injected has struck once. */
+  /** A disk fault that the supervisor injected has hit once. */
   | { readonly kind: "fault-hit"; readonly faultId: number }
   | InterceptorMessage;
 

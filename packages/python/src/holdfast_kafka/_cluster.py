@@ -290,7 +290,7 @@ class Cluster:
     def wait_for_hit(
         self, id: int, *, count: int | None = None, timeout_ms: int | None = None
     ) -> Fault:
-        """Waits until the fault with this id has struck `count` times, by default once."""
+        """Waits until the fault with this id has hit `count` times, by default once."""
         return cast(Fault, self.call("wait-for-hit", id=id, count=count, timeoutMs=timeout_ms))
 
     def remove_fault(self, id: int) -> Fault:

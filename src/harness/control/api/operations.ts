@@ -274,7 +274,7 @@ const TABLE = {
   fault: {
     group: "Request and disk faults",
     kind: "query",
-    summary: "Show a fault and how often it has struck",
+    summary: "Show a fault and how often it has hit",
     input: input({ id: faultId }),
     output: faultInfo,
     arguments: ["id"],
@@ -283,7 +283,7 @@ const TABLE = {
   waitForHit: {
     group: "Request and disk faults",
     kind: "query",
-    summary: "Wait until a fault has struck",
+    summary: "Wait until a fault has hit",
     input: input({
       id: faultId,
       count: positive.optional().describe("The number of hits to wait for; default 1"),

@@ -280,7 +280,7 @@ export interface RequestFilter extends RequestMatch {
   readonly limit?: number | undefined;
 }
 
-/** An injected request fault or disk fault, and the number of times that it has struck. */
+/** An injected request fault or disk fault, and the number of times that it has hit. */
 export type FaultInfo = { readonly id: number; readonly hits: number } & (
   | { readonly kind: "request"; readonly rule: RequestFaultRule }
   | { readonly kind: "disk"; readonly node: number; readonly rule: DiskFaultRule }

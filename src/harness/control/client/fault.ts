@@ -23,7 +23,7 @@ export class Fault {
     return (await this.#connection.call("fault", { id: this.id })).hits;
   }
 
-  /** Resolves when the fault has struck `count` times in total. The default is once. */
+  /** Resolves when the fault has hit `count` times in total. The default is once. */
   async waitForHit(
     options: WaitOptions & { readonly count?: number | undefined } = {},
   ): Promise<void> {

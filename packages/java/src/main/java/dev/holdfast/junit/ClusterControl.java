@@ -192,10 +192,10 @@ public interface ClusterControl {
   }
 
   /**
-   * Waits until a fault has struck.
+   * Waits until a fault has hit.
    *
    * @param faultId the result of {@link #injectRequestFault}
-   * @return how often the fault has struck
+   * @return how often the fault has hit
    */
   default int waitForHit(int faultId) {
     return Json.get(call("wait-for-hit", Map.of("id", faultId)), "hits");
@@ -205,7 +205,7 @@ public interface ClusterControl {
    * Removes a fault.
    *
    * @param faultId the result of {@link #injectRequestFault}
-   * @return how often the fault has struck
+   * @return how often the fault has hit
    */
   default int removeFault(int faultId) {
     return Json.get(call("remove-fault", Map.of("id", faultId)), "hits");
