@@ -18,6 +18,7 @@ import { MAX_EVENTS } from "./monitor/history.ts";
 import { partitionLagsOf } from "./monitor/lag.ts";
 import { countProblems, isMetadataStale, type Sample } from "./monitor/sample.ts";
 import { PATIENCE_MS } from "./monitor/waits.ts";
+import { traitsOf } from "../../harness/timeline/target-traits.ts";
 
 const DEFAULT_PAGE_LIMIT = 100;
 
@@ -174,8 +175,9 @@ async function replicaLogOf(
 ): Promise<ReplicaLog> {
   const followerRole = isr.includes(nodeId) ? "in-sync" : "out-of-sync";
   const role = nodeId === leader ? "leader" : followerRole;
-  const node = cluster.target.supervisor?.nodes.find(({ id }) => id === nodeId);
-  if (node !== undefined && cluster.target.supervisor?.currentInfo.target.kind === "holdfast") {
+  const { supervisor } = cluster.target;
+  const node = supervisor?.nodes.find(({ id }) => id === nodeId);
+  if (supervisor && node && !traitsOf(supervisor.currentInfo.target).isProxied) {
     const offsets = await node.replica({ topic, partition }, PATIENCE_MS);
     return { nodeId, role, state: node.state, offsets };
   }

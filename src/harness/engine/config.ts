@@ -26,6 +26,7 @@ import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
 import type { RunOptions } from "./options.ts";
 import { instancesOf, isService, processesOf } from "../application/processes/spec.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 
 const TOKEN_BYTES = 16;
 const MAX_RANDOM_SEED = 100_000;
@@ -92,7 +93,7 @@ export function checkOptions(subject: string, options: unknown): asserts options
 export function configOf(options: RunOptions): RunConfig {
   checkOptions("run", options);
   // These are called for their errors, which must come before anything starts.
-  if (targetOf(options).kind === "external") bootstrapServersOf(options);
+  if (traitsOf(targetOf(options)).isShared) bootstrapServersOf(options);
   checkComposeOptions(options);
   deliverySpecOf(options);
   instancesOf(options, "", {});
@@ -181,7 +182,7 @@ function checkComposeOptions(options: RunOptions): void {
   const excluded = { "a command": command, processes, repeat, advertise, "TLS and SASL": security };
   const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
   if (name !== undefined) throw invalid(`--compose cannot be combined with ${name}. Remove one.`);
-  if (targetOf(options).kind === "external")
+  if (traitsOf(targetOf(options)).isShared)
     throw invalid("--compose starts its own cluster. Use --target holdfast or --target kafka.");
   // Docker's port proxy accepts a connection even if nothing listens in the container, and then drops its data.
   const feed = feedSpecOf(options);
@@ -208,7 +209,7 @@ function situationOf(options: RunOptions): Situation {
   const processes = processesOf(options).map(([, each]) => each);
   const targets = processes.filter(({ driver }) => driver !== true);
   return {
-    profile: targetOf(options).kind === "holdfast" ? profile : "kafka",
+    profile: traitsOf(targetOf(options)).hasProfiles ? profile : "kafka",
     isService: isService(options),
     instanceCount: Math.max(...targets.map((each) => each.instances ?? 1)),
     // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.

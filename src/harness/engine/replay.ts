@@ -14,6 +14,7 @@ import { describeUnsupported, splitBySupport, stepNameOf } from "../faults/targe
 import { type RunConfig, targetOf } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 
 /** The context of a run that repeats a saved one. */
 export interface Replay {
@@ -37,7 +38,7 @@ export function retargeted(
 ): { readonly options: RunOptions; readonly notices: readonly string[] } {
   const from = targetOf(saved);
   // A saved run may be old, or come from someone else. Only the user decides where traffic goes.
-  if (from.kind === "external" && given.target === undefined) {
+  if (traitsOf(from).isShared && given.target === undefined) {
     throw new ClusterError(
       "INVALID_ARGUMENT",
       `The saved run used ${from.name}, and a replay sends traffic only to a cluster that you name. Pass --target ${shellQuoted(saved.target ?? "")} and any --command-config again, or use --target holdfast or --target kafka.`,

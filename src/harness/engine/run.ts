@@ -8,7 +8,7 @@ import { ClusterClient } from "../../client/cluster-client.ts";
 import { environmentOf, propertiesText } from "../control/api/client-config.ts";
 import type { Cluster } from "../control/client/cluster.ts";
 import { checkPlatform, type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
-import { isExternal } from "../targets/external/options.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 import { withFilePaths } from "../targets/security/files.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { fileReporters } from "../report/files.ts";
@@ -130,7 +130,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   } finally {
     reporters.emit((each) => each.onPhase?.("finished"));
     // The data directory may be kept, and this file has the user's own login.
-    if (owned !== undefined && isExternal(options))
+    if (owned !== undefined && traitsOf(config.target).isShared)
       await rm(clientPropertiesPathOf(owned.cluster), { force: true });
     const onNotice = (sentence: string): void =>
       reporters.emit((each) => each.onNotice?.(sentence));
@@ -208,7 +208,7 @@ class Run {
     });
     const [topic, { partitions, offsets }] = [feedSpecOf(options)?.topic, tracker.deliveries];
     const fedRecords = topic === undefined ? null : { topic, partitions, offsets };
-    this.#shared = isExternal(options) ? new SharedCluster(fedRecords) : undefined;
+    this.#shared = traitsOf(config.target).isShared ? new SharedCluster(fedRecords) : undefined;
     const state = new Monitor({
       timeline,
       requestLogPaths: () => owned.cluster.nodes.map(({ id }) => requestLogPathOf(dataDir, id)),
@@ -402,7 +402,7 @@ class Run {
 }
 
 function descriptionOf(
-  { options, isService, situation, startTimeoutMs, commandTimeoutMs }: RunConfig,
+  { options, target, isService, situation, startTimeoutMs, commandTimeoutMs }: RunConfig,
   { owned, stack }: RunDependencies,
 ): RunBeginEvent {
   // JSON has no Infinity.
@@ -415,7 +415,7 @@ function descriptionOf(
     hasFeed: feed !== undefined,
     inputTopic: feedSpecOf(options)?.topic ?? null,
     hasSink: expect.length > 0,
-    isClusterShared: isExternal(options),
+    isClusterShared: traitsOf(target).isShared,
     securityProtocol: owned.cluster.security.protocol,
     containerAddress: stack?.brokerAddress ?? null,
     startTimeoutMs: finite(startTimeoutMs),
@@ -424,14 +424,14 @@ function descriptionOf(
   };
 }
 
-function deliveryContextOf({ options, catchUp }: RunConfig) {
+function deliveryContextOf({ options, target, catchUp }: RunConfig) {
   const processes = processesOf(options).map(([, each]) => each);
   const targets = processes.filter(({ driver }) => driver !== true);
   return {
     clock,
     catchUp,
     env: options.env ?? {},
-    mayCreateTopics: !isExternal(options),
+    mayCreateTopics: !traitsOf(target).isShared,
     instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
     hasDriver: targets.length < processes.length,
   };

@@ -20,6 +20,7 @@ import {
 } from "./text.ts";
 import { renderTimeline } from "./timeline.ts";
 import { type Conclusion, conclusionOf, type FindingGroup, groupFindings } from "./verdict.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 
 /** The findings of a group beyond this number are collapsed. */
 const MAX_OPEN_FINDINGS = 3;
@@ -213,7 +214,7 @@ function renderAbout(report: AuditReport, run: RunDetails | undefined): Markup {
     Started: new Date(report.timeline.startMs).toISOString(),
     ...runFields,
     Target: report.target.name,
-    Profile: report.target.kind === "holdfast" && report.profile,
+    Profile: traitsOf(report.target).hasProfiles && report.profile,
     Clients: codes(report.totals.clientIds),
   });
 }

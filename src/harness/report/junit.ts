@@ -4,6 +4,7 @@ import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
 import { groupFindings, titlesOf } from "./verdict.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 
 export interface TestCase {
   readonly name: string;
@@ -44,7 +45,7 @@ export function renderJunit(report: AuditReport, run?: RunDetails): string {
       verdict: report.verdict,
       scope: report.scope,
       target: report.target.name,
-      profile: report.target.kind === "holdfast" ? report.profile : undefined,
+      profile: traitsOf(report.target).hasProfiles ? report.profile : undefined,
       command: run?.command.join(" "),
       seed: run?.seed?.toString(),
       faults: run?.faults.join(","),

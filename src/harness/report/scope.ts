@@ -3,6 +3,7 @@ import type { FaultEvent } from "../checks/types.ts";
 import { passLimitsOf } from "./target.ts";
 import { list } from "./text.ts";
 import type { AuditReport } from "./types.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 
 export const WIDENING =
   "To check end to end, give holdfast run the application's input with --feed or --accepted, and its output with --expect.";
@@ -25,7 +26,7 @@ function describeBroken({ coverage, timeline: { faults }, target }: AuditReport)
   if (coverage?.hit.length === 0 && coverage.skipped.length === 0)
     return "Nothing was broken: no fault was asked for.";
   if (faults.length === 0) return "Nothing was broken: no fault was injected.";
-  const kafka = target.kind === "external" ? "the requests to Kafka" : "Kafka";
+  const kafka = traitsOf(target).isShared ? "the requests to Kafka" : "Kafka";
   const broken: string[] = [];
   const spared: string[] = [];
   (faults.some(isOnKafka) ? broken : spared).push(kafka);

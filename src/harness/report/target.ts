@@ -2,13 +2,14 @@
 import type { AuditReport } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Reproduction } from "./reporter.ts";
+import { traitsOf } from "../timeline/target-traits.ts";
 
 /** The label of the command that replays a failure on Apache Kafka. */
 export const CONFIRMATION_LABEL = "Confirm on Apache Kafka";
 
 /** For example "on Holdfast, profile durable" or "on Apache Kafka 4.3.1". Only Holdfast has profiles. */
 export function describeTarget({ target, profile }: AuditReport): string {
-  return `on ${target.name}${target.kind === "holdfast" ? `, profile ${profile}` : ""}`;
+  return `on ${target.name}${traitsOf(target).hasProfiles ? `, profile ${profile}` : ""}`;
 }
 
 /** Returns the sentence that limits a pass to the faults of its target, or none for Holdfast. */

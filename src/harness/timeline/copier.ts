@@ -14,6 +14,7 @@ import { batchMagic, MAGIC_V2 } from "../../protocol/records/batch.ts";
 import type { AuditJob, BrokerAddress } from "./job.ts";
 import { LogCopy } from "./log-copy.ts";
 import type { FinalLog, PartitionState } from "./source.ts";
+import { traitsOf } from "./target-traits.ts";
 
 /** The time limits of one request. A broker that takes longer may be paused, and may be replaced. */
 const [MIN_REQUEST_MS, MAX_REQUEST_MS] = [2_000, 5_000];
@@ -64,7 +65,7 @@ export class Copier {
 
   constructor(job: AuditJob) {
     this.#job = job;
-    this.#versions = job.target.kind === "holdfast" ? HOLDFAST_VERSIONS : KAFKA_VERSIONS;
+    this.#versions = traitsOf(job.target).isProxied ? KAFKA_VERSIONS : HOLDFAST_VERSIONS;
     this.#brokers = new Map(job.brokers.map((broker) => [broker.nodeId, broker]));
   }
 

@@ -3,6 +3,7 @@ import { Copier, NotFinalError, UnreadableError } from "./copier.ts";
 import type { AuditJob } from "./job.ts";
 import { TimelineReader } from "./reader.ts";
 import type { FinalLog, LedgerTopic } from "./source.ts";
+import { traitsOf } from "./target-traits.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:
 //
@@ -89,10 +90,9 @@ function abridged(problems: readonly string[]): readonly string[] {
 }
 
 function adviceFor({ target, timeoutMs }: AuditJob): string {
-  const remedy =
-    target.kind === "external"
-      ? "Wait until the cluster is healthy"
-      : "Start or resume the nodes, heal the network and remove the disk faults";
+  const remedy = traitsOf(target).isShared
+    ? "Wait until the cluster is healthy"
+    : "Start or resume the nodes, heal the network and remove the disk faults";
   return `The audit waited ${timeoutMs} ms for these partitions. ${remedy}, then audit again.`;
 }
 

@@ -4,16 +4,18 @@ import { copyProxiedLogs } from "./proxied-logs.ts";
 import { TimelineReader } from "./reader.ts";
 import type { AuditSource, LedgerTopic } from "./source.ts";
 import { findUsedPartitions, TopicResolver, type UsedPartition } from "./used-partitions.ts";
+import { traitsOf } from "./target-traits.ts";
 
 /** Copies the logs of a running cluster. Behind a proxy, those are the logs that clients have used. */
 export async function copyLogs(job: AuditJob): Promise<LogCopies> {
-  if (job.target.kind === "holdfast") return copyFinalLogs(job);
+  if (!traitsOf(job.target).isProxied) return copyFinalLogs(job);
   const timeline = new TimelineReader(job.timeline);
   const sampled = timeline.metadata();
   const { partitions, topics } = findUsed(timeline);
   // On a cluster that the test owns, a deletion is the test's own, as it is on Holdfast.
-  const deleted =
-    job.target.kind === "kafka" ? sampled.topics.filter((each) => each.deletedMs !== null) : [];
+  const deleted = traitsOf(job.target).isShared
+    ? []
+    : sampled.topics.filter((each) => each.deletedMs !== null);
   const wanted = partitions.filter(
     ({ topicId }) => !deleted.some((each) => each.topicId === topicId),
   );
@@ -30,7 +32,7 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
   const { target, profile, timeMs: startMs } = timeline.start;
   const { logs = [], problems = [] } = copies ?? {};
   const metadata = timeline.metadata();
-  const isProxied = target.kind !== "holdfast";
+  const { isProxied } = traitsOf(target);
   const topics = isProxied ? (copies?.topics ?? findUsed(timeline).topics) : metadata.topics;
   const topicsById = new Map(topics.map((topic) => [topic.topicId, topic]));
   const resolver = new TopicResolver(topics);

@@ -15,6 +15,7 @@ import type { AuditJob } from "./job.ts";
 import type { MetadataHistory } from "./metadata-history.ts";
 import type { FinalLog } from "./source.ts";
 import type { UsedPartition } from "./used-partitions.ts";
+import { traitsOf } from "./target-traits.ts";
 
 /** Before version 4, a Metadata request cannot forbid the creation of the topics that it names. */
 const METADATA_VERSIONS = { first: 4, last: 12 };
@@ -46,7 +47,7 @@ export function copyProxiedLogs(
         copy: async () => {
           const minEpoch = sampledEpochs.get(`${used.topicId}.${used.partition}`) ?? -1;
           const state = locate(views, used, minEpoch);
-          if (job.target.kind === "external") return copySharedLog(job, copier, state, used);
+          if (traitsOf(job.target).isShared) return copySharedLog(job, copier, state, used);
           return copier.copy(state, 0, await copier.committedEndOffset(state));
         },
       }));

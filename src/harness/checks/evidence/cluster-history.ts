@@ -5,6 +5,7 @@ import type {
   PartitionState,
   TopicDurability,
 } from "../../timeline/source.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 
 /** A partition of one incarnation of a topic. */
@@ -53,7 +54,7 @@ export class ClusterHistory {
   constructor(source: AuditSource) {
     this.#source = source;
     this.faults = source.faults;
-    this.isSampled = source.target.kind !== "holdfast";
+    this.isSampled = traitsOf(source.target).isProxied;
     for (const state of [...source.partitionStates, ...source.offsetsTopic.partitionStates]) {
       const partitions = getOrCreate(this.#states, state.topicId, () => []);
       (partitions[state.partition] ??= []).push(state);

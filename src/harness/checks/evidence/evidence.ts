@@ -2,6 +2,7 @@ import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { OffsetRange } from "../types.ts";
 import type { DeleteRecordsEvent, LedgerEvent, OffsetFetchEvent } from "../../timeline/events.ts";
 import type { AuditSource } from "../../timeline/source.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
@@ -47,7 +48,7 @@ export class Evidence {
     this.cluster = new ClusterHistory(source);
     this.logs = new LogIndexes(source);
     this.overwrites = new Overwrites(this.cluster);
-    this.consumers = new Consumers(this.logs, source.target.kind === "external");
+    this.consumers = new Consumers(this.logs, traitsOf(source.target).isShared);
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);

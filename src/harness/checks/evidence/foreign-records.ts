@@ -9,6 +9,7 @@ import {
 import { loadCodec } from "../../../protocol/records/compression.ts";
 import type { PartitionRef } from "../../timeline/events.ts";
 import type { AuditSource, FinalBatch, FinalLog } from "../../timeline/source.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 import { getOrCreate } from "./collections.ts";
 import { type IdentifiedBatch, identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
@@ -19,7 +20,7 @@ import { readSends, type Send } from "./sends.ts";
 
 /** On an external target, reduces the batches that were not sent through the proxy to their headers. */
 export async function hideForeignRecords(source: AuditSource): Promise<AuditSource> {
-  if (source.target.kind !== "external") return source;
+  if (!traitsOf(source.target).isShared) return source;
   await loadCodec("zstd");
   const matchers = new Map(source.finalLogs.map((log) => [keyOf(log), new BatchMatcher(log)]));
   readSends(source, (send, records) => matchers.get(keyOf(send))?.expect(send, records));

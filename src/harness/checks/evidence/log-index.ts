@@ -7,6 +7,7 @@ import {
   isControl,
 } from "../../../protocol/records/batch.ts";
 import type { AuditSource, FinalBatch, FinalLog, OpenTransaction } from "../../timeline/source.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 import { identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
@@ -28,7 +29,7 @@ export class LogIndexes {
     const compacted = source.topics.filter(({ configs }) => configs.some((c) => c.isCompacted));
     const compactedIds = new Set(compacted.map(({ topicId }) => topicId));
     // Behind a proxy the configs may be unknown or stale, but only compaction leaves gaps in a log.
-    const otherwise = source.target.kind === "holdfast" ? "never" : "if-gaps";
+    const otherwise = traitsOf(source.target).isProxied ? "if-gaps" : "never";
     this.all = source.finalLogs.map(
       (log) => new LogIndex(log, compactedIds.has(log.topicId) ? "configured" : otherwise),
     );

@@ -6,6 +6,7 @@ import type { Send } from "../evidence/sends.ts";
 import { clientFix } from "./fix.ts";
 import type { ClientChange, Cause } from "../cause.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 
 /** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */
 const DELIVERY_TIMEOUT_MS = 120_000;
@@ -95,7 +96,7 @@ function maxAttemptsOf(
  */
 function isImplicitlyAcknowledged({ source, producers, clients }: Evidence, send: Send): boolean {
   return (
-    (source.profile === "kafka" || source.target.kind !== "holdfast") &&
+    (source.profile === "kafka" || !traitsOf(source.target).hasProfiles) &&
     clients.libraryOf(send.clientId) === "librdkafka" &&
     isRetriable(send) &&
     producers.isBeforeFirstAccepted(send)

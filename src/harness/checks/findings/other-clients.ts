@@ -8,6 +8,7 @@ import type { Copy } from "../evidence/histories.ts";
 import { journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { CodedDoubt } from "../doubt.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 
 // On an external target, clients that bypass the proxy can keep records from the application or from a sink. That
 // is no finding, and no pass either.
@@ -26,7 +27,7 @@ export function findInterference(
   arrivals: Arrivals | null,
 ): Interference {
   const excusedIndexes = new Set<number>();
-  if (evidence.source.target.kind !== "external") return { excusedIndexes, stalls, doubts: [] };
+  if (!traitsOf(evidence.source.target).isShared) return { excusedIndexes, stalls, doubts: [] };
   const doubts = new Map<string, CodedDoubt>();
   const progress = new Map<LogIndex, GroupProgress[]>();
   const isExcused = (copy: Copy): boolean => {
@@ -83,7 +84,7 @@ function doubtAbout(
 
 /** Returns the topics from which the application has received only the records of other clients. */
 export function topicsWithoutOwnRecords({ source, logs, consumers }: Evidence): string[] {
-  if (source.target.kind !== "external") return [];
+  if (!traitsOf(source.target).isShared) return [];
   const written = new Set(
     logs.all.filter((log) => log.recordCount() > 0).map(({ topic }) => topic),
   );

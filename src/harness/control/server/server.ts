@@ -8,6 +8,7 @@ import type { ControlOptions } from "../api/types.ts";
 import { checkControlOptions } from "./access.ts";
 import { type HttpServer, inputOf, PUBLIC_ROUTE, startHttpServer } from "./http.ts";
 import { openApiDocument } from "./openapi.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 
 /**
  * Serves `operations` over HTTP (docs/testing/control-api.md). Rejects with INVALID_ARGUMENT if the
@@ -58,14 +59,14 @@ function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boo
 
 /** Any user of the machine can call a server without a token, and an external cluster's credentials outlive the run. */
 function withoutRealCredentials(operations: Operations): Operations {
-  const isExternal = async (): Promise<boolean> =>
-    (await operations.info({})).target.kind === "external";
+  const isShared = async (): Promise<boolean> =>
+    traitsOf((await operations.info({})).target).isShared;
   const credentials: Operations["credentials"] = async (input) => {
     const all = await operations.credentials(input);
-    return (await isExternal()) ? { ca: all.ca, users: [] } : all;
+    return (await isShared()) ? { ca: all.ca, users: [] } : all;
   };
   const clientConfig: Operations["clientConfig"] = async (input) =>
-    (await isExternal())
+    (await isShared())
       ? clientConfigOf(await operations.info({}), await credentials({}), input)
       : operations.clientConfig(input);
   const own = OPERATION_NAMES.map((name) => [name, operations[name].bind(operations)]);

@@ -23,6 +23,7 @@ import type { ExploreOptions } from "./options.ts";
 import { stepsOfOutcome } from "../../faults/outcomes/catalogue.ts";
 import { isRequestName } from "./selection.ts";
 import type { Fingerprint, Settings } from "./state.ts";
+import { traitsOf } from "../../timeline/target-traits.ts";
 
 /** A job mostly waits for the application's timers, and needs about 400 MiB. */
 const DEFAULT_JOBS = { perCore: 2, max: 4 };
@@ -148,14 +149,14 @@ function jobsOf(requested: number | undefined, options: RunOptions): number {
   if ((requested ?? 1) === 1) return 1;
   throw new ClusterError(
     "INVALID_ARGUMENT",
-    `Cannot explore with ${requested} jobs, because the runs would share ${shared}. Pass --jobs 1${targetOf(options).kind === "external" ? "" : ", and split the work over several machines with --shard"}.`,
+    `Cannot explore with ${requested} jobs, because the runs would share ${shared}. Pass --jobs 1${traitsOf(targetOf(options)).isShared ? "" : ", and split the work over several machines with --shard"}.`,
   );
 }
 
 /** Names something that two runs at a time would compete for, or returns null. */
 function sharedResourceOf(options: RunOptions): string | null {
   const target = targetOf(options);
-  if (target.kind === "external") return `the topics and groups of ${target.name}`;
+  if (traitsOf(target).isShared) return `the topics and groups of ${target.name}`;
   const { feed, accepted, sinks } = deliverySpecOf(options);
   const endpoints = [
     ["the input", feed],

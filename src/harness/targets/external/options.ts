@@ -15,11 +15,6 @@ const REJECTED_OPTIONS = {
   kafkaVersion: "Holdfast starts no broker",
 } as const satisfies Partial<Record<keyof ClusterSpec, string>>;
 
-/** Whether the option `target` names a cluster that is already running, and that others may use too. */
-export function isExternal({ target = "holdfast" }: Pick<ClusterSpec, "target">): boolean {
-  return target !== "holdfast" && target !== "kafka";
-}
-
 /** Returns the addresses of an external target. Throws INVALID_ARGUMENT if one is malformed or an option cannot apply. */
 export function bootstrapServersOf(spec: ClusterSpec): readonly Address[] {
   const { target = "" } = spec;

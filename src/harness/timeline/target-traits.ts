@@ -1,0 +1,27 @@
+import type { TargetInfo } from "./source.ts";
+
+/** What a target is like. What can be done to it is in `TARGET_CAPABILITIES`. */
+export interface TargetTraits {
+  /**
+   * Other clients use the cluster, and someone else operates it. It outlives the run, so its logs hold foreign
+   * records and its credentials are real. Holdfast changes nothing in it.
+   */
+  readonly isShared: boolean;
+  /**
+   * A proxy records the requests, and only samples the metadata. Otherwise the brokers themselves record every
+   * request and every change of a leader or a config.
+   */
+  readonly isProxied: boolean;
+  /** The option `profile` applies. Without profiles, the brokers behave like Apache Kafka. */
+  readonly hasProfiles: boolean;
+}
+
+const TRAITS: Readonly<Record<TargetInfo["kind"], TargetTraits>> = {
+  holdfast: { isShared: false, isProxied: false, hasProfiles: true },
+  kafka: { isShared: false, isProxied: true, hasProfiles: false },
+  external: { isShared: true, isProxied: true, hasProfiles: false },
+};
+
+export function traitsOf({ kind }: TargetInfo): TargetTraits {
+  return TRAITS[kind];
+}
