@@ -36,7 +36,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "deliveries.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
-  "src/harness/targets": ". < kafka, security < external < supervisor",
+  "src/harness/targets": ". < security < nodes < holdfast, kafka, external < supervisor",
   "src/harness/application": "execution < delivery < . < processes < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
   "src/harness/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
@@ -169,10 +169,7 @@ describe("architecture", () => {
   test("only the process entry points and the simulator choose a disk implementation", () => {
     const wrong = files
       .filter(
-        (file) =>
-          !/^src\/(storage\/disk|server\/process|harness\/targets\/supervisor|sim)\//.test(
-            file.path,
-          ),
+        (file) => !/^src\/(storage\/disk|server\/process|harness\/targets|sim)\//.test(file.path),
       )
       .filter((file) => dependenciesOf(file).some((path) => path.startsWith("src/storage/disk/")));
     expect(wrong.map((file) => file.path)).toEqual([]);

@@ -1,6 +1,6 @@
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
-import { checkPortIsFree, LOOPBACK, PortReservations } from "../targets/supervisor/ports.ts";
+import { checkPortIsFree, LOOPBACK, PortReservations } from "../targets/nodes/ports.ts";
 
 const DEFAULT_NODE_COUNT = 3;
 

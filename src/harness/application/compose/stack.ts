@@ -12,7 +12,7 @@ import { parse } from "../../../client/validate.ts";
 import { DEFAULT_NODE_COUNT } from "../../control/api/schemas.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
-import { checkPortIsFree } from "../../targets/supervisor/ports.ts";
+import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
 import type { ApplicationOptions } from "../options.ts";
 import {

@@ -5,13 +5,7 @@ import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import type { CoordinatorView, NodeView, PartitionView } from "../../../server/process/parent.ts";
-
-/** The topics, groups and transactional ids that an operation or a request names. */
-export interface Subjects {
-  readonly topics?: readonly string[];
-  readonly groups?: readonly string[];
-  readonly transactionalIds?: readonly string[];
-}
+import type { Subjects } from "../nodes/node.ts";
 
 /** The supervisor's waits poll every few milliseconds, which a shared cluster must not see. */
 const MAX_AGE_MS = 500;

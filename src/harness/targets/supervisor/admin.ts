@@ -9,8 +9,8 @@ import type { PartitionView } from "../../../server/process/parent.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../../control/api/types.ts";
 import { ClusterClient } from "../../../client/cluster-client.ts";
-import type { SupervisedNode } from "./node.ts";
-import { nameOf, type PartitionId, type Snapshot } from "./snapshot.ts";
+import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
+import { nameOf, type Snapshot } from "./snapshot.ts";
 import { type Deadline, Pending } from "../../../client/wait.ts";
 
 /** The time limits of one request. A broker that takes longer may be paused, so another is tried. */

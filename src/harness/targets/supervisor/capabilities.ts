@@ -3,8 +3,8 @@ import { type Capability, TARGET_CAPABILITIES } from "../../faults/faults.ts";
 import { CLUSTER_FAULTS, type ClusterFaultKind } from "../../faults/table.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
-import { HoldfastNode } from "./holdfast-node.ts";
-import type { SupervisedNode } from "./node.ts";
+import { HoldfastNode } from "../holdfast/node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import { checkApi } from "./request-fault.ts";
 import { idsOf } from "./selectors.ts";
 

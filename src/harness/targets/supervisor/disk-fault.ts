@@ -2,7 +2,7 @@ import type { DiskFaultRule } from "../../faults/disk-faults.ts";
 import { FaultRuleError, parseFaultRule } from "../../../storage/disk/fault-file.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { InjectedFault } from "./faults.ts";
-import type { HoldfastNode } from "./holdfast-node.ts";
+import type { HoldfastNode } from "../holdfast/node.ts";
 
 /** Creates a disk fault for the FaultRegistry. Throws ClusterError if the node cannot apply the rule. */
 export function diskFault(faultId: number, node: HoldfastNode, rule: DiskFaultRule): InjectedFault {

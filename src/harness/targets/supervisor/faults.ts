@@ -1,7 +1,7 @@
 import { ClusterError } from "../../../client/errors.ts";
 import type { FaultInfo } from "../../control/api/types.ts";
 import type { FaultHistory } from "./fault-history.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import { type Deadline, Pending } from "../../../client/wait.ts";
 
 /** A request fault or a disk fault: what it is, and how to put it into the nodes' processes. */

@@ -5,11 +5,11 @@ import type { ClusterInfo, ClusterSpec, ControlOptions } from "../../control/api
 import { checkControlOptions } from "../../control/server/access.ts";
 import type { HttpServer } from "../../control/server/http.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
-import type { Backend, BackendContext } from "./backend.ts";
-import { DataDirectory } from "./data-directory.ts";
-import { openHoldfast } from "./holdfast-node.ts";
-import { LOOPBACK, PortReservations } from "./ports.ts";
-import { isProcessNode } from "./process-node.ts";
+import type { Backend, BackendContext } from "../nodes/backend.ts";
+import { DataDirectory } from "../nodes/data-directory.ts";
+import { openHoldfast } from "../holdfast/node.ts";
+import { LOOPBACK, PortReservations } from "../nodes/ports.ts";
+import { isProcessNode } from "../nodes/process-node.ts";
 import { Supervisor } from "./supervisor.ts";
 import { Deadline } from "../../../client/wait.ts";
 import { Watchdog } from "../watchdog.ts";
@@ -131,6 +131,6 @@ export class ClusterLifecycle {
 async function openBackend(context: BackendContext, spec: ClusterSpec): Promise<Backend> {
   const { target = "holdfast" } = spec;
   if (target === "holdfast") return openHoldfast(context, spec);
-  if (target === "kafka") return (await import("./kafka-backend.ts")).openKafka(context, spec);
-  return (await import("./external-backend.ts")).openExternal(context, spec);
+  if (target === "kafka") return (await import("../kafka/backend.ts")).openKafka(context, spec);
+  return (await import("../external/backend.ts")).openExternal(context, spec);
 }

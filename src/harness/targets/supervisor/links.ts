@@ -1,5 +1,5 @@
 import type { LinkFault } from "../../control/api/types.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 
 /** The faults on the traffic between nodes. They outlast restarts, as the state of a network would. */
 export class Links {

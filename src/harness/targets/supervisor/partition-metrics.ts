@@ -3,7 +3,7 @@ import { get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import type { PartitionView } from "../../../server/process/parent.ts";
 import type { PartitionStatus } from "../../control/api/types.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 
 /** How long to wait for a node's metrics. */
 const TIMEOUT_MS = 2_000;

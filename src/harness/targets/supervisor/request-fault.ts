@@ -7,7 +7,7 @@ import type { RequestRule } from "../../../intercept/faults/rules.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { FaultInfo, RequestFaultRule, RequestMatch } from "../../control/api/types.ts";
 import type { InjectedFault } from "./faults.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 
 /** One request fault. It counts the matching requests of all nodes, and decides which get the fault. */
 export class RequestFault implements InjectedFault {

@@ -14,8 +14,8 @@ import type {
   RequestFilter,
 } from "../../control/api/types.ts";
 import type { FaultRegistry } from "./faults.ts";
-import { asHoldfastNode } from "./holdfast-node.ts";
-import type { SupervisedNode } from "./node.ts";
+import { asHoldfastNode } from "../holdfast/node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import { nodeRuleOf, RequestFault } from "./request-fault.ts";
 import type { LostRequest } from "../../wire/request-gate.ts";
 

@@ -10,8 +10,8 @@ import {
 } from "../../faults/target.ts";
 import type { CoordinatorKey } from "../../control/api/types.ts";
 import type { GatedRequest } from "../../wire/request-gate.ts";
-import type { SupervisedNode } from "./node.ts";
-import type { PartitionId, Snapshot } from "./snapshot.ts";
+import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
+import type { Snapshot } from "./snapshot.ts";
 
 /** A request that a node of the cluster holds. */
 export type NodeRequest = GatedRequest<SupervisedNode>;

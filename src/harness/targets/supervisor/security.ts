@@ -6,8 +6,8 @@ import { bindingsOf, textOf } from "../security/acls.ts";
 import type { ClusterSecurity } from "../security/cluster-security.ts";
 import type { Admin } from "./admin.ts";
 import type { FaultHistory } from "./fault-history.ts";
-import { asHoldfastNode } from "./holdfast-node.ts";
-import type { SupervisedNode } from "./node.ts";
+import { asHoldfastNode } from "../holdfast/node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import { createAcls, deleteAcls, describeAcls, replaceScramUsers } from "./security-admin.ts";
 import { idsOf } from "./selectors.ts";
 

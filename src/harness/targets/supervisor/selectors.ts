@@ -1,10 +1,9 @@
 import { ClusterError } from "../../../client/errors.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import type { CoordinatorKey } from "../../control/api/types.ts";
-import type { Subjects } from "../external/sampler.ts";
-import type { SupervisedNode } from "./node.ts";
-import { asProcessNode, type ProcessNode } from "./process-node.ts";
-import type { PartitionId, Snapshot } from "./snapshot.ts";
+import type { PartitionId, Subjects, SupervisedNode } from "../nodes/node.ts";
+import { asProcessNode, type ProcessNode } from "../nodes/process-node.ts";
+import type { Snapshot } from "./snapshot.ts";
 import { Pending } from "../../../client/wait.ts";
 
 /** The active controller, the leader of a partition, or a coordinator. */

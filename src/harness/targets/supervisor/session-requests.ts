@@ -11,7 +11,7 @@ import {
 } from "../../faults/target.ts";
 import { type Operations, parseInput } from "../../control/api/operations.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import type { ReservedFault } from "./request-faults.ts";
 import type { GateQueue } from "../../wire/request-gate.ts";
 import { locate, names, type NodeRequest, partitionsIn } from "./request-location.ts";

@@ -4,17 +4,11 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol
 import type { NodeView, PartitionView } from "../../../server/process/parent.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { CoordinatorKey, LinkFault } from "../../control/api/types.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
 import { Pending } from "../../../client/wait.ts";
 
 /** Max partitions that `problems` names one by one. */
 const MAX_PARTITION_PROBLEMS = 10;
-
-/** A topic partition. */
-export interface PartitionId {
-  readonly topic: string;
-  readonly partition: number;
-}
 
 /** The views of all running nodes at about the same time, and what follows from them. */
 export class Snapshot {

@@ -43,7 +43,7 @@ import {
   timeOutTransaction,
 } from "./expiry.ts";
 import type { FaultHistory } from "./fault-history.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import { overviewOf } from "./overview.ts";
 import { rebalanceGroup, waitUntilStable } from "./rebalance.ts";
 import type { ReservedFault } from "./request-faults.ts";

@@ -13,8 +13,8 @@ import {
 } from "../../timeline/files.ts";
 import type { TimelineRange } from "../../timeline/reader.ts";
 import { limitTimeline } from "../../timeline/saved.ts";
-import type { Backend } from "./backend.ts";
-import type { SupervisedNode } from "./node.ts";
+import type { Backend } from "../nodes/backend.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 
 const DEFAULT_MAX_BYTES = 4 * 1024 ** 3;
 /** How long a node may take to report the sizes of its files. After that it is treated like a paused one. */

@@ -4,8 +4,8 @@ import { Pending } from "../../../client/wait.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import { type Admin, pendingIfFailed } from "./admin.ts";
-import type { SupervisedNode } from "./node.ts";
-import { nameOf, type PartitionId } from "./snapshot.ts";
+import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
+import { nameOf } from "./snapshot.ts";
 
 const TIMEOUT_MS = 5_000;
 const TOPIC_RESOURCE = 2;

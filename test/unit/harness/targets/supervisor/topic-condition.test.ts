@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { SupervisedNode } from "../../../../../src/harness/targets/supervisor/node.ts";
+import type { SupervisedNode } from "../../../../../src/harness/targets/nodes/node.ts";
 import { checkTopics } from "../../../../../src/harness/targets/supervisor/topic-condition.ts";
 import type { TopicCondition } from "../../../../../src/harness/faults/target.ts";
 import type { PartitionView } from "../../../../../src/server/process/parent.ts";

@@ -9,16 +9,16 @@ import type { ProxyListener } from "../../wire/kafka/types.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
 import { readCommandConfig } from "../security/command-config.ts";
-import type { Backend, BackendContext, ExternalAccess } from "./backend.ts";
-import { loggerOf, NodeLog, parseLogLine } from "./node-log.ts";
-import type { NodeListeners } from "./node.ts";
-import { reachableHostOf } from "./ports.ts";
-import { ExternalNode, type ExternalNodeDependencies } from "./external-node.ts";
-import { bootstrapServersOf, externalTargetOf } from "../external/options.ts";
-import { checkReachable } from "../external/reachability.ts";
-import { MetadataSampler } from "../external/sampler.ts";
-import { createProxySecurity, type ProxySecurity } from "../external/security.ts";
-import { listStartOffsets } from "../external/start-offsets.ts";
+import type { Backend, BackendContext, ExternalAccess } from "../nodes/backend.ts";
+import { loggerOf, NodeLog, parseLogLine } from "../nodes/node-log.ts";
+import type { NodeListeners } from "../nodes/node.ts";
+import { reachableHostOf } from "../nodes/ports.ts";
+import { ExternalNode, type ExternalNodeDependencies } from "./node.ts";
+import { bootstrapServersOf, externalTargetOf } from "./options.ts";
+import { checkReachable } from "./reachability.ts";
+import { MetadataSampler } from "./sampler.ts";
+import { createProxySecurity, type ProxySecurity } from "./security.ts";
+import { listStartOffsets } from "./start-offsets.ts";
 
 const REQUEST_TIMEOUT_MS = 15_000;
 /** The proxy follows the leaders more slowly than on a cluster of our own, because others share the brokers. */

@@ -12,8 +12,7 @@ import {
   LATEST_TIMESTAMP,
 } from "../../../protocol/messages/02-list-offsets.ts";
 import type { NodeView, PartitionView, ReplicaView } from "../../../server/process/parent.ts";
-import type { PartitionOffset } from "./node.ts";
-import type { PartitionId } from "./snapshot.ts";
+import type { PartitionId, PartitionOffset } from "../nodes/node.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const METADATA_TOPIC = "__cluster_metadata";

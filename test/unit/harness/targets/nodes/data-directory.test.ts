@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import {
   checkHasNoForeignFiles,
   DataDirectory,
-} from "../../../../../src/harness/targets/supervisor/data-directory.ts";
+} from "../../../../../src/harness/targets/nodes/data-directory.ts";
 
 let folder: string;
 

@@ -12,8 +12,20 @@ import type {
 } from "../../../server/process/parent.ts";
 import type { NodeLogEntry } from "../../control/api/ipc.ts";
 import type { NodeInfo, NodeState } from "../../control/api/types.ts";
-import type { Subjects } from "../external/sampler.ts";
 import type { NodeLog } from "./node-log.ts";
+
+/** The topics, groups and transactional ids that an operation or a request names. */
+export interface Subjects {
+  readonly topics?: readonly string[];
+  readonly groups?: readonly string[];
+  readonly transactionalIds?: readonly string[];
+}
+
+/** A topic partition. */
+export interface PartitionId {
+  readonly topic: string;
+  readonly partition: number;
+}
 
 /** How long a node may take to report its view before it is considered unresponsive. */
 export const VIEW_TIMEOUT_MS = 2_000;

@@ -11,10 +11,10 @@ import type {
   NodeView,
 } from "../../../server/process/parent.ts";
 import type { NodeInfo } from "../../control/api/types.ts";
-import type { NodeLog } from "./node-log.ts";
-import type { NodeListeners, SupervisedNode } from "./node.ts";
-import { ProxyHost } from "./proxy-host.ts";
-import type { MetadataSampler, Subjects } from "../external/sampler.ts";
+import type { NodeLog } from "../nodes/node-log.ts";
+import type { NodeListeners, Subjects, SupervisedNode } from "../nodes/node.ts";
+import { ProxyHost } from "../nodes/proxy-host.ts";
+import type { MetadataSampler } from "./sampler.ts";
 
 /** A remote cluster may need several round trips, and a new TLS and SASL handshake, for one view. */
 const VIEW_TIMEOUT_MS = 10_000;

@@ -15,20 +15,20 @@ import type {
 import { PAGE_CACHE_PREFIX } from "../../../storage/disk/page-cache-records.ts";
 import type { CertificateKind } from "../../control/api/security.ts";
 import type { ClusterSpec, NodeInfo } from "../../control/api/types.ts";
-import type { Backend, BackendContext } from "./backend.ts";
-import { checkHasNoForeignFiles, removeEntries } from "./data-directory.ts";
-import { type ClusterLayout, planCluster } from "./layout.ts";
-import { checkConfigKeys, overridesOf, resolveOverrides } from "./node-config.ts";
-import { exitReasonIn, parseLogLine } from "./node-log.ts";
-import { NodeProcess } from "./node-process.ts";
-import { type NodeListeners, type SupervisedNode, VIEW_TIMEOUT_MS } from "./node.ts";
-import { LOOPBACK } from "./ports.ts";
+import type { Backend, BackendContext } from "../nodes/backend.ts";
+import { checkHasNoForeignFiles, removeEntries } from "../nodes/data-directory.ts";
+import { type ClusterLayout, planCluster } from "../nodes/layout.ts";
+import { checkConfigKeys, overridesOf, resolveOverrides } from "../nodes/node-config.ts";
+import { exitReasonIn, parseLogLine } from "../nodes/node-log.ts";
+import { NodeProcess } from "./process.ts";
+import { type NodeListeners, type SupervisedNode, VIEW_TIMEOUT_MS } from "../nodes/node.ts";
+import { LOOPBACK } from "../nodes/ports.ts";
 import {
   type BrokerProgram,
   type NodePlan,
   type NodeSettings,
   ProcessNode,
-} from "./process-node.ts";
+} from "../nodes/process-node.ts";
 
 /** How long a node may take to confirm a call. Only a hung process takes that long. */
 const CALL_TIMEOUT_MS = 15_000;

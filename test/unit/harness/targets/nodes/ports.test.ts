@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { LOOPBACK, PortReservations } from "../../../../../src/harness/targets/supervisor/ports.ts";
+import { LOOPBACK, PortReservations } from "../../../../../src/harness/targets/nodes/ports.ts";
 
 function reservations(): PortReservations {
   const ports = new PortReservations(LOOPBACK);

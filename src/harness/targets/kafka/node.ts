@@ -11,31 +11,31 @@ import type {
   ReplicaView,
 } from "../../../server/process/parent.ts";
 import type { Config, NodeInfo } from "../../control/api/types.ts";
-import { isAtLeast, type KafkaDistribution } from "../kafka/distribution.ts";
-import { formatStorage } from "../kafka/format.ts";
-import { KafkaJvm } from "../kafka/jvm.ts";
-import { exitReasonIn, parseKafkaLogLine } from "../kafka/logging.ts";
-import type { Relays } from "../kafka/relays.ts";
-import { type KafkaNodeLayout, serverConfigOf } from "../kafka/server-config.ts";
-import { removeEntries } from "./data-directory.ts";
-import { KafkaProcess } from "./kafka-process.ts";
-import { KafkaViewer } from "./kafka-view.ts";
-import { checkOwnedKeys } from "./node-config.ts";
-import { loggerOf, parseLogLine } from "./node-log.ts";
+import { isAtLeast, type KafkaDistribution } from "./distribution.ts";
+import { formatStorage } from "./format.ts";
+import { KafkaJvm } from "./jvm.ts";
+import { exitReasonIn, parseKafkaLogLine } from "./logging.ts";
+import type { Relays } from "./relays.ts";
+import { type KafkaNodeLayout, serverConfigOf } from "./server-config.ts";
+import { removeEntries } from "../nodes/data-directory.ts";
+import { KafkaProcess } from "./process.ts";
+import { KafkaViewer } from "./view.ts";
+import { checkOwnedKeys } from "../nodes/node-config.ts";
+import { loggerOf, parseLogLine } from "../nodes/node-log.ts";
 import {
   type NodeConfig,
   type NodeListeners,
   type PartitionOffset,
   type SupervisedNode,
   VIEW_TIMEOUT_MS,
-} from "./node.ts";
+} from "../nodes/node.ts";
 import {
   type BrokerProgram,
   type NodePlan,
   type NodeSettings,
   ProcessNode,
-} from "./process-node.ts";
-import { ProxyHost } from "./proxy-host.ts";
+} from "../nodes/process-node.ts";
+import { ProxyHost } from "../nodes/proxy-host.ts";
 
 /** The exit code of a JVM that has run its shutdown hooks after SIGTERM. */
 const TERMINATED = 143;

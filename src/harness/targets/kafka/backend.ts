@@ -3,17 +3,17 @@ import { join } from "node:path";
 import { KafkaProxy } from "../../wire/kafka/proxy.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
-import { type KafkaDistribution, openDistribution } from "../kafka/distribution.ts";
-import { formatStorage } from "../kafka/format.ts";
-import { Relays } from "../kafka/relays.ts";
-import type { KafkaNodeLayout } from "../kafka/server-config.ts";
-import type { Backend, BackendContext } from "./backend.ts";
-import { checkHasNoForeignFiles } from "./data-directory.ts";
-import { checkKafkaConfig, KafkaNode } from "./kafka-node.ts";
-import { type ClusterLayout, type NodeLayout, planCluster } from "./layout.ts";
-import { loggerOf } from "./node-log.ts";
-import type { NodeListeners } from "./node.ts";
-import { LOOPBACK } from "./ports.ts";
+import { type KafkaDistribution, openDistribution } from "./distribution.ts";
+import { formatStorage } from "./format.ts";
+import { Relays } from "./relays.ts";
+import type { KafkaNodeLayout } from "./server-config.ts";
+import type { Backend, BackendContext } from "../nodes/backend.ts";
+import { checkHasNoForeignFiles } from "../nodes/data-directory.ts";
+import { checkKafkaConfig, KafkaNode } from "./node.ts";
+import { type ClusterLayout, type NodeLayout, planCluster } from "../nodes/layout.ts";
+import { loggerOf } from "../nodes/node-log.ts";
+import type { NodeListeners } from "../nodes/node.ts";
+import { LOOPBACK } from "../nodes/ports.ts";
 
 /** Finds or downloads Apache Kafka, and formats the nodes' directories. Rejects with ClusterError. */
 export async function openKafka(context: BackendContext, spec: ClusterSpec): Promise<Backend> {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { exitReasonIn } from "../../../../../src/harness/targets/supervisor/node-log.ts";
+import { exitReasonIn } from "../../../../../src/harness/targets/nodes/node-log.ts";
 
 const line = (level: string, msg: string, more = {}) => JSON.stringify({ level, ...more, msg });
 const OUTPUT = [
