@@ -1,4 +1,4 @@
-import type { Interval, TrafficView, Writer } from "../faults/rounds.ts";
+import type { Interval, TrafficView, Writer } from "../faults/selection.ts";
 import type { TopicFilter } from "../faults/types.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";

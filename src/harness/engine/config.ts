@@ -16,7 +16,7 @@ import { bootstrapServersOf, externalTargetOf } from "../targets/external/option
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
-import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../faults/rounds.ts";
+import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../faults/selection.ts";
 import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";

@@ -9,7 +9,7 @@ import { shellQuoted } from "../report/text.ts";
 import { errorsIn } from "../report/verdict.ts";
 import type { TargetKind } from "../faults/faults.ts";
 import type { PlanStep } from "../faults/plan.ts";
-import type { Scenarios } from "../faults/rounds.ts";
+import type { Scenarios } from "../faults/selection.ts";
 import { describeUnsupported, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
 import { type RunConfig, targetOf } from "./config.ts";
 import type { RunOptions } from "./options.ts";

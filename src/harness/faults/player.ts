@@ -8,7 +8,7 @@ import type { Capability } from "./faults.ts";
 import { Overlap } from "./overlap.ts";
 import type { FaultStep, PlannedFault, PlannedNode, PlanStep, ScenarioStep } from "./plan.ts";
 import { playScenario } from "./play.ts";
-import type { Scenarios } from "./rounds.ts";
+import type { Scenarios } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { capabilitiesFor, isApplicationFault } from "./table.ts";
 import type { Target, TargetSession, TriggerApi } from "./target.ts";

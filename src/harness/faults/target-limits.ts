@@ -1,7 +1,7 @@
 // Decides which scenarios and steps a kind of target can do, before any cluster has started.
 import { type Capability, TARGET_CAPABILITIES, type TargetKind } from "./faults.ts";
 import type { PlanStep } from "./plan.ts";
-import type { Scenarios } from "./rounds.ts";
+import type { Scenarios } from "./selection.ts";
 import { capabilitiesFor } from "./table.ts";
 
 /** The end of the sentence "Holdfast cannot ... there". */

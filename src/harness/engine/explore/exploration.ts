@@ -9,7 +9,7 @@ import { errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { RunConfig } from "../config.ts";
 import type { Reporters } from "../reporters.ts";
-import type { TrialContext, TrialResult } from "../run.ts";
+import type { TrialContext, TrialResult } from "../trial.ts";
 import { FixedPlan } from "../strategies/fixed-plan.ts";
 import { type Attempt, Attempts } from "./attempts.ts";
 import { type ExploreConfig, withoutChangedFiles } from "./config.ts";

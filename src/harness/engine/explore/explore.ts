@@ -4,7 +4,7 @@ import { checkPlatform } from "../../control/client/start-cluster.ts";
 import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
 import { countOf } from "../../report/text.ts";
 import { Reporters } from "../reporters.ts";
-import { trial } from "../run.ts";
+import { trial } from "../trial.ts";
 import { type ExploreConfig, exploreConfigOf } from "./config.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { Exploration } from "./exploration.ts";

@@ -5,7 +5,7 @@ import type { RunReport } from "../../report/reporter.ts";
 import { formatList } from "../../report/text.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
-import type { Scenarios } from "../../faults/rounds.ts";
+import type { Scenarios } from "../../faults/selection.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { confirmationFlagsOf } from "../replay.ts";
 import type { Reporters } from "../reporters.ts";

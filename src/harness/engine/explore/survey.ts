@@ -11,7 +11,7 @@ import {
   requestTimeoutOf,
   type TrafficView,
   writersFor,
-} from "../../faults/rounds.ts";
+} from "../../faults/selection.ts";
 import { TRIGGER_APIS, type TriggerApi } from "../../faults/target.ts";
 import type { Scenario, Situation } from "../../faults/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";

@@ -5,7 +5,7 @@ import { DEFAULT_START_TIMEOUT_MS } from "../../application/processes/spec.ts";
 import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
 import { clusterSpec } from "../../control/api/schemas.ts";
 import type { Plan } from "../../faults/plan.ts";
-import { SCENARIO_SETS } from "../../faults/rounds.ts";
+import { SCENARIO_SETS } from "../../faults/selection.ts";
 import { SCENARIO_NAMES } from "../../faults/scenarios/table.ts";
 import type { Scenario } from "../../faults/types.ts";
 import type { Reporter } from "../../report/reporter.ts";

@@ -7,7 +7,7 @@ import {
   type Selected,
   selectScenarios,
   writersFor,
-} from "../../faults/rounds.ts";
+} from "../../faults/selection.ts";
 import type { Scenario } from "../../faults/types.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";

@@ -10,7 +10,7 @@ import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
 import { initialState, type State } from "../../../../../src/harness/engine/explore/state.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
 import { Reporters } from "../../../../../src/harness/engine/reporters.ts";
-import type { TrialContext, TrialResult } from "../../../../../src/harness/engine/run.ts";
+import type { TrialContext, TrialResult } from "../../../../../src/harness/engine/trial.ts";
 import { TARGET_CAPABILITIES } from "../../../../../src/harness/faults/faults.ts";
 import { parsePlan } from "../../../../../src/harness/faults/plan-schema.ts";
 import type { PlanStep } from "../../../../../src/harness/faults/plan.ts";

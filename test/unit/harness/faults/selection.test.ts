@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
-import { selectScenarios } from "../../../../src/harness/faults/rounds.ts";
+import { selectScenarios } from "../../../../src/harness/faults/selection.ts";
 import type { Situation } from "../../../../src/harness/faults/types.ts";
 import { COMMAND } from "./situation.ts";
 

@@ -1,0 +1,213 @@
+// Connects the parts of a trial to its cluster and its timeline. `trial.ts` drives them.
+import { SystemClock } from "../../base/clock.ts";
+import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
+import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
+import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
+import { DeliveryTracker } from "../application/delivery/tracker.ts";
+import { Application } from "../application/processes/application.ts";
+import { processesOf } from "../application/processes/spec.ts";
+import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
+import type { Reporter, RunPhase } from "../report/reporter.ts";
+import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
+import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
+import { outputRecorderOf } from "./output-recorder.ts";
+import { aimedAt } from "./phases/aim.ts";
+import { FaultPhase } from "./phases/faults.ts";
+import { Monitor } from "./phases/monitor.ts";
+import { Phases } from "./phases/phases.ts";
+import { Recovery } from "./phases/recovery.ts";
+import { SharedCluster } from "./phases/shared-cluster.ts";
+import type { Reporters } from "./reporters.ts";
+import type { Redact } from "./secrets.ts";
+import type { Strategy } from "./strategies/strategy.ts";
+import { clientOf, type TrialCluster } from "./trial-cluster.ts";
+
+const MAX_NOTICE_COUNT = 100;
+
+const clock = new SystemClock();
+
+/** Tells a trial's progress to its timeline and its reporters. */
+export class Announcer {
+  phase: RunPhase = "starting";
+  /** The distinct notices so far. */
+  readonly notices = new Set<string>();
+  readonly reporters: Reporters<Reporter>;
+  readonly #timeline: EventSink;
+
+  constructor(timeline: EventSink, reporters: Reporters<Reporter>) {
+    this.#timeline = timeline;
+    this.reporters = reporters;
+  }
+
+  enter(phase: RunPhase): void {
+    this.phase = phase;
+    this.#timeline.append({ kind: "phase", phase });
+    this.reporters.emit((each) => each.onPhase?.(phase));
+  }
+
+  notify(sentence: string): void {
+    if (this.notices.size < MAX_NOTICE_COUNT) this.notices.add(sentence);
+    this.reporters.emit((each) => each.onNotice?.(sentence));
+  }
+}
+
+/** Where the events of a trial go. */
+export interface TrialOutputs {
+  readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
+  readonly announcer: Announcer;
+  readonly redact: Redact;
+}
+
+export interface TrialParts extends TrialOutputs {
+  readonly application: Application;
+  readonly tracker: DeliveryTracker;
+  readonly monitor: Monitor;
+  readonly faults: FaultPhase;
+  readonly phases: Phases;
+  /** Set if other clients may use the cluster. */
+  readonly shared: SharedCluster | undefined;
+}
+
+/** Creates the parts, and records the first event. The monitor polls from now on, so stop it in the end. */
+export function partsOf(
+  cluster: TrialCluster,
+  outputs: TrialOutputs,
+  strategy: Strategy,
+): TrialParts {
+  const { config, owned } = cluster;
+  const { timeline, announcer } = outputs;
+  const application: Application = applicationOf(cluster, outputs, (line) =>
+    tracker.onOutput(line),
+  );
+  const tracker = trackerOf(cluster, timeline, application);
+  const shared = sharedClusterOf(cluster, tracker);
+  const state = new Monitor({
+    timeline,
+    requestLogPaths: () =>
+      owned.cluster.nodes.map(({ id }) => requestLogPathOf(owned.cluster.dataDir, id)),
+    shared,
+    application,
+    tracker,
+    client: clientOf(cluster, SUPERVISOR_CLIENT_ID),
+  });
+  const recovery = new Recovery(state, timeline);
+  timeline.append(descriptionOf(cluster));
+  const faults = new FaultPhase(
+    {
+      timeline,
+      state,
+      recovery,
+      strategy,
+      target: aimedAt(application, owned.target),
+      application: withDraining(application.control, tracker),
+      onNext: (names) => announcer.reporters.emit((each) => each.onNextSteps?.(names)),
+      onResult: (result) => announcer.reporters.emit((each) => each.onStepEnd?.(result)),
+    },
+    config,
+  );
+  const phases = new Phases(
+    {
+      application,
+      tracker,
+      state,
+      faults,
+      recovery,
+      clusterProblems: async () => (await owned.cluster.status()).problems,
+      enter: (phase) => announcer.enter(phase),
+      notify: (sentence) => announcer.notify(sentence),
+    },
+    config,
+  );
+  return { ...outputs, application, tracker, monitor: state, faults, phases, shared };
+}
+
+function applicationOf(
+  { config, owned, clientEnvironment, stack }: TrialCluster,
+  { timeline, announcer, redact }: TrialOutputs,
+  onLine: (line: OutputLine) => void,
+): Application {
+  const { bootstrapServers, controlUrl } = owned.cluster;
+  const recordLine = outputRecorderOf(timeline, redact, clock);
+  return new Application({
+    timeline,
+    options: config.options,
+    bootstrapServers,
+    deployment: stack,
+    env: { ...clientEnvironment, HOLDFAST_CONTROL_URL: controlUrl },
+    onLine: (line) => {
+      onLine(line);
+      recordLine(line);
+    },
+    onOutput: (text, stream) => announcer.reporters.emit((each) => each.onOutput?.(text, stream)),
+    onNotice: (sentence) => announcer.notify(sentence),
+    onCrash: () => timeline.append({ kind: "crash" }),
+    expireClients: (expiry) => owned.target.expireClients(expiry),
+  });
+}
+
+function trackerOf(
+  cluster: TrialCluster,
+  timeline: TrialOutputs["timeline"],
+  application: Application,
+): DeliveryTracker {
+  const { options, catchUp } = cluster.config;
+  const processes = processesOf(options).map(([, each]) => each);
+  const targets = processes.filter(({ driver }) => driver !== true);
+  return new DeliveryTracker(deliverySpecOf(options), {
+    clock,
+    timeline,
+    catchUp,
+    env: options.env ?? {},
+    mayCreateTopics: !cluster.isShared,
+    instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
+    hasDriver: targets.length < processes.length,
+    connect: (clientId) => clientOf(cluster, clientId),
+    writeStdin: (line) => application.writeStdin(line),
+  });
+}
+
+function sharedClusterOf(
+  { config, isShared }: TrialCluster,
+  tracker: DeliveryTracker,
+): SharedCluster | undefined {
+  if (!isShared) return undefined;
+  const [topic, { partitions, offsets }] = [feedSpecOf(config.options)?.topic, tracker.deliveries];
+  return new SharedCluster(topic === undefined ? null : { topic, partitions, offsets });
+}
+
+function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeginEvent {
+  const { options, isService, situation, startTimeoutMs, commandTimeoutMs } = config;
+  // JSON has no Infinity.
+  const finite = (timeoutMs: number): number => Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
+  const { feed, expect = [], recoveryTimeoutMs } = options;
+  return {
+    kind: "run-begin",
+    isService,
+    survivesKill: situation.survivesKill,
+    hasFeed: feed !== undefined,
+    inputTopic: feedSpecOf(options)?.topic ?? null,
+    hasSink: expect.length > 0,
+    isClusterShared: isShared,
+    securityProtocol: owned.cluster.security.protocol,
+    containerAddress: stack?.brokerAddress ?? null,
+    startTimeoutMs: finite(startTimeoutMs),
+    recoveryTimeoutMs: recoveryTimeoutMs === undefined ? null : finite(recoveryTimeoutMs),
+    commandTimeoutMs: finite(commandTimeoutMs),
+  };
+}
+
+/** Adds the feed to the control of the application, and lets it drain before an instance gets SIGTERM. */
+function withDraining(control: ApplicationControl, tracker: DeliveryTracker): ApplicationControl {
+  return {
+    feed: tracker.feedControl,
+    async instanceAt(clientPort) {
+      const instance = await control.instanceAt(clientPort);
+      if (instance === null) return null;
+      const interrupt: InstanceControl["interrupt"] = (signal) =>
+        signal === "SIGTERM"
+          ? tracker.duringShutdown(() => instance.interrupt(signal))
+          : instance.interrupt(signal);
+      return { ...instance, interrupt };
+    },
+  };
+}

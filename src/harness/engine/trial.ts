@@ -1,0 +1,209 @@
+import { constants } from "node:os";
+import { SystemClock } from "../../base/clock.ts";
+import type { ApplicationExit } from "../application/processes/application.ts";
+import { processesOf } from "../application/processes/spec.ts";
+import type { Capability } from "../faults/faults.ts";
+import { PLAN_VERSION } from "../faults/plan.ts";
+import { fileReporters } from "../report/files.ts";
+import type { Reporter, RunDetails, RunProgress, RunReport } from "../report/reporter.ts";
+import type { AuditReport } from "../report/types.ts";
+import { breakdownsIn } from "../report/verdict.ts";
+import { withRunWarnings } from "../report/warnings.ts";
+import { timelineDirectoryOf } from "../timeline/files.ts";
+import type { Obstacle } from "../timeline/run-events.ts";
+import { type EventReader, TimelineWriter } from "../timeline/writer.ts";
+import type { RunConfig } from "./config.ts";
+import type { RunOptions } from "./options.ts";
+import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
+import { Reporters } from "./reporters.ts";
+import { redacting, redactorOf } from "./secrets.ts";
+import type { Strategy } from "./strategies/strategy.ts";
+import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
+import { Announcer, partsOf, type TrialParts } from "./trial-parts.ts";
+
+const PROGRESS_INTERVAL_MS = 500;
+
+const clock = new SystemClock();
+
+/** What a trial plays, and the exploration or the replay that it belongs to. */
+export interface TrialContext {
+  readonly strategy: Strategy;
+  /** They read the timeline while it grows. */
+  readonly readers?: readonly EventReader[];
+  readonly replay?: Replay | undefined;
+  /** The reasons why the run cannot pass that are known before it starts. */
+  readonly obstacles?: readonly Obstacle[];
+}
+
+export interface TrialResult {
+  readonly report: RunReport;
+  /** The faults that the trial's cluster could do. */
+  readonly capabilities: readonly Capability[];
+}
+
+/** How the application has ended, and whether a signal has ended the trial before its time. */
+type Ending = ApplicationExit & { readonly isInterrupted: boolean };
+
+/** Starts a cluster and the application, plays the points of a strategy, and checks the timeline. */
+export async function trial(config: RunConfig, context: TrialContext): Promise<TrialResult> {
+  const { strategy, readers = [] } = context;
+  const reporters = reportersOf(config.options);
+  const result = await withTrialCluster(config, reporters, async (cluster) => {
+    const { owned, directory, clientEnvironment, stack } = cluster;
+    const variables = { ...process.env, ...clientEnvironment, ...stack?.variables };
+    const redact = redactorOf(cluster.config.options, variables);
+    const writer = new TimelineWriter(
+      timelineDirectoryOf(owned.cluster.dataDir, directory?.evidence),
+    );
+    try {
+      const timeline = redacting(writer, redact);
+      for (const reader of [strategy, ...readers]) timeline.follow(reader);
+      const announcer = new Announcer(timeline, reporters);
+      const parts = partsOf(cluster, { timeline, announcer, redact }, strategy);
+      const exit = await exercise(cluster, parts);
+      const audit = await check(cluster, parts, context);
+      const report = {
+        ...audit,
+        run: detailsOf(cluster, parts, { audit, exit, replay: context.replay }),
+      };
+      return { report, capabilities: await owned.target.capabilities() };
+    } finally {
+      writer.close();
+    }
+  });
+  await reporters.end(result.report);
+  return result;
+}
+
+export function reportersOf({ report, reporters = [] }: RunOptions): Reporters<Reporter> {
+  return new Reporters([...(report === undefined ? [] : fileReporters(report)), ...reporters]);
+}
+
+/** Takes the application through all phases. Resolves when the cluster is healthy and the application has ended. */
+async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Ending> {
+  const { options, durationMs } = cluster.config;
+  const { application, announcer, faults, tracker } = parts;
+  const { signal: interrupted = new AbortController().signal } = options;
+  const onInterruption = (): void => {
+    const signal = signalNameOf(interrupted);
+    parts.timeline.append({ kind: "interruption", signal, isRegularEnd: durationMs === Infinity });
+    application.requestStop(signal ?? "SIGTERM");
+  };
+  let timer = { cancel: (): void => undefined };
+  const reportProgress = (): void => {
+    announcer.reporters.emit((each) => each.onProgress?.(progressOf(parts)));
+    timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+  };
+  try {
+    await prepare(cluster, parts);
+    timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
+    interrupted.addEventListener("abort", onInterruption);
+    if (interrupted.aborted) onInterruption();
+    else await parts.phases.run(interrupted);
+  } finally {
+    timer.cancel();
+    announcer.enter("stopping");
+    await tracker.stopFeed();
+    await application.stop();
+    await parts.monitor.stop();
+    interrupted.removeEventListener("abort", onInterruption);
+    faults.recordPlan();
+  }
+  const exit = await application.exited;
+  announcer.reporters.emit((each) =>
+    each.onExit?.({ exitStatus: exit.status, exitCode: exit.code }),
+  );
+  // Without a time limit, a signal is the regular way to end a run.
+  return { ...exit, isInterrupted: interrupted.aborted && durationMs !== Infinity };
+}
+
+async function prepare(
+  { config, owned, stack }: TrialCluster,
+  { faults, application, shared, tracker, announcer }: TrialParts,
+): Promise<void> {
+  await faults.check();
+  await application.reset();
+  // A reset may have recreated topics.
+  shared?.begin(await owned.startOffsets({ relists: config.options.reset !== undefined }));
+  await tracker.prepare();
+  const { bootstrapServers } = owned.cluster;
+  announcer.reporters.emit((each) => each.onBegin?.({ seed: seedOf(config), bootstrapServers }));
+  for (const sentence of stack?.notices ?? []) announcer.notify(sentence);
+}
+
+/** Saves the plan that was played, reads the sinks for the last time, and runs the checks. */
+async function check(
+  { config, owned, directory, stack }: TrialCluster,
+  { faults, tracker, timeline, announcer, redact }: TrialParts,
+  { obstacles = [], replay }: TrialContext,
+): Promise<AuditReport> {
+  const {
+    catchUp,
+    options: { failOn, guarantee },
+  } = config;
+  await directory?.save({
+    version: PLAN_VERSION,
+    ...(catchUp && { catchUp }),
+    steps: faults.played,
+  });
+  announcer.enter("auditing");
+  await tracker.finish();
+  for (const obstacle of [...obstacles, ...(stack?.obstacles() ?? [])])
+    timeline.append({ kind: "obstacle", ...obstacle });
+  const audit = await owned.auditAndSave({ failOn, guarantee });
+  return withRunWarnings(audit, [...(replay?.notices ?? []), ...announcer.notices].map(redact));
+}
+
+function detailsOf(
+  { config, directory }: TrialCluster,
+  { faults, redact }: TrialParts,
+  { audit, exit, replay }: { audit: AuditReport; exit: Ending; replay: Replay | undefined },
+): RunDetails {
+  const flags = confirmationFlagsOf(audit, faults.played, config.scenarios);
+  return {
+    command: processesOf(config.options)[0]?.[1].command.map(redact) ?? [],
+    seed: seedOf(config),
+    faults: [...new Set(faults.names)],
+    unsupportedScenarios: config.unsupportedScenarios,
+    scenarios: faults.results.map((each) => ({ ...each, steps: each.steps.map(redact) })),
+    exitStatus: redact(exit.status),
+    exitCode: exit.code,
+    isInterrupted: exit.isInterrupted,
+    failures: breakdownsIn(audit),
+    replay: directory?.replayCommand,
+    ...(directory !== null &&
+      flags !== null && { replayOnKafka: `${directory.replayCommand} ${flags}` }),
+    ...(replay !== undefined && { reproduction: reproductionOf(replay, audit) }),
+  };
+}
+
+function progressOf({
+  announcer: { phase },
+  phases,
+  faults,
+  tracker,
+  monitor,
+}: TrialParts): RunProgress {
+  const { source, sinks, ids, arrivedCount } = tracker.deliveries;
+  const lags = [...monitor.traffic.lags.values()];
+  return {
+    phase,
+    waitingFor: phase === "baseline" || phase === "recovery" ? phases.waitingFor : null,
+    step: faults.step,
+    accepted: source === null ? null : ids.length,
+    arrived: sinks.length === 0 ? null : arrivedCount,
+    lag: lags.length === 0 ? null : lags.reduce((sum, { pending }) => sum + pending, 0),
+  };
+}
+
+function seedOf({ schedule }: RunConfig): number | null {
+  return schedule.kind === "plan" ? null : schedule.seed;
+}
+
+/** Returns the operating system's signal that is the reason of an abort, if any. */
+function signalNameOf({ reason }: { readonly reason: unknown }): NodeJS.Signals | null {
+  // The keys of this table are the names of the signals.
+  return typeof reason === "string" && Object.hasOwn(constants.signals, reason)
+    ? (reason as NodeJS.Signals)
+    : null;
+}
