@@ -109,6 +109,15 @@ describe.concurrent("run()", () => {
     expect(repeated.run.scenarios.map(({ steps }) => steps)).toEqual([["Served."], ["Served."]]);
   });
 
+  test("recorded-hit: does not pass if its only scenario had nothing to test", async () => {
+    const command = [...PRODUCER_WORDS, "--count", "1"];
+    expect(await run({ ...ONE_NODE, command, faults: ["leader-move"] })).toMatchObject({
+      verdict: "inconclusive",
+      coverage: { hit: [], missed: ["leader-move"] },
+      doubts: [{ reason: textWith("nothing to test") }],
+    });
+  });
+
   test("rejects a plan that the cluster cannot play before it starts the command", async ({
     folder,
   }) => {
