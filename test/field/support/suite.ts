@@ -147,10 +147,22 @@ async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
       "-X",
       "isolation.level=read_committed",
     ];
-    const ids = await observer.read(async (topic) =>
-      idsInText(await outputOf("kcat", [...kcat, "-t", topic])),
+    const partitions = new Map<readonly string[], readonly string[]>();
+    const ids = await observer.read(async (topic) => {
+      const output = await outputOf("kcat", [...kcat, "-f", String.raw`%p %s\n`, "-t", topic]);
+      const lines = output.split("\n");
+      const found = idsInText(output);
+      partitions.set(
+        found,
+        lines.flatMap((line) => idsInText(line).map(() => line.split(" ")[0]!)),
+      );
+      return found;
+    });
+    const accepted = withoutProbes(
+      ids.accepted,
+      partitions.get(ids.accepted),
+      new Set(ids.arrived),
     );
-    const accepted = new Set(ids.accepted);
     const arrivals = ids.arrived.filter((id) => accepted.has(id));
     const arrived = new Set(arrivals).size;
     return {
@@ -161,4 +173,19 @@ async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
   } finally {
     await cluster.close();
   }
+}
+
+/** Leaves out the inputs of each partition before the first that has arrived: the application had not started yet. */
+function withoutProbes(
+  inputs: readonly string[],
+  partitions: readonly string[] | undefined,
+  arrived: ReadonlySet<string>,
+): Set<string> {
+  const started = new Set<string | undefined>();
+  return new Set(
+    inputs.filter((id, index) => {
+      if (arrived.has(id)) started.add(partitions?.[index]);
+      return started.has(partitions?.[index]);
+    }),
+  );
 }

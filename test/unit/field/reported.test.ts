@@ -28,6 +28,12 @@ describe("the truth of a run", () => {
     });
   });
 
+  test("leaves out the probes before a consumer has started, but no later input", () => {
+    const topics = new Map([["topic:in", at(0, FIRST, SECOND, "10000000000003")]]);
+    const observed = { lines: at(0, `handled ${SECOND}`), topics, endMs: 1_000, firstStepMs: 500 };
+    expect(truthOf(CONSUMER, observed)).toMatchObject({ accepted: 2, missing: 1 });
+  });
+
   test("shows a stall of a consumer only if input is pending and no new id has arrived", () => {
     const topics = new Map([["topic:in", at(0, FIRST, SECOND)]]);
     const isStalled = (lines: ReturnType<typeof at>) =>

@@ -44,6 +44,8 @@ export interface Observed {
   readonly topics: ReadonlyMap<string, readonly StoredRecord[]>;
   /** When the run began to stop the application, in ms since the epoch. */
   readonly endMs: number;
+  /** When the run turned to its first step. Default: before all input. */
+  readonly firstStepMs?: number | undefined;
 }
 
 /** An id in a source or a sink. Order is defined only among the ids of one `partition`. */
@@ -74,6 +76,7 @@ export class TruthReporter implements Reporter {
   readonly #lines: { text: string; timeMs: number }[] = [];
   #partialLine = "";
   #bootstrapServers = "";
+  #firstStepMs: number | undefined;
   #endMs: number | undefined;
   #reads: [string, () => StoredRecord[]][] = [];
   #topics: Observed["topics"] | null = null;
@@ -99,6 +102,7 @@ export class TruthReporter implements Reporter {
   }
 
   onNextSteps(names: readonly string[]): void {
+    this.#firstStepMs ??= Date.now();
     this.#log(`Next steps: ${names.join(", ")}`);
   }
 
@@ -120,7 +124,9 @@ export class TruthReporter implements Reporter {
 
   onEnd(report: RunReport): void {
     const [lines, topics, endMs] = [this.#lines, this.#topics, this.#endMs ?? Date.now()];
-    const truth = topics === null ? null : truthOf(this.#description, { lines, topics, endMs });
+    const firstStepMs = this.#firstStepMs ?? endMs;
+    const truth =
+      topics === null ? null : truthOf(this.#description, { lines, topics, endMs, firstStepMs });
     const errors = report.findings.filter(({ severity }) => severity === "error");
     const claimed = [...new Set(errors.map(({ kind }) => HARMS[kind]))];
     const confirmed = claimed.filter((harm) => truth !== null && hasHarm(truth, harm));
@@ -152,6 +158,7 @@ export function truthOf(description: Description, observed: Observed): Truth {
   const stored =
     feed === undefined ? expect.map((sink) => sightingsIn(sink, observed, wholeId)) : [];
   const arrived = firstOfEach(sinks.flat());
+  if (feed !== undefined) removeProbes(accepted, arrived, observed);
   const missing = accepted.size - arrived.size;
   // An application that is stuck may still finish its work when it is stopped.
   const isPending =
@@ -172,6 +179,19 @@ export function truthOf(description: Description, observed: Observed): Truth {
     idleMs,
     isStalled: idleMs >= STALL_MS && (feed === undefined || isPending),
   };
+}
+
+/** Removes the inputs that were fed without a fault before a consumer had started, which auto.offset.reset=latest skips. */
+function removeProbes(
+  accepted: Map<string, Sighting>,
+  arrived: ReadonlyMap<string, Sighting>,
+  { firstStepMs = -Infinity }: Observed,
+): void {
+  const started = new Set<string>();
+  for (const { id, partition, timeMs } of accepted.values()) {
+    if (arrived.has(id)) started.add(partition);
+    else if (!started.has(partition) && timeMs < firstStepMs) accepted.delete(id);
+  }
 }
 
 /** Returns the ids in `topic:NAME` or `stdout:REGEX`, in their order. */
