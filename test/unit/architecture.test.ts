@@ -43,12 +43,6 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
 };
 
-/** The imports that still contradict LAYERS, relative to src/harness. */
-const KNOWN_UPWARD_IMPORTS = [
-  // timeline
-  "timeline/source.ts imports faults/faults.ts",
-];
-
 interface SourceFile {
   readonly path: string;
   readonly text: string;
@@ -148,8 +142,7 @@ describe("architecture", () => {
     const wrong = files.flatMap((file) =>
       dependenciesOf(file)
         .filter((imported) => !mayImport(file.path, imported))
-        .map((imported) => `${file.path} imports ${imported}`)
-        .filter((text) => !KNOWN_UPWARD_IMPORTS.includes(text.replaceAll("src/harness/", ""))),
+        .map((imported) => `${file.path} imports ${imported}`),
     );
     expect(wrong).toEqual([]);
   });

@@ -1,5 +1,6 @@
 // The public types of the faults that table.ts defines. They cannot derive from its schemas, because users do not
 // have zod. A fault has the same name in plans, the control API, the CLI, the timeline and reports.
+import type { TargetInfo } from "../timeline/source.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { DiskFaultRule } from "./disk-faults.ts";
 
@@ -125,7 +126,7 @@ export const TARGET_CAPABILITIES: Readonly<Record<TargetKind, readonly Capabilit
 };
 
 /** `"kafka"` is an Apache Kafka cluster that Holdfast has started, and `"external"` one that was already running. */
-export type TargetKind = "holdfast" | "kafka" | "external";
+export type TargetKind = TargetInfo["kind"];
 
 /** A fault on one instance of the application: SIGKILL, SIGTERM or SIGSTOP, after which it runs again. */
 export type ApplicationFaultKind =

@@ -1,5 +1,4 @@
 import type { TopicDurability } from "../../intercept/ledger/metadata-changes.ts";
-import type { FaultKind } from "../faults/faults.ts";
 import type { LedgerEvent } from "./events.ts";
 import type { RunEvent } from "./run-events.ts";
 
@@ -98,10 +97,10 @@ export interface LedgerFault {
   /** The id of a request fault or disk fault. Null for any other. */
   readonly id: number | null;
   /**
-   * A request fault or disk fault is listed only if it had a hit, and starts with the first. A request
+   * A `FaultKind`. A request fault or disk fault is listed only if it had a hit, and starts with the first. A request
    * fault that ends a node also adds a `kill` or `power-off`.
    */
-  readonly kind: FaultKind;
+  readonly kind: string;
   /** For example "Node 2 lost power". */
   readonly description: string;
   /** The named scenario that injected it, if any. */

@@ -14,12 +14,13 @@ export interface PartitionId {
   readonly partition: number;
 }
 
+const EXIT_KINDS: readonly FaultKind[] = ["kill", "power-off", "crash", "stop"];
 /** The kinds of fault that end a node's process and with it the clients' connections. */
-export const NODE_EXITS: ReadonlySet<FaultKind> = new Set(["kill", "power-off", "crash", "stop"]);
+export const NODE_EXITS: ReadonlySet<string> = new Set(EXIT_KINDS);
 
 /** The kinds of fault that can make a node lose the leadership of a partition or fail a request. */
-const NODE_FAULTS: ReadonlySet<FaultKind> = new Set([
-  ...NODE_EXITS,
+const NODE_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
+  ...EXIT_KINDS,
   "pause",
   "wipe-disk",
   "disk-fault",
@@ -173,7 +174,7 @@ export class ClusterHistory {
   /** Returns the most recent fault of one of these kinds that began between the two times. */
   lastFault(kinds: readonly FaultKind[], fromMs: number, toMs: number): LedgerFault | null {
     const matches = ({ kind, startMs }: LedgerFault): boolean =>
-      kinds.includes(kind) && fromMs <= startMs && startMs <= toMs;
+      kinds.some((each) => each === kind) && fromMs <= startMs && startMs <= toMs;
     return this.faults.findLast(matches) ?? null;
   }
 }

@@ -64,7 +64,9 @@ export class TrafficMeter {
 }
 
 export function toFaultEvent(fault: LedgerFault): FaultEvent {
-  const { kind, description, scenario, nodeIds, startMs, endMs } = fault;
+  const { description, scenario, nodeIds, startMs, endMs } = fault;
+  // The supervisor records no other kind.
+  const kind = fault.kind as FaultEvent["kind"];
   return { kind, description, scenario, nodeIds, startMs, endMs };
 }
 

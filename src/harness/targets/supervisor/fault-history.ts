@@ -6,7 +6,7 @@ import { sentenceOf } from "../../faults/table.ts";
 import type { FaultInfo, NodeState } from "../../control/api/types.ts";
 
 type Nodes = readonly { readonly id: number }[];
-type FaultSummary = Pick<LedgerFault, "kind" | "description" | "nodeIds">;
+type FaultSummary = Pick<LedgerFault, "description" | "nodeIds"> & { readonly kind: FaultKind };
 
 type Beginning = Extract<FaultFact, { kind: "fault-begin" }>;
 
