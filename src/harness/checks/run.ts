@@ -10,6 +10,9 @@ import { type FinalSinks, Liveness, type LivenessResult } from "./liveness/liven
 /** The last lines of the application's output that traces can quote. */
 const MAX_OUTPUT_LINES = 20_000;
 
+/** The application of a run that was killed might still have gone on, and the logs might have had its outputs. */
+const UNFINISHED = { stalls: [], hasRecoveryEnded: false, hasCommandSucceeded: false };
+
 /** The results of the checks that read the events of a run. */
 export interface CheckedRun {
   readonly liveness: LivenessResult;
@@ -26,22 +29,21 @@ export interface CheckedRun {
  * if the timeline has no run.
  */
 export function readRun(evidence: Evidence): CheckedRun | undefined {
+  if (!hasRun(evidence)) return undefined;
   const [check, coverage, fatalExits] = [new Liveness(), new Coverage(), new FatalExits()];
   const output: OutputLine[] = [];
   const obstacles: Obstacle[] = [];
-  let isRun = false;
   for (const event of evidence.source.runEvents()) {
     check.read(event);
     coverage.read(event);
     fatalExits.read(event);
-    isRun ||= event.kind === "run-begin";
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "output") keepRecent(output, event);
   }
-  if (!isRun) return undefined;
   const { deliveries } = check;
   const arrivals = deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries);
-  const liveness = check.result(arrivals && finalSinksOf(arrivals));
+  const result = check.result(arrivals && finalSinksOf(arrivals));
+  const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
   if (arrivals !== null) arrivals.isFinal &&= liveness.hasRecoveryEnded;
   const doubts = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
   // A run that has ended early has left faults out, but the reason for its end says more than that.
@@ -54,6 +56,11 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
     output,
     doubts: [...(hasEndedEarly ? doubts : coverage.doubts()), ...doubtUnchecked(deliveries)],
   };
+}
+
+function hasRun({ source }: Evidence): boolean {
+  for (const { kind } of source.runEvents()) if (kind === "run-begin") return true;
+  return false;
 }
 
 function keepRecent(lines: OutputLine[], line: OutputLine): void {

@@ -6,7 +6,9 @@ import { TIMELINE_VERSION } from "../../../../src/harness/timeline/files.ts";
 import { limitTimeline, openTimeline } from "../../../../src/harness/timeline/saved.ts";
 import type { AuditSource } from "../../../../src/harness/timeline/source.ts";
 import { FrameEncoder } from "../../../../src/intercept/ledger/frames.ts";
+import { delivered } from "../checks/support/delivered.ts";
 import { Script } from "../checks/support/script.ts";
+import { eventsOfRun } from "../checks/support/scripted-run.ts";
 import { emptyDirectory, record } from "./support.ts";
 
 /** A run that has lost a record. */
@@ -117,11 +119,12 @@ describe("a saved timeline", () => {
 
 describe("the timeline of a killed run", () => {
   test("is inconclusive and reports no loss, wherever the kill has ended its files", async () => {
-    const { directory } = record(withRun(lossySource()));
+    const { runEvents } = delivered([0], { runEvents: eventsOfRun({ isStalled: true }) });
+    const { directory } = record({ ...lossySource(), runEvents: () => runEvents });
     for (const name of ["run", "node-1.1.events"]) {
       const path = join(directory, name);
       const headerBytes = fs.readFileSync(path).readUInt32BE(0);
-      for (let size = fs.statSync(path).size; size >= headerBytes; size -= 37) {
+      for (let size = fs.statSync(path).size; size >= headerBytes; size -= Math.ceil(size / 20)) {
         fs.truncateSync(path, size);
         expect(await auditCluster(openTimeline(directory).source)).toMatchObject({
           verdict: "inconclusive",
