@@ -116,11 +116,7 @@ const AUDIT_WORKLOAD: Workload<AuditRunResult> = {
     );
   },
   countsOf: ({ storedCount }) => ({ "stored records": storedCount }),
-  // Two kinds need the observations of a run, which the simulator does not make.
-  requiredCoverage: {
-    names: FINDING_KINDS.filter((kind) => kind !== "missing" && kind !== "stalled"),
-    minSeeds: 50,
-  },
+  requiredCoverage: { names: FINDING_KINDS, minSeeds: 50 },
 };
 
 /** The workloads, by the name that `--workload` takes. */

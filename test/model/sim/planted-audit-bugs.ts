@@ -68,4 +68,46 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
     from: "previous?.offset === offset && previous.transaction === null",
     to: "previous !== undefined && previous.transaction === null",
   },
+  {
+    name: "miss: an absent id is not reported unless the application has stalled",
+    file: "harness/checks/findings/missing.ts",
+    from: "else missing.add(index, sighting.lastSeen, place, failOn);",
+    to: "",
+  },
+  {
+    name: "miss: every input is taken for a probe, which need not arrive",
+    file: "harness/checks/deliveries.ts",
+    from: "this.#probes?.has(input, this.#probedPartitionOf(input)) !== true",
+    to: "this.#probes === null",
+  },
+  {
+    name: "miss: one partition that delivers hides another that is stuck",
+    file: "harness/checks/liveness/recovery-wait.ts",
+    from: "[...this.#hasDelivered.values()].includes(false);",
+    to: "![...this.#hasDelivered.values()].includes(true);",
+  },
+  {
+    name: "miss: a later fault may cure a stall",
+    file: "harness/checks/liveness/liveness.ts",
+    from: 'return failovers.length === 0 && (afterFault?.state ?? "recovered") === "recovered";',
+    to: "return true;",
+  },
+  {
+    name: "false finding: the inputs that wait in a stuck partition count as missing",
+    file: "harness/checks/findings/missing.ts",
+    from: " || sightings.isAwaitingCommit(journey)",
+    to: "",
+  },
+  {
+    name: "false finding: a pause of less than the recovery timeout is reported",
+    file: "harness/checks/liveness/deadline.ts",
+    from: "lastProgressMs + timeoutMs * (isRetrying ? RETRY_TIMEOUT_FACTOR : 1)",
+    to: "lastProgressMs + timeoutMs / 10",
+  },
+  {
+    name: "false finding: the timeline of a killed run is audited as if it were whole",
+    file: "harness/checks/run.ts",
+    from: "evidence.source.isCutShort === true",
+    to: "false",
+  },
 ];

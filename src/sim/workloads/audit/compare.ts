@@ -1,8 +1,9 @@
 import { FINDING_KINDS, type FindingKind } from "../../../harness/checks/types.ts";
-import type { Finding } from "../../../harness/report/types.ts";
+import type { AuditReport, Finding } from "../../../harness/report/types.ts";
 import type { CheckResult } from "../../runtime/check-result.ts";
 import { type Expectation, recordName } from "./expectations.ts";
 import { PAYMENTS } from "./plan.ts";
+import type { TrialTruth } from "./trial.ts";
 
 /** The kinds of finding whose records the final log lacks, so that only their keys identify them. */
 const BY_KEY: ReadonlySet<FindingKind> = new Set(["lost", "abandoned"]);
@@ -54,6 +55,43 @@ export function compareFindings(
     );
   }
   return Object.fromEntries(counts);
+}
+
+/**
+ * Checks the verdict of a trial, and its findings id by id. An absent id is pending if the application has stalled, and
+ * otherwise missing. Returns the number of ids of each kind.
+ */
+export function compareTrial(
+  result: CheckResult,
+  { verdict, findings, doubts }: AuditReport,
+  { absentIds, hasStalled }: TrialTruth,
+): Record<string, number> {
+  const kind = hasStalled ? "stalled" : "missing";
+  const expected = absentIds.map((id) => `${kind}: ${id}`);
+  // No pause is long enough for a warning.
+  const errors = findings.filter((each) => each.severity === "error" || each.kind === "stalled");
+  // A finding without ids is named by its message, which is never expected.
+  const reported = errors.flatMap((each) =>
+    (each.sampleIds?.length === each.count ? each.sampleIds : [each.message]).map(
+      (id) => `${each.kind}: ${id}`,
+    ),
+  );
+  for (const [index, name] of reported.entries()) {
+    const isRight = expected.includes(name) && reported.indexOf(name) === index;
+    result.check("audit-no-false-finding", isRight, () => `The trial wrongly reports ${name}`);
+  }
+  for (const name of expected)
+    result.check(
+      "audit-no-miss",
+      reported.includes(name),
+      () => `The trial does not report ${name}`,
+    );
+  result.check(
+    hasStalled || absentIds.length > 0 ? "audit-no-miss" : "audit-no-false-finding",
+    verdict === (hasStalled || absentIds.length > 0 ? "failed" : "passed"),
+    () => `The trial is ${verdict}. ${doubts[0]?.reason ?? ""}`,
+  );
+  return { [kind]: absentIds.length };
 }
 
 function recordsOf(finding: Finding): string[] {

@@ -52,11 +52,18 @@ export interface ConsumerOptions {
 export interface Consumption {
   readonly partition: TopicPartition;
   readonly received: { readonly offset: number; readonly key: string }[];
-  readonly processed: Set<number>;
   /** The fetch offsets of the Fetch requests that got no response. */
   readonly unansweredFetches: number[];
   /** The last offset commit that was acknowledged. */
   lastCommit: { readonly offset: number; readonly sentMs: number } | null;
+}
+
+/** The part of an application that does something with the records. */
+export interface RecordHandler {
+  /** Whether the consumer is to poll the partition now. */
+  wants(partition: TopicPartition): boolean;
+  handle(key: string): void;
+  onCrash(): void;
 }
 
 const FETCH_BYTES = 400;
@@ -81,13 +88,15 @@ export class ConsumingApplication {
   readonly options: ConsumerOptions;
   readonly consumptions: readonly Consumption[];
   readonly #world: ClientWorld;
+  readonly #handler: RecordHandler | undefined;
   readonly #client: RetryingClient;
   readonly #producer: TransactionalProducer;
   readonly #positions = new Map<Consumption, number>();
   #member = NO_MEMBER;
   #hasCrashed = false;
 
-  constructor(world: ClientWorld, options: ConsumerOptions) {
+  constructor(world: ClientWorld, options: ConsumerOptions, handler?: RecordHandler) {
+    this.#handler = handler;
     this.options = options;
     this.#world = world;
     this.#client = new RetryingClient(world, options.name);
@@ -102,7 +111,7 @@ export class ConsumingApplication {
       },
     );
     this.consumptions = partitionsOf([options.topic]).map((partition) => {
-      const empty = { received: [], processed: new Set<number>(), unansweredFetches: [] };
+      const empty = { received: [], unansweredFetches: [] };
       return { partition, lastCommit: null, ...empty };
     });
   }
@@ -110,6 +119,7 @@ export class ConsumingApplication {
   /** Makes the application forget its positions, and the records that it has not processed yet. */
   crash(): void {
     this.#hasCrashed = true;
+    this.#handler?.onCrash();
   }
 
   /** Consumes until `isOver`. Unless it stops early, it then reads to the end and commits. */
@@ -118,7 +128,10 @@ export class ConsumingApplication {
     // Let records accumulate, so that auto.offset.reset matters.
     await sleep(randomBelow(random, MAX_DOWNTIME_MS));
     while (!isOver()) {
-      for (const consumption of this.consumptions) await unlessFailed(this.#poll(consumption));
+      for (const consumption of this.consumptions) {
+        if (this.#handler?.wants(consumption.partition) !== false)
+          await unlessFailed(this.#poll(consumption));
+      }
       await sleep(randomBelow(random, MAX_POLL_PAUSE_MS));
     }
     for (const consumption of this.options.stopsEarly ? [] : this.consumptions) {
@@ -152,7 +165,7 @@ export class ConsumingApplication {
     if (nextOffset <= position && !isLast) return "behind";
     this.#positions.set(consumption, Math.max(position, nextOffset));
     if (commitsBeforeProcessing) await unlessFailed(this.#commit(consumption, true));
-    await this.#process(consumption, fetched.offsets);
+    await this.#process(fetched.records);
     if (this.#hasCrashed) return "behind";
     if (!commitsBeforeProcessing || isLast) await this.#commit(consumption, !isLast);
     return nextOffset <= position ? "caught-up" : "behind";
@@ -164,11 +177,11 @@ export class ConsumingApplication {
     return isAhead ? 1 + randomBelow(random, 3) : 0;
   }
 
-  async #process({ processed }: Consumption, offsets: readonly number[]): Promise<void> {
+  async #process(records: Consumption["received"]): Promise<void> {
     const { random, sleep } = this.#world;
     await sleep(randomBelow(random, MAX_PROCESSING_MS));
-    const count = this.#hasCrashed ? randomBelow(random, offsets.length + 1) : offsets.length;
-    for (const offset of offsets.slice(0, count)) processed.add(offset);
+    const count = this.#hasCrashed ? randomBelow(random, records.length + 1) : records.length;
+    for (const { key } of records.slice(0, count)) this.#handler?.handle(key);
   }
 
   /** Returns the position, after restarting and joining the group if necessary. */
@@ -265,8 +278,7 @@ export class ConsumingApplication {
     const aborted = new AbortedFilter(found.abortedTransactions ?? []);
     const { records, nextOffset } = visibleRecordsOf(found.records, aborted, fetchOffset);
     received.push(...records);
-    const offsets = records.map(({ offset }) => offset);
-    return { offsets, nextOffset, highWatermark: found.highWatermark };
+    return { records, nextOffset, highWatermark: found.highWatermark };
   }
 
   async #commit(consumption: Consumption, mayAbort: boolean): Promise<void> {

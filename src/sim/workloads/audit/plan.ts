@@ -1,11 +1,13 @@
+import { must } from "../../../base/assert.ts";
 import { type Random, randomBelow } from "../../../base/random.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import { type Profile, PROFILE_CONFIGS } from "../../../server/config/profiles.ts";
-import { DEFAULT_CLIENT_CONFIG, pick } from "../../clients/cluster-client.ts";
+import { type ClientTopic, DEFAULT_CLIENT_CONFIG, pick } from "../../clients/cluster-client.ts";
 import type { TransactionalOptions } from "../../clients/transactional-producer.ts";
 import { type ClusterPlan, DEFAULT_PLAN, type PlannedTopic } from "../../cluster/plan.ts";
 import type { ConsumerOptions } from "./consumer.ts";
 import type { ProducerOptions } from "./producer.ts";
+import { type Behavior, BEHAVIORS, INPUT_TOPIC } from "./sink-application.ts";
 
 /** The cluster and the applications of one run of the audit workload. */
 export interface AuditPlan extends ClusterPlan {
@@ -21,6 +23,11 @@ export interface AuditPlan extends ClusterPlan {
   readonly waitsForOpenTransactions: boolean;
 }
 
+/** The cluster and the application of a seed's trial. Only the application can lose a record. */
+export interface TrialPlan extends AuditPlan {
+  readonly behavior: Behavior;
+}
+
 /** The topic of the producers without transactions. */
 export const ORDERS = { name: "orders", partitionCount: 2 };
 /** The topic of the transactional producer. */
@@ -31,6 +38,7 @@ export const SESSION_TIMEOUT_MS = 2_500;
 export const LAG_MAX_MS = 800;
 /** No fault hits the controller: the other workloads test the quorum. */
 const CONTROLLER_ID = 4;
+const SAFE_SEED = 0;
 
 /** Draws a plan. Of every four seeds, one is safe and one has careless clients on a durable cluster. */
 export function auditPlanOf(seed: number, random: Random): AuditPlan {
@@ -61,7 +69,7 @@ export function auditPlanOf(seed: number, random: Random): AuditPlan {
         ? "500"
         : "3600000",
     },
-    topics: topicsOf(random, mayLose),
+    topics: topicsOf([ORDERS, PAYMENTS], random, mayLose),
     clients: {
       ...DEFAULT_CLIENT_CONFIG,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
@@ -95,9 +103,21 @@ export function auditPlanOf(seed: number, random: Random): AuditPlan {
   };
 }
 
-function topicsOf(random: Random, mayLose: boolean): PlannedTopic[] {
+/** Draws the plan of a trial. Consecutive seeds take the behaviors in turn. */
+export function trialPlanOf(seed: number, random: Random): TrialPlan {
+  const plan = auditPlanOf(SAFE_SEED, random);
+  const behavior = must(BEHAVIORS[seed % BEHAVIORS.length], "the index is in range");
+  return {
+    ...plan,
+    behavior,
+    deletesRecords: false,
+    topics: topicsOf([INPUT_TOPIC], random, false),
+  };
+}
+
+function topicsOf(own: readonly ClientTopic[], random: Random, mayLose: boolean): PlannedTopic[] {
   const internal = [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC];
-  const topics = [ORDERS, PAYMENTS, ...internal.map((name) => ({ name, partitionCount: 1 }))];
+  const topics = [...own, ...internal.map((name) => ({ name, partitionCount: 1 }))];
   const isUnsafe = (): boolean => mayLose && randomBelow(random, 3) > 0;
   return topics.map((topic) => ({
     ...topic,

@@ -13,15 +13,24 @@ import {
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import { Writer } from "../transactions/writer.ts";
-import { compareFindings } from "./compare.ts";
+import { compareFindings, compareTrial } from "./compare.ts";
 import { ConsumingApplication } from "./consumer.ts";
 import { expectationsOf, type GroupTruth, type Truth } from "./expectations.ts";
 import { AuditFaults } from "./faults.ts";
-import { type AuditPlan, auditPlanOf, ORDERS, PAYMENTS, TRANSACTION_TIMEOUT_MS } from "./plan.ts";
+import {
+  type AuditPlan,
+  auditPlanOf,
+  ORDERS,
+  PAYMENTS,
+  TRANSACTION_TIMEOUT_MS,
+  trialPlanOf,
+} from "./plan.ts";
 import { ProducingApplication } from "./producer.ts";
 import { readStoredLog, type StoredLog } from "./stored-log.ts";
 import { SimSupervisor } from "./supervisor.ts";
+import { SimTrial } from "./trial.ts";
 
+const LIMITS = { sampleKeyCount: Infinity };
 const WARM_UP_MS = 700;
 const FAULTY_MS = 8_000;
 /** Ample time for a coordinator to abort an abandoned transaction. */
@@ -41,10 +50,59 @@ export interface AuditRunResult extends WorldRunResult {
 }
 
 /**
- * Runs applications under faults, audits the cluster, and compares the findings with what the
- * applications know. The same seed gives the same result.
+ * Runs applications under faults, audits them, and compares the findings with what the applications know. A first
+ * cluster has clients that only the brokers observe, and a second has a trial. The same seed gives the same result.
  */
 export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult> {
+  const clients = await auditClients(options);
+  if (clients.findings.length > 0) return clients;
+  const trial = await auditTrial(options);
+  return {
+    ...clients,
+    hash: `${clients.hash.slice(0, 8)}${trial.hash.slice(0, 8)}`,
+    lines: [...clients.lines, ...trial.lines],
+    eventCount: clients.eventCount + trial.eventCount,
+    virtualMs: clients.virtualMs + trial.virtualMs,
+    events: trial.findings.length > 0 ? trial.events : clients.events,
+    findings: trial.findings,
+    coverage: { ...clients.coverage, ...trial.coverage },
+  };
+}
+
+async function auditTrial(
+  options: SeedOptions,
+): Promise<WorldRunResult & Pick<AuditRunResult, "coverage">> {
+  const random = new SeededRandom(`trial-${options.seed}`);
+  const plan = trialPlanOf(options.seed, random.fork("plan"));
+  const world = createWorld(plan, random, options);
+  const supervisor = new SimSupervisor(world, plan.profile);
+  const trial = new SimTrial({ world, supervisor }, plan, random.fork("faults"));
+  try {
+    world.result.logEvent(`A trial of an application with the behavior ${plan.behavior}`);
+    const run = await driveWorld(world, random.fork("stalls"), () => trial.run());
+    const { truth } = trial;
+    if (truth === null) return { ...run, coverage: {} };
+    const report = await auditCluster(supervisor.source(truth.logs), {}, LIMITS);
+    const coverage = compareTrial(world.result, report, truth);
+    await checkKilledRun(world, supervisor);
+    return { ...run, findings: world.result.findings, coverage };
+  } finally {
+    trial.close();
+    supervisor.close();
+  }
+}
+
+/** Checks that a timeline without its final logs neither passes nor shows harm. */
+async function checkKilledRun({ result }: ClusterWorld, supervisor: SimSupervisor): Promise<void> {
+  const { verdict, findings } = await auditCluster(supervisor.source(null));
+  result.check(
+    "audit-no-false-finding",
+    verdict === "inconclusive",
+    () => `The audit of a killed run is ${verdict}. ${findings[0]?.message ?? ""}`,
+  );
+}
+
+async function auditClients(options: SeedOptions): Promise<AuditRunResult> {
   const random = new SeededRandom(`audit-${options.seed}`);
   const plan = auditPlanOf(options.seed, random.fork("plan"));
   const world = createWorld(plan, random, options);
@@ -58,10 +116,11 @@ export async function runAuditSeed(options: SeedOptions): Promise<AuditRunResult
     const summary = { ...run, plan, faultyMs, faults };
     if (truth === null) return { ...summary, storedCount: 0, coverage: {} };
     const source = supervisor.source(truth.logs);
-    const report = await auditCluster(source, {}, { sampleKeyCount: Infinity });
+    const report = await auditCluster(source, {}, LIMITS);
     const { incomplete } = source;
     world.result.check("audit-no-miss", incomplete.length === 0, () => incomplete.join(" "));
     const coverage = checkReport(world, plan, report, truth);
+    await checkKilledRun(world, supervisor);
     if (plan.isSafe) await checkSafeRun(world, supervisor, truth);
     const { findings } = world.result;
     return { ...summary, findings, storedCount: report.totals.stored, coverage };

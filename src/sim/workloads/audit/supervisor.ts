@@ -12,6 +12,7 @@ import { SILENT_LOGGER } from "../../../base/logger.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import type { RequestFaultHost, RequestRule } from "../../../intercept/faults/rules.ts";
 import { LedgerWriter } from "../../../intercept/ledger/files.ts";
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { LedgerHost } from "../../../intercept/ledger/host.ts";
 import type { FaultKind } from "../../../harness/faults/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
@@ -38,6 +39,8 @@ const TICK_MS = 1e-6;
 export class SimSupervisor {
   /** Called when a `kill` or `power-off` request fault hits a node. It must end the process. */
   onCrash: (node: ClusterNode, kind: "kill" | "power-off") => void = ignore;
+  /** Called when a request arrives, and again with the `errors` of its response. */
+  onRequest: (request: RequestLogEntry) => void = ignore;
   readonly directory = mkdtempSync(join(tmpdir(), "holdfast-sim-"));
   readonly #world: ClusterWorld;
   readonly #timeline = new ClusterWriter(new TimelineFiles(this.directory, 0), () => this.nowMs());
@@ -149,7 +152,11 @@ export class SimSupervisor {
       crash: ({ action }) => {
         if (node.process === process) this.onCrash(node, action === "kill" ? "kill" : "power-off");
       },
-      log: () => ignore,
+      log: (request) => {
+        const entry = { timestampMs: this.nowMs(), ...request };
+        this.onRequest({ ...entry, errors: null });
+        return (errors) => this.onRequest({ ...entry, errors });
+      },
     };
   }
 
