@@ -1,0 +1,93 @@
+// A saved run as a small file, so that the checks can be tested on what real applications did. See README.md.
+import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
+import { runChecks } from "../../src/harness/checks/audit.ts";
+import type { AuditOptions, Verdict } from "../../src/harness/checks/types.ts";
+import type { LedgerEvent } from "../../src/harness/timeline/events.ts";
+import { TIMELINE_VERSION } from "../../src/harness/timeline/files.ts";
+import type { RunEvent } from "../../src/harness/timeline/run-events.ts";
+import type { SavedTimeline } from "../../src/harness/timeline/saved.ts";
+import type { AuditSource, FinalBatch, FinalLog } from "../../src/harness/timeline/source.ts";
+
+export const FIXTURE_DIRECTORY = "test/timelines/fixtures";
+
+export type Timeline = SavedTimeline<AuditOptions>;
+
+/** The result of the checks, without its words. A finding is "SEVERITY KIND CAUSE". */
+export interface Outcome {
+  readonly verdict: Verdict;
+  readonly findings: readonly string[];
+  readonly doubts: readonly string[];
+}
+
+interface Packed extends Pick<Timeline, "request"> {
+  readonly version: number;
+  readonly source: Omit<AuditSource, "events" | "runEvents" | "finalLogs">;
+  readonly events: readonly LedgerEvent[];
+  readonly runEvents: readonly RunEvent[];
+  readonly logs: readonly (Omit<FinalLog, "batches"> & { readonly batches: FinalBatch[] })[];
+}
+
+/** The directories of an absolute path, also behind `file:`. Those of a URL follow its host, and stay. */
+const DIRECTORIES = /(?<![\w./~-])(?:\/{2})?(?:\/[\w.@+-]+)+\/(?=[\w.@+-])/g;
+
+export async function outcomeOf({ source, request }: Timeline): Promise<Outcome> {
+  const { verdict, findings, doubts } = await runChecks(source, request);
+  const distinct = (codes: readonly string[]): string[] => [...new Set(codes)].sort();
+  return {
+    verdict,
+    findings: distinct(findings.map((each) => `${each.severity} ${each.kind} ${each.cause.code}`)),
+    doubts: distinct(doubts.map(({ code }) => code)),
+  };
+}
+
+/**
+ * Compresses a timeline. It leaves out the directories of paths, and what costs space but decides nothing. `hidden`
+ * has further texts to replace. Throws if a record contains one, because a batch cannot be changed.
+ */
+export function pack({ source, request }: Timeline, hidden: readonly string[]): Buffer {
+  const packed: Packed = {
+    version: TIMELINE_VERSION,
+    request,
+    events: [...source.events()],
+    runEvents: [...source.runEvents()].map(coarsen),
+    logs: source.finalLogs.map((log) => ({ ...log, batches: [...log.batches()] })),
+    source: Object.assign({}, source, { finalLogs: undefined }),
+  };
+  const json = JSON.stringify(packed, function (this: Record<string, unknown>, key, value) {
+    // As text, the two copies of a batch compress to one.
+    if (Buffer.isBuffer(this[key])) return { bytes: this[key].toString("latin1") };
+    if (key === "bytes") return value as string;
+    if (typeof value === "number" && key.endsWith("Ms")) return Number(value.toFixed(2));
+    if (typeof value !== "string") return value as unknown;
+    const text = value.replace(DIRECTORIES, "");
+    return hidden.reduce((rest, each) => rest.replaceAll(each, "hidden"), text);
+  });
+  const leak = hidden.find((each) => json.includes(each));
+  if (leak !== undefined) throw new Error(`A record contains "${leak}". Run it with other values.`);
+  return brotliCompressSync(json, { params: { [constants.BROTLI_PARAM_LGWIN]: 24 } });
+}
+
+export function unpack(fixture: Buffer): Timeline {
+  const json = brotliDecompressSync(fixture).toString();
+  const { version, request, source, events, runEvents, logs } = JSON.parse(
+    json,
+    (key, value: unknown) =>
+      key === "batch" ? Buffer.from((value as { bytes: string }).bytes, "latin1") : value,
+  ) as Packed;
+  if (version !== TIMELINE_VERSION)
+    throw new Error(`The fixture has version ${version} of the timeline. Record it again.`);
+  const finalLogs = logs.map((log) => ({ ...log, batches: () => log.batches }));
+  return {
+    request,
+    source: { ...source, finalLogs, events: () => events, runEvents: () => runEvents },
+  };
+}
+
+/** The checks of a run need no time finer than a millisecond, and no correlation id. */
+function coarsen(event: RunEvent): RunEvent {
+  const timeMs = Math.ceil(event.timeMs);
+  if (event.kind === "group-lag") return { ...event, timeMs, startMs: Math.ceil(event.startMs) };
+  if (event.kind !== "request") return { ...event, timeMs };
+  const request = { ...event.request, timestampMs: Math.ceil(event.request.timestampMs) };
+  return { ...event, timeMs, request: { ...request, correlationId: 0 } };
+}
