@@ -29,7 +29,6 @@ export type { FaultCoverage } from "./harness/checks/coverage.ts";
 export type {
   AuditOptions,
   AuditTotals,
-  Doubt,
   FaultEvent,
   FindingKind,
   Guarantee,
@@ -39,6 +38,7 @@ export type {
   Timeline,
   Verdict,
 } from "./harness/checks/types.ts";
+export type { Doubt } from "./harness/report/types.ts";
 export type {
   Advice,
   AuditReport,

@@ -84,7 +84,6 @@ export const RUN: RunDetails = {
   exitStatus: "exited with code 0",
   exitCode: 0,
   isInterrupted: false,
-  failures: [],
 };
 
 /** A report of 10 s in which the leader of orders-0 is killed. It passes unless a finding is an error. */
@@ -155,7 +154,6 @@ export function hostileAudit(): [AuditReport, RunDetails] {
     poison(report),
     poison({
       ...RUN,
-      failures: [""],
       replay: "",
       replayOnKafka: "",
       unsupportedScenarios: [""],

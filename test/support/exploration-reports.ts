@@ -56,7 +56,7 @@ export const PASSED_EXPLORATION: ExplorationReport = {
     faultPoint("Metadata after Produce: lost-response", "lost-request", "not-reached"),
   ],
   failures: [],
-  notices: [],
+  warnings: [],
 };
 
 /** It has a point in each state. */
@@ -73,5 +73,5 @@ export const FAILED_EXPLORATION: ExplorationReport = {
     faultPoint("Scenario", "leader-move", "untried"),
   ],
   failures: [FAILURE],
-  notices: ["Resumed an earlier exploration."],
+  warnings: ["Resumed an earlier exploration."],
 };

@@ -10,6 +10,7 @@ import {
 } from "../../harness/report/exploration/terminal.ts";
 import { reportPathsOf } from "../../harness/report/files.ts";
 import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
+import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import { readJsonFile } from "../../harness/engine/config.ts";
@@ -51,11 +52,9 @@ export async function runInTerminal(
   const reporters = [terminalReporter(terminalOf(isJson), reportPathsOf(options.report).html)];
   await runUntilSignal(async (signal) => {
     const stdio = isJson ? "stderr" : "inherit";
-    const { verdict, run: details } = await replayRun(
-      { ...options, stdio, reporters, signal },
-      replay,
-    );
-    return { verdict, isInterrupted: details.isInterrupted, isBroken: details.failures.length > 0 };
+    const report = await replayRun({ ...options, stdio, reporters, signal }, replay);
+    const isBroken = breakdownsIn(report).length > 0;
+    return { verdict: report.verdict, isInterrupted: report.run.isInterrupted, isBroken };
   });
 }
 
@@ -92,7 +91,7 @@ export async function replayInTerminal(
 ): Promise<void> {
   rejectExploration(directory);
   const { options: original, omitted, errorKinds } = readSavedRun(directory);
-  const { options: saved, notices } = retargeted(original, given);
+  const { options: saved, warnings } = retargeted(original, given);
   const options = {
     ...saved,
     ...restoredSecrets(saved, given),
@@ -104,8 +103,8 @@ export async function replayInTerminal(
   };
   const lines = describeReplay(directory, options);
   if (omitted.length > 0) lines.push(`These options were not saved: ${omitted.join(", ")}`);
-  for (const line of [...lines, ...notices]) printDiagnostic(`holdfast: ${printable(line)}`);
-  await runInTerminal(options, isJson, { savedKinds: errorKinds, notices, skipsUnsupported });
+  for (const line of [...lines, ...warnings]) printDiagnostic(`holdfast: ${printable(line)}`);
+  await runInTerminal(options, isJson, { savedKinds: errorKinds, warnings, skipsUnsupported });
 }
 
 /** Lists everything that a replay executes or empties, because a saved run may come from someone else. */

@@ -22,16 +22,6 @@ export type FindingKind = (typeof FINDING_KINDS)[number];
 export type Guarantee = (typeof GUARANTEES)[number];
 export const GUARANTEES = ["at-least-once", "exactly-once", "ordered"] as const;
 
-/** A reason why neither a pass nor harm is shown. */
-export interface Doubt {
-  /** A sentence. */
-  readonly reason: string;
-  /** The option or change that settles it, as a sentence. */
-  readonly remedy: string;
-  /** Set if the run could not be carried out for this reason. Without an error, it then exits with 1. */
-  readonly isBreakdown?: true | undefined;
-}
-
 /** The options of an audit. */
 export interface AuditOptions {
   /** The kinds of finding that are errors although they are warnings by default. */

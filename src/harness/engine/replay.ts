@@ -21,7 +21,7 @@ export interface Replay {
   /** The kinds of the saved run's errors. */
   readonly savedKinds: SavedRun["errorKinds"];
   /** Sentences about the saved options that do not apply to the target. */
-  readonly notices: readonly string[];
+  readonly warnings: readonly string[];
   /** Whether to leave out the steps that the target cannot do. */
   readonly skipsUnsupported: boolean;
 }
@@ -29,13 +29,13 @@ export interface Replay {
 const OWN_CONFIG_PREFIX = "holdfast.";
 
 /**
- * Returns the saved options for the target that `given` names, or else for the saved one, and a notice about those
+ * Returns the saved options for the target that `given` names, or else for the saved one, and a warning about those
  * that the target does not have. Throws INVALID_ARGUMENT if the run used a running cluster and `given` names no target.
  */
 export function retargeted(
   saved: RunOptions,
   given: ClusterSpec,
-): { readonly options: RunOptions; readonly notices: readonly string[] } {
+): { readonly options: RunOptions; readonly warnings: readonly string[] } {
   const from = targetOf(saved);
   // A saved run may be old, or come from someone else. Only the user decides where traffic goes.
   if (traitsOf(from).isShared && given.target === undefined) {
@@ -52,8 +52,8 @@ export function retargeted(
   const to = targetOf(spec);
   const dropped = new Set<string>();
   const options = { ...saved, ...spec, ...replacementsFor(to.kind, saved, dropped) };
-  const notice = `These saved options do not apply to ${to.name}, and were left out: ${[...dropped].join(", ")}.`;
-  return { options, notices: dropped.size === 0 ? [] : [notice] };
+  const warning = `These saved options do not apply to ${to.name}, and were left out: ${[...dropped].join(", ")}.`;
+  return { options, warnings: dropped.size === 0 ? [] : [warning] };
 }
 
 /** Returns the options that differ on a kind of target. Adds the names of those that it lacks to `dropped`. */

@@ -63,9 +63,9 @@ export async function withTrialCluster<Result>(
     // The data directory may be kept, and this file has the user's own login.
     if (owned !== undefined && isShared)
       await rm(clientPropertiesPathOf(owned.cluster), { force: true });
-    const onNotice = (sentence: string): void =>
-      reporters.emit((each) => each.onNotice?.(sentence));
-    await Promise.all([stack?.close(onNotice), owned?.cluster.close()]);
+    const onWarning = (sentence: string): void =>
+      reporters.emit((each) => each.onWarning?.(sentence));
+    await Promise.all([stack?.close(onWarning), owned?.cluster.close()]);
   }
 }
 

@@ -22,15 +22,15 @@ import type { Redact } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
 
-const MAX_NOTICE_COUNT = 100;
+const MAX_WARNING_COUNT = 100;
 
 const clock = new SystemClock();
 
 /** Tells a trial's progress to its timeline and its reporters. */
 export class Announcer {
   phase: RunPhase = "starting";
-  /** The distinct notices so far. */
-  readonly notices = new Set<string>();
+  /** The distinct warnings so far. */
+  readonly warnings = new Set<string>();
   readonly reporters: Reporters<Reporter>;
   readonly #timeline: EventSink;
 
@@ -46,8 +46,8 @@ export class Announcer {
   }
 
   notify(sentence: string): void {
-    if (this.notices.size < MAX_NOTICE_COUNT) this.notices.add(sentence);
-    this.reporters.emit((each) => each.onNotice?.(sentence));
+    if (this.warnings.size < MAX_WARNING_COUNT) this.warnings.add(sentence);
+    this.reporters.emit((each) => each.onWarning?.(sentence));
   }
 }
 
@@ -139,7 +139,7 @@ function applicationOf(
       recordLine(line);
     },
     onOutput: (text, stream) => announcer.reporters.emit((each) => each.onOutput?.(text, stream)),
-    onNotice: (sentence) => announcer.notify(sentence),
+    onWarning: (sentence) => announcer.notify(sentence),
     onCrash: () => timeline.append({ kind: "crash" }),
     expireClients: (expiry) => owned.target.expireClients(expiry),
   });

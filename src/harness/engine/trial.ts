@@ -7,7 +7,6 @@ import { PLAN_VERSION } from "../faults/plan.ts";
 import { fileReporters } from "../report/files.ts";
 import type { Reporter, RunDetails, RunProgress, RunReport } from "../report/reporter.ts";
 import type { AuditReport } from "../report/types.ts";
-import { breakdownsIn } from "../report/verdict.ts";
 import { withRunWarnings } from "../report/warnings.ts";
 import { timelineDirectoryOf } from "../timeline/files.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
@@ -128,7 +127,7 @@ async function prepare(
   await tracker.prepare();
   const { bootstrapServers } = owned.cluster;
   announcer.reporters.emit((each) => each.onBegin?.({ seed: seedOf(config), bootstrapServers }));
-  for (const sentence of stack?.notices ?? []) announcer.notify(sentence);
+  for (const sentence of stack?.warnings ?? []) announcer.notify(sentence);
 }
 
 /** Saves the plan that was played, reads the sinks for the last time, and runs the checks. */
@@ -151,7 +150,7 @@ async function check(
   for (const obstacle of [...obstacles, ...(stack?.obstacles() ?? [])])
     timeline.append({ kind: "obstacle", ...obstacle });
   const audit = await owned.auditAndSave({ failOn, guarantee });
-  return withRunWarnings(audit, [...(replay?.notices ?? []), ...announcer.notices].map(redact));
+  return withRunWarnings(audit, [...(replay?.warnings ?? []), ...announcer.warnings].map(redact));
 }
 
 function detailsOf(
@@ -169,7 +168,6 @@ function detailsOf(
     exitStatus: redact(exit.status),
     exitCode: exit.code,
     isInterrupted: exit.isInterrupted,
-    failures: breakdownsIn(audit),
     replay: directory?.replayCommand,
     ...(directory !== null &&
       flags !== null && { replayOnKafka: `${directory.replayCommand} ${flags}` }),

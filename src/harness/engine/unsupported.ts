@@ -1,5 +1,5 @@
 // The result of a run that asks for faults which its target cannot do.
-import type { Doubt } from "../checks/types.ts";
+import type { Doubt } from "../report/types.ts";
 import type { RunReport } from "../report/reporter.ts";
 import { describeUnsupported, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
 import { requestedStepsOf, type RunConfig } from "./config.ts";
@@ -54,7 +54,6 @@ export function unstartedReportOf(config: RunConfig, doubt: Doubt, nowMs: number
       exitStatus: "was not started",
       exitCode: 0,
       isInterrupted: false,
-      failures: [],
     },
   };
 }

@@ -17,7 +17,7 @@ export async function auditCluster(
   const traced = traceFindings(evidence, results.findings, arrivals, output);
   return {
     ...results,
-    doubts: results.doubts.map((doubt) => describeDoubt(doubt)),
+    doubts: results.doubts.map(describeDoubt),
     findings: traced.map(({ finding, trace }) => describeFinding(finding, trace)),
     warnings: results.warnings.map(describeWarning),
   };

@@ -1,5 +1,5 @@
 import type { DeliveryDoubt } from "../checks/deliveries.ts";
-import type { Doubt } from "../checks/types.ts";
+import type { Doubt } from "./types.ts";
 import type { SinkGap } from "../timeline/run-events.ts";
 import { list, records, type WordsByCode } from "./text.ts";
 

@@ -1,5 +1,5 @@
 import type { CodedDoubt } from "../checks/doubt.ts";
-import type { Doubt } from "../checks/types.ts";
+import type { Doubt } from "./types.ts";
 import { DELIVERY_WORDS } from "./delivery.ts";
 import { LIVENESS_WORDS } from "./liveness.ts";
 import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
@@ -100,5 +100,5 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
 
 /** Puts a doubt into words. */
 export function describeDoubt(doubt: CodedDoubt): Doubt {
-  return wordsOf(WORDS, doubt);
+  return { code: doubt.code, ...wordsOf(WORDS, doubt) };
 }

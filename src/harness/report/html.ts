@@ -1,6 +1,6 @@
 import { groupBy } from "../../base/group-by.ts";
-import type { Doubt, Timeline } from "../checks/types.ts";
-import type { Advice, AuditReport, Finding, Trace, Warning } from "./types.ts";
+import type { Timeline } from "../checks/types.ts";
+import type { Advice, AuditReport, Doubt, Finding, Trace, Warning } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { keyOfFix } from "./advice.ts";
 import { type Content, type Markup, markup } from "./markup.ts";

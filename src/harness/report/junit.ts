@@ -3,7 +3,7 @@ import type { AuditReport } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
-import { groupFindings, titlesOf } from "./verdict.ts";
+import { breakdownsIn, groupFindings, titlesOf } from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
 export interface TestCase {
@@ -31,7 +31,7 @@ export interface TestSuite {
  */
 export function renderJunit(report: AuditReport, run?: RunDetails): string {
   const cases = [
-    ...(run === undefined ? [] : [reasonsCase("the application ran", run.failures)]),
+    ...(run === undefined ? [] : [reasonsCase("the application ran", breakdownsIn(report))]),
     reasonsCase(
       "the audit is conclusive",
       report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),

@@ -1,6 +1,6 @@
 // The words for the doubts of the liveness check.
 import type { Breakdown, Idleness, LivenessDoubt } from "../checks/liveness/types.ts";
-import type { Doubt } from "../checks/types.ts";
+import type { Doubt } from "./types.ts";
 import { formatSeconds, type WordsByCode } from "./text.ts";
 
 const MAX_NAMED_MEMBERS = 3;
@@ -10,7 +10,6 @@ export const LIVENESS_WORDS: WordsByCode<LivenessDoubt, Doubt> = {
   "run-broke": ({ breakdown }) => ({
     reason: describeBreakdown(breakdown),
     remedy: "Remove that cause, and run it again.",
-    isBreakdown: true,
   }),
   "not-ready": ({ problem }) => ({
     reason: problem,

@@ -26,11 +26,6 @@ export interface RunDetails {
   readonly exitCode: number;
   /** Whether the option `signal` ended the run before its time. */
   readonly isInterrupted: boolean;
-  /**
-   * The reasons why the run broke, whatever the audit found. Each is a sentence, such as
-   * "The command never connected to the cluster."
-   */
-  readonly failures: readonly string[];
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
   /** The shell command line that repeats it on Apache Kafka, if it has failed on Holdfast under faults that Kafka can do. */
@@ -89,7 +84,7 @@ export interface Reporter {
   /** Called about twice a second. */
   onProgress?(progress: RunProgress): void;
   /** Something has happened that the report's `warnings` will list. */
-  onNotice?(sentence: string): void;
+  onWarning?(sentence: string): void;
   /** The command has written text. Unless `stdio` is `"pipe"`, the run prints it right after this call. */
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
   /** The command has ended for good. */

@@ -1,5 +1,4 @@
-import type { Doubt } from "../checks/types.ts";
-import type { AuditReport, Finding, Trace, Warning } from "./types.ts";
+import type { AuditReport, Doubt, Finding, Trace, Warning } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { describeTarget, unsupportedHeadingOf } from "./target.ts";

@@ -78,7 +78,7 @@ export function terminalReporter(
       terminal.showStatus?.("");
       if (text !== "") isMidLine = !text.endsWith("\n");
     },
-    onNotice: log,
+    onWarning: log,
     onExit: ({ exitStatus }) => log(`The command ${exitStatus}.`),
     onEnd: (report) => printReport(terminal, report, htmlPath),
   };

@@ -1,7 +1,8 @@
 import type { Cause, Fix } from "../checks/cause.ts";
-import type { AuditTotals, Doubt, Timeline, Verdict } from "../checks/types.ts";
+import type { AuditTotals, Timeline, Verdict } from "../checks/types.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
+import type { CodedDoubt } from "../checks/doubt.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
 
@@ -88,6 +89,19 @@ export interface Advice extends Fix {
     readonly name: string;
     readonly value: string;
   }[];
+}
+
+/** A reason why neither a pass nor harm is shown. */
+export interface Doubt {
+  /**
+   * The code of a check's doubt. `run-broke` means that the run could not be carried out: without an error, it then
+   * exits with 1. A doubt about a run that never started, or about an exploration as a whole, has no code.
+   */
+  readonly code?: CodedDoubt["code"] | undefined;
+  /** A sentence. */
+  readonly reason: string;
+  /** The option or change that settles it, as a sentence. */
+  readonly remedy: string;
 }
 
 /** Something that is worth knowing, such as a config that could lose records, or records that could not be checked. */

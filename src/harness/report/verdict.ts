@@ -35,7 +35,7 @@ export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[]
 
 /** Returns the reasons why the run of an audit broke. */
 export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] {
-  return doubts.flatMap(({ reason, isBreakdown }) => (isBreakdown === true ? reason : []));
+  return doubts.flatMap(({ code, reason }) => (code === "run-broke" ? reason : []));
 }
 
 export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {

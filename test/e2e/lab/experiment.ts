@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import { must } from "../../../src/base/assert.ts";
 import { SystemClock } from "../../../src/base/clock.ts";
 import { failedRun, type GroupRun } from "../../../src/lab/matrix/results.ts";
@@ -35,7 +36,7 @@ export async function runOnProcesses(experiment: Experiment): Promise<GroupRun> 
       reporters: [reporter],
       ...clusterOf(profile),
     });
-    const { failures } = report.run;
+    const failures = breakdownsIn(report);
     if (failures.length > 0) throw new Error([...failures, output.join("")].join(" ").trim());
     const lines = (await readFile(job.ackFile, "utf8")).split("\n").slice(0, -1);
     return observe(experiment, {

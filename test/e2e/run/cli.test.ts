@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
+import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import { CliProcess, holdfast, textWith } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { auditSaved, PRODUCER, reportIn, test, verdictIn } from "./support.ts";
@@ -33,7 +34,7 @@ describe.concurrent("holdfast run", () => {
   }) => {
     const line = `-- ${PRODUCER} --count 10 --acks 1 --child`;
     const { code, stdout, report } = await start(folder, line).finished();
-    expect([code, report.verdict, report.run.failures]).toEqual([3, "failed", []]);
+    expect([code, report.verdict, breakdownsIn(report)]).toEqual([3, "failed", []]);
     expect(report.findings.map(({ kind, fault }) => `${kind} by ${fault?.scenario}`)).toEqual(
       expect.arrayContaining(["lost by unreplicated-tail", "duplicated by lost-ack"]),
     );
@@ -69,7 +70,7 @@ describe.concurrent("holdfast run", () => {
     const { code, stdout, report } = await start(folder, line).finished();
     expect([code, report.doubts], stdout).toEqual([
       4,
-      [{ reason: textWith("was cut off"), remedy: textWith("--service") }],
+      [{ code: "command-cut-off", reason: textWith("was cut off"), remedy: textWith("--service") }],
     ]);
     expect(stdout).toMatch(/^INCONCLUSIVE: /m);
     expect(await auditSaved(folder)).toEqual({ code, ...verdictIn(report) });
@@ -84,7 +85,7 @@ describe.concurrent("holdfast run", () => {
     cli.child.kill("SIGINT");
     const { code, stdout, report } = await finished();
     expect([code, report.verdict, report.doubts.length]).toEqual([130, "inconclusive", 1]);
-    expect(report.run.failures).toEqual(["The run was interrupted by SIGINT."]);
+    expect(breakdownsIn(report)).toEqual(["The run was interrupted by SIGINT."]);
     expect(stdout).toContain("finished after SIGINT");
   });
 
@@ -126,7 +127,7 @@ describe.concurrent("holdfast run", () => {
     const { code, stdout, stderr, report } = await start(folder, line).finished();
     expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("No request")]);
     expect([code, report.verdict]).toEqual([1, "inconclusive"]);
-    expect(report.run).toMatchObject({ exitCode, failures: [textWith(reason)] });
+    expect([report.run.exitCode, breakdownsIn(report)]).toEqual([exitCode, [textWith(reason)]]);
     expect(stdout).toMatch(new RegExp(`^BROKEN: .*${reason}`, "m"));
     expect(await auditSaved(folder)).toEqual({ code, ...verdictIn(report) });
   });

@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect } from "vitest";
+import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import { type Reporter, run, type RunOptions, type Scenario } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { PRODUCER_WORDS, test } from "./support.ts";
@@ -84,7 +85,7 @@ describe.concurrent("run()", () => {
       commandTimeoutMs: 0,
     });
     // On a busy machine, even the producer may not have connected in time.
-    expect(report.run.failures).toEqual([textWith(new RegExp(`${failure}|never connected`))]);
+    expect(breakdownsIn(report)).toEqual([textWith(new RegExp(`${failure}|never connected`))]);
     expect(report.verdict).toBe("inconclusive");
   });
 
@@ -103,7 +104,13 @@ describe.concurrent("run()", () => {
     const [once, repeated] = await Promise.all([run(options), run({ ...options, repeat: true })]);
     expect([once.verdict, once.doubts]).toEqual([
       "inconclusive",
-      [{ reason: textWith("never hit the application: second."), remedy: textWith("--repeat") }],
+      [
+        {
+          code: "fault-missed",
+          reason: textWith("never hit the application: second."),
+          remedy: textWith("--repeat"),
+        },
+      ],
     ]);
     expect([repeated.verdict, repeated.doubts]).toEqual(["passed", []]);
     expect(repeated.run.scenarios.map(({ steps }) => steps)).toEqual([["Served."], ["Served."]]);

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
+import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import type { Plan } from "../../../src/index.ts";
 import { holdfast, textWith } from "../../support/cli.ts";
 import { PRODUCER, reportIn, test } from "./support.ts";
@@ -49,7 +50,7 @@ describe.concurrent("holdfast run --plan", () => {
       files,
       `--plan plan.json --timeout 1ms -- ${PRODUCER} --acks 1`,
     );
-    expect([code, report.run.failures, report.run.seed]).toEqual([3, [], null]);
+    expect([code, breakdownsIn(report), report.run.seed]).toEqual([3, [], null]);
     expect(report.run.scenarios).toMatchObject([
       { name: "drop-response", metTraffic: true },
       {
@@ -112,7 +113,7 @@ describe.concurrent("holdfast run --scenario", () => {
     async ([, options, play, failure], { folder }) => {
       const line = `--scenario mine.mjs ${options}--service -- ${PRODUCER}`;
       const { code, stdout, report } = await runWith(folder, moduleWith(play!), line);
-      expect([code, report.run.failures]).toEqual([1, [textWith(failure!)]]);
+      expect([code, breakdownsIn(report)]).toEqual([1, [textWith(failure!)]]);
       // A node that is still down would leave the evidence incomplete, which is a further doubt.
       expect(report.doubts).toHaveLength(1);
       expect(stdout).toContain(`BROKEN: The faults could not be completed. ${failure}`);

@@ -130,7 +130,11 @@ describe.concurrent("a wrong description is inconclusive, without a fault or a l
   ])("%s", async ([, options, reason]) => {
     const report = await run({ ...PIPELINE, ...options });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [], run: { scenarios: [] } });
-    expect(report.doubts).toContainEqual({ reason: textWith(reason), remedy: textWith("--") });
+    expect(report.doubts).toContainEqual({
+      code: textWith("-"),
+      reason: textWith(reason),
+      remedy: textWith("--"),
+    });
   });
 });
 
@@ -158,6 +162,7 @@ describe.concurrent("a sink command that worked at first is inconclusive, and no
     });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });
     expect(report.doubts).toContainEqual({
+      code: textWith("-"),
       reason: textWith(reason),
       remedy: textWith("--expect"),
     });

@@ -35,7 +35,7 @@ export interface ComposePlan {
   /** The project to start, once `withKafkaAt` has connected it. */
   readonly project: Project;
   /** Sentences about how the run differs from `docker compose up`. */
-  readonly notices: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Throws INVALID_ARGUMENT if the project cannot be run. */
@@ -45,14 +45,14 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   const named = (role: Role): string[] => [...roles.keys()].filter((n) => roles.get(n) === role);
   const [omitted, applications] = [named("omitted"), named("application")];
   const hasFewBrokers = kafka.services.length < options.replicationFactor;
-  const notices = [
+  const warnings = [
     `Holdfast stands in for ${kafka.services.join(", ")}. The application is ${applications.join(", ")}.`,
   ];
   const unneeded = omitted.filter((name) => !kafka.services.includes(name));
-  if (unneeded.length > 0) notices.push(`These services are not started: ${unneeded.join(", ")}.`);
+  if (unneeded.length > 0) warnings.push(`These services are not started: ${unneeded.join(", ")}.`);
   const ignored = Object.entries(kafka.ignoredConfig).map((entry) => entry.join("="));
   if (ignored.length > 0)
-    notices.push(
+    warnings.push(
       `The brokers do not adopt ${ignored.join(", ")}. If production has one of these, pass it with --config.`,
     );
   const kept = Object.entries(original.services).filter(([name]) => !omitted.includes(name));
@@ -61,7 +61,7 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   const services = kept.map(([name, each]) => {
     const isApplication = applications.includes(name);
     checkService(name, each, isApplication || kafka.clients.includes(name), omitted);
-    const notify = (predicate: string): void => void notices.push(`${name} ${predicate}.`);
+    const notify = (predicate: string): void => void warnings.push(`${name} ${predicate}.`);
     const replicas = (scaled.includes(name) ? options.instances : undefined) ?? replicasOf(each);
     const service: Service = {
       ...isolated(each, omitted),
@@ -79,11 +79,11 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   });
   const project = {
     ...original,
-    ...ownResourcesOf(original, notices),
+    ...ownResourcesOf(original, warnings),
     name: options.name,
     services: Object.fromEntries(services),
   };
-  return { kafka, roles, project, notices };
+  return { kafka, roles, project, warnings };
 }
 
 /** Attaches the services to the network `networkName`, and resolves Kafka's host names to `address`. */
@@ -260,16 +260,16 @@ function mountsOf(
 /** Makes every volume and network a new one of the run's project. A driver's options may name a directory of the host. */
 function ownResourcesOf(
   { volumes = {}, networks = {} }: Project,
-  notices: string[],
+  warnings: string[],
 ): Pick<Project, "volumes" | "networks"> {
   for (const [kind, resources] of Object.entries({ volume: volumes, network: networks })) {
     for (const [name, resource] of Object.entries(resources))
       if (resource?.["external"] === true)
-        notices.push(`The external ${kind} ${name} is replaced with an empty one.`);
+        warnings.push(`The external ${kind} ${name} is replaced with an empty one.`);
   }
   for (const [name, volume] of Object.entries(volumes)) {
     if (volume?.["driver_opts"] !== undefined)
-      notices.push(`The volume ${name} is replaced with an empty one, without its driver_opts.`);
+      warnings.push(`The volume ${name} is replaced with an empty one, without its driver_opts.`);
   }
   return {
     volumes: Object.fromEntries(Object.keys(volumes).map((name) => [name, {}])),

@@ -96,8 +96,8 @@ export class ComposeStack implements Deployment {
     return new ComposeStack(config, name, original, plan);
   }
 
-  get notices(): readonly string[] {
-    return this.#plan.notices;
+  get warnings(): readonly string[] {
+    return this.#plan.warnings;
   }
 
   /** The variables of all services and the project's `secrets`, so that secret values can be kept out of the report. */
@@ -189,12 +189,12 @@ export class ComposeStack implements Deployment {
   }
 
   /** Removes everything that the run has created, and notifies if that fails. */
-  async close(onNotice: (sentence: string) => void): Promise<void> {
+  async close(onWarning: (sentence: string) => void): Promise<void> {
     this.#closed.abort();
     await this.#relay.close();
     await this.#lateStart;
     if ((await this.#remove?.()) !== false) return;
-    onNotice(
+    onWarning(
       `Cannot remove the run's containers. Run "docker compose -p ${this.#name} down --volumes".`,
     );
   }

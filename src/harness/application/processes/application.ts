@@ -45,7 +45,7 @@ export interface ApplicationDependencies {
   /** Receives the output, before `options.stdio` has it printed. */
   readonly onOutput: (text: string, stream: Stream) => void;
   /** Receives a sentence for the report, such as that a service exited and was restarted. */
-  readonly onNotice: (sentence: string) => void;
+  readonly onWarning: (sentence: string) => void;
   /** Called when a service has exited by itself with an error, before its restart. */
   readonly onCrash?: (() => void) | undefined;
   /** Ends the group sessions and transactions of a service that has exited by itself, so that its restart need not wait for them. */
@@ -198,7 +198,7 @@ export class Application {
   }
 
   #instanceOf(spec: InstanceSpec, isAlone: boolean): Instance {
-    const { timeline, options, onLine, onOutput, onNotice } = this.#dependencies;
+    const { timeline, options, onLine, onOutput, onWarning } = this.#dependencies;
     const { stdio = "pipe" } = options;
     const passOn = (text: string, stream: Stream): void => {
       onOutput(text, stream);
@@ -213,7 +213,7 @@ export class Application {
         if (!isAlone) passOn(`${spec.name} | ${text}\n`, stream);
         onLine({ timeMs: clock.wallMs(), process: spec.name, stream, text });
       },
-      onNotice,
+      onWarning,
       expireClients: isService(options) && !spec.isDriver ? (ports) => this.#expire(ports) : null,
       onExit: this.#restartPolicyOf(spec),
     });
@@ -231,7 +231,7 @@ export class Application {
   }
 
   #restartPolicyOf(spec: InstanceSpec) {
-    const { options, onNotice, onCrash } = this.#dependencies;
+    const { options, onWarning, onCrash } = this.#dependencies;
     let [exitCount, healthyExitCount] = [0, 0];
     return (exit: ApplicationExit, uptimeMs: number): number | ApplicationExit => {
       if (!exit.hasStarted) return this.#fail(spec, exit);
@@ -245,7 +245,7 @@ export class Application {
         const status = `kept exiting on a healthy cluster, although it is described as a service; the last time, it ${exit.status}`;
         return this.#fail(spec, { ...exit, status, code: exit.code === 0 ? 1 : exit.code });
       }
-      onNotice(`The process "${spec.name}" ${exit.status}, and was restarted.`);
+      onWarning(`The process "${spec.name}" ${exit.status}, and was restarted.`);
       if (exit.code !== 0) onCrash?.();
       return Math.min(MIN_BACKOFF_MS * 2 ** (exitCount - 1), MAX_BACKOFF_MS);
     };
@@ -257,7 +257,7 @@ export class Application {
 
   #isFinishedJob({ name, mayBeJob }: InstanceSpec, { code }: ApplicationExit): boolean {
     if (mayBeJob !== true || code !== 0 || this.#hasHadFaults) return false;
-    this.#dependencies.onNotice(`"${name}" finished before the faults, and was not restarted.`);
+    this.#dependencies.onWarning(`"${name}" finished before the faults, and was not restarted.`);
     return true;
   }
 
@@ -265,7 +265,7 @@ export class Application {
   #onDriverExit(spec: InstanceSpec, exit: ApplicationExit): ApplicationExit {
     if (exit.code === 0) return exit;
     if (!this.isUnderFaults) return this.#fail(spec, exit);
-    this.#dependencies.onNotice(`The driver "${spec.name}" ${exit.status} during the faults.`);
+    this.#dependencies.onWarning(`The driver "${spec.name}" ${exit.status} during the faults.`);
     return exit;
   }
 

@@ -22,7 +22,7 @@ const clock = new SystemClock();
 
 export interface InstanceDependencies extends ExecutionOptions {
   readonly timeline: EventSink;
-  readonly onNotice: (sentence: string) => void;
+  readonly onWarning: (sentence: string) => void;
   /** Called before a restart after an exit that was not requested, with the ports that the process has used. */
   readonly expireClients: ((clientPorts: readonly number[]) => Promise<void>) | null;
   /** Decides about an exit that was not requested: returns the delay until the next start, or how it has ended for good. */
@@ -179,7 +179,7 @@ export class Instance {
     if (this.#execution !== execution) return;
     this.#execution = null;
     if (!neededKill) return;
-    this.#dependencies.onNotice(
+    this.#dependencies.onWarning(
       `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL. As in Docker, only its main process gets SIGTERM, so a wrapper script must use exec.`,
     );
   }

@@ -3,6 +3,7 @@ import { FINDING_KINDS, LAST_SEEN, VERDICTS } from "../../checks/types.ts";
 import {
   type Advice,
   type AuditReport,
+  type Doubt,
   type Finding,
   type Warning,
   TRACE_STEP_KINDS,
@@ -93,7 +94,13 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
   ok: z.boolean().describe("Whether the verdict is passed"),
   scope: z.enum(["end-to-end", "brokers"]),
   doubts: z
-    .array(z.object({ reason: z.string(), remedy: z.string() }))
+    .array(
+      z.object({
+        code: code<NonNullable<Doubt["code"]>>().optional(),
+        reason: z.string(),
+        remedy: z.string(),
+      }),
+    )
     .describe("Why the audit cannot pass even without an error"),
   coverage: z.object({ hit: texts, missed: texts, untested: texts, skipped: texts }).optional(),
   findings: z.array(finding),

@@ -1,6 +1,5 @@
 // Attributes the findings and doubts of a trial to its points. What is an error or a doubt is for the checks to decide.
-import type { Doubt } from "../../checks/types.ts";
-import type { Finding } from "../../report/types.ts";
+import type { Doubt, Finding } from "../../report/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { ScenarioResult } from "../../faults/types.ts";

@@ -4,7 +4,7 @@ import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { resolve } from "node:path";
 import * as z from "zod";
-import type { Doubt } from "../../checks/types.ts";
+import type { Doubt } from "../../report/types.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";

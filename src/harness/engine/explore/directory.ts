@@ -86,13 +86,13 @@ export class ExplorationDirectory {
   }
 
   /** Writes the state and the reports, so that both are current if the process is killed. */
-  save(state: State, notices: readonly string[]): Promise<void> {
+  save(state: State, warnings: readonly string[]): Promise<void> {
     return this.#mutex.run("save", async () => {
       await replaceFile(
         join(this.path, STATE_FILE),
         `${JSON.stringify({ format: FORMAT, version: VERSION, state })}\n`,
       );
-      await writeExplorationReports(this.path, reportOf(state, this.path, notices));
+      await writeExplorationReports(this.path, reportOf(state, this.path, warnings));
     });
   }
 

@@ -5,7 +5,7 @@ import type {
   PointState,
 } from "../../report/exploration/types.ts";
 import type { Reporter, RunReport } from "../../report/reporter.ts";
-import { errorsIn } from "../../report/verdict.ts";
+import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { RunConfig } from "../config.ts";
 import type { Reporters } from "../reporters.ts";
@@ -39,7 +39,7 @@ export interface ExplorationDependencies {
 
 /** One call of `explore`: jobs that take points from the search, and shrink the failures that they find. */
 export class Exploration {
-  readonly notices: string[] = [];
+  readonly warnings: string[] = [];
   readonly #dependencies: ExplorationDependencies;
   readonly #config: ExploreConfig;
   readonly #state: State;
@@ -89,8 +89,8 @@ export class Exploration {
   }
 
   notify(sentence: string): void {
-    this.notices.push(sentence);
-    this.#dependencies.reporters.emit((each) => each.onNotice?.(sentence));
+    this.warnings.push(sentence);
+    this.#dependencies.reporters.emit((each) => each.onWarning?.(sentence));
   }
 
   /** Resolves when the state is final and saved. If a run rejects, it saves the state and rejects too. */
@@ -158,7 +158,7 @@ export class Exploration {
       state.end = "failed-without-faults";
       await this.#addFailureWithoutFaults(1, result.report);
     } else if (!run.isInterrupted) {
-      state.end = run.failures.length > 0 ? "broke" : "failed-without-faults";
+      state.end = breakdownsIn(result.report).length > 0 ? "broke" : "failed-without-faults";
       state.doubts = doubts;
     }
   }
@@ -308,13 +308,14 @@ export class Exploration {
 
   #save(): Promise<void> {
     this.#state.elapsedMs = this.#earlierMs + this.#elapsedMs;
-    return this.#dependencies.directory.save(this.#state, this.notices);
+    return this.#dependencies.directory.save(this.#state, this.warnings);
   }
 }
 
 /** Whether a run has ended without harm before any fault, although there was one to play. */
-function isFalseStart(attempts: readonly Attempt[], { verdict, run }: RunReport): boolean {
-  if (verdict === "failed" || attempts.length === 0 || playedOf(attempts).length > 0) return false;
+function isFalseStart(attempts: readonly Attempt[], report: RunReport): boolean {
+  if (report.verdict === "failed" || attempts.length === 0 || playedOf(attempts).length > 0)
+    return false;
   // A command's first step begins before the command does.
-  return attempts[0]?.startMs === null || run.failures.length > 0;
+  return attempts[0]?.startMs === null || breakdownsIn(report).length > 0;
 }

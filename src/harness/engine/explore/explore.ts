@@ -25,11 +25,11 @@ export async function explore(options: ExploreOptions): Promise<ExplorationRepor
   config.signal.throwIfAborted();
   const directory = new ExplorationDirectory(options.report);
   await directory.checkUnused();
-  const { state, notice } = await openState(directory, config, options.fresh === true);
+  const { state, warning } = await openState(directory, config, options.fresh === true);
   await directory.acquire();
   const reporters = new Reporters<ExplorationReporter>(config.reporters);
   const exploration = new Exploration({ trial, directory, reporters, clock }, config, state);
-  if (notice !== null) exploration.notify(notice);
+  if (warning !== null) exploration.notify(warning);
   const reportProgress = (): void => {
     reporters.emit((each) => each.onProgress?.(exploration.progress));
     timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
@@ -41,7 +41,7 @@ export async function explore(options: ExploreOptions): Promise<ExplorationRepor
     timer.cancel();
     await directory.release();
   }
-  const report = reportOf(state, directory.path, exploration.notices);
+  const report = reportOf(state, directory.path, exploration.warnings);
   await reporters.end(report);
   return report;
 }
@@ -51,7 +51,7 @@ async function openState(
   directory: ExplorationDirectory,
   config: ExploreConfig,
   isFresh: boolean,
-): Promise<{ readonly state: State; readonly notice: string | null }> {
+): Promise<{ readonly state: State; readonly warning: string | null }> {
   const { fingerprint, settings } = config;
   const saved =
     !isFresh && (await directory.hasState())
@@ -66,14 +66,15 @@ async function openState(
     const triedCount = Object.values(saved.results).filter(
       ({ state }) => state !== "untried",
     ).length;
-    const notice = `Resuming the exploration in ${directory.path}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`;
-    return { state: { ...saved, settings, doubts: [] }, notice };
+    const warning = `Resuming the exploration in ${directory.path}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`;
+    return { state: { ...saved, settings, doubts: [] }, warning };
   }
   const state = initialState(fingerprint, settings, config.run);
   await directory.reset(state);
   return {
     state,
-    notice: change && `${change}, so the unfinished exploration in ${directory.path} begins again.`,
+    warning:
+      change && `${change}, so the unfinished exploration in ${directory.path} begins again.`,
   };
 }
 

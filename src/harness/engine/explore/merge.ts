@@ -61,12 +61,12 @@ export async function mergeExplorations(
       await directory.keepAsFailure(join(path, failurePathOf(failure.number)), number);
     }
   }
-  const notices = missingShardsOf(shards.map(({ state }) => state)).map(
+  const warnings = missingShardsOf(shards.map(({ state }) => state)).map(
     (shard) => `Shard ${shard} is missing.`,
   );
-  await directory.save(merged, notices);
+  await directory.save(merged, warnings);
   await directory.release();
-  return reportOf(merged, destination, notices);
+  return reportOf(merged, destination, warnings);
 }
 
 /** Combines everything but the failures, whose saved runs must be copied. */

@@ -1,6 +1,6 @@
 // Derives the report of an exploration from its state.
 import { join } from "node:path";
-import type { Doubt } from "../../checks/types.ts";
+import type { Doubt } from "../../report/types.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import type {
   DistinctFailure,
@@ -22,7 +22,7 @@ const MAX_LISTED_POINTS = 3;
 export function reportOf(
   state: State,
   directory: string,
-  notices: readonly string[],
+  warnings: readonly string[],
 ): ExplorationReport {
   const { scope, command, end, elapsedMs, runCount, settings } = state;
   const points = pointsOf(state).filter((point) => isInShard(point, state));
@@ -45,7 +45,7 @@ export function reportOf(
     runCount,
     points: points.map((point) => faultPointOf(point, state)),
     failures,
-    notices,
+    warnings,
   };
 }
 

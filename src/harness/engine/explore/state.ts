@@ -1,7 +1,6 @@
 // The state of an exploration. It is plain JSON, from which the fault points, the order of the search and the
 // report all follow. It is therefore all that must be saved to resume an exploration or to merge its shards.
-import type { Doubt } from "../../checks/types.ts";
-import type { AuditReport } from "../../report/types.ts";
+import type { Doubt, AuditReport } from "../../report/types.ts";
 import type {
   DistinctFailure,
   ExplorationReport,

@@ -11,8 +11,8 @@ import type { FaultPhase } from "./faults.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 
-/** How long a command may run on after the last fault before a notice says why the run is waiting. */
-const NOTICE_DELAY_MS = 5_000;
+/** How long a command may run on after the last fault before a warning says why the run is waiting. */
+const WARNING_DELAY_MS = 5_000;
 
 const clock = new SystemClock();
 
@@ -116,8 +116,8 @@ export class Phases {
     enter("recovery");
     application.stopRepeating();
     await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
-    const notice = this.#explainLongCommand();
-    const hasRunOut = await recovery.waitForEnd(hasMore, signal).finally(() => notice?.cancel());
+    const warning = this.#explainLongCommand();
+    const hasRunOut = await recovery.waitForEnd(hasMore, signal).finally(() => warning?.cancel());
     // The application is not to blame for a lack of progress if a node has failed by itself.
     if (hasRunOut)
       state.append({
@@ -132,7 +132,7 @@ export class Phases {
     const { isService, commandTimeoutMs, options } = this.#config;
     if (isService || options.repeat === true) return undefined;
     const sentence = `The faults are over, and the command may run on for ${formatSeconds(commandTimeoutMs)} (--timeout). If it never ends by itself, pass --service.`;
-    return clock.after(Math.min(NOTICE_DELAY_MS, commandTimeoutMs), () =>
+    return clock.after(Math.min(WARNING_DELAY_MS, commandTimeoutMs), () =>
       this.#dependencies.notify(sentence),
     );
   }

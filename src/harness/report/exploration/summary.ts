@@ -40,7 +40,7 @@ export function formatExploration(report: ExplorationReport, hasColor = false): 
     [
       verdictLines,
       ...report.failures.map(failureLines),
-      section("Notices", report.notices.map(bullet)),
+      section("Warnings", report.warnings.map(bullet)),
       unsupportedLines(report.target, report.unsupportedScenarios),
     ],
     hasColor,

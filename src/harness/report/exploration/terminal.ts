@@ -35,7 +35,7 @@ export function explorationReporter(terminal: Terminal, htmlPath: string): Explo
         log(formatProgress(progress));
       }
     },
-    onNotice: log,
+    onWarning: log,
     onRun() {
       const run = { output: "" };
       latestRun = run;

@@ -1,6 +1,6 @@
 // The result of an exploration, and the interface through which it tells its progress.
-import type { Doubt, Verdict } from "../../checks/types.ts";
-import type { AuditReport, Finding } from "../types.ts";
+import type { Verdict } from "../../checks/types.ts";
+import type { Doubt, AuditReport, Finding } from "../types.ts";
 import type { Plan, PlanStep } from "../../faults/plan.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { Reporter } from "../reporter.ts";
@@ -45,7 +45,7 @@ export interface ExplorationReport {
   /** In the order in which they were found. */
   readonly failures: readonly DistinctFailure[];
   /** Events that do not change the verdict, such as that an earlier exploration was resumed. Each is a sentence. */
-  readonly notices: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 /** Part `index`, counted from 1, of an exploration that is split into `count` parts. */
@@ -134,8 +134,8 @@ export interface ExplorationProgress {
 export interface ExplorationReporter {
   /** Called about once a second. */
   onProgress?(progress: ExplorationProgress): void;
-  /** Something has happened that `ExplorationReport.notices` will list. */
-  onNotice?(sentence: string): void;
+  /** Something has happened that `ExplorationReport.warnings` will list. */
+  onWarning?(sentence: string): void;
   /** A run begins. The reporter that this returns receives its events, such as the application's output. */
   onRun?(plan: Plan): Reporter | undefined;
   /** A point has got its final state. */

@@ -1,4 +1,5 @@
 // Plays one plan on Holdfast or on Apache Kafka, and keeps a compact record of the result.
+import { breakdownsIn } from "../../../../src/harness/report/verdict.ts";
 import type { FindingKind, Plan, RunReport, Verdict } from "../../../../src/index.ts";
 import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import { capabilitiesFor } from "../../../../src/harness/faults/table.ts";
@@ -51,7 +52,8 @@ export async function replay({ target, plan, maxRuns, play }: ReplayOptions): Pr
 
 function summaryOf({ verdict, findings, doubts, run }: RunReport) {
   if (run.isInterrupted) throw new Error("The run was interrupted.");
-  if (verdict !== "failed" && run.failures.length > 0) throw new Error(run.failures.join(" "));
+  const breakdowns = breakdownsIn({ doubts });
+  if (verdict !== "failed" && breakdowns.length > 0) throw new Error(breakdowns.join(" "));
   const errors = findings.filter(({ severity }) => severity === "error");
   return {
     verdict,

@@ -21,7 +21,7 @@ const planOf = (...names: string[]) => ({ version: 1, steps: stepsOf(...names) }
 const KAFKA = { command, target: "kafka", kafkaHome: "/nonexistent" };
 
 describe("the saved options", () => {
-  test("lose Holdfast's own configs and profile on Apache Kafka, with a notice", () => {
+  test("lose Holdfast's own configs and profile on Apache Kafka, with a warning", () => {
     const saved = {
       command,
       profile: "durable",
@@ -39,7 +39,7 @@ describe("the saved options", () => {
         nodes: [{ config: {} }],
         topics: saved.topics,
       },
-      notices: [
+      warnings: [
         "These saved options do not apply to Apache Kafka 3.9.1, and were left out: profile durable, security, holdfast.recovery.wait.ms, holdfast.disk.page.cache.",
       ],
     });
@@ -49,7 +49,7 @@ describe("the saved options", () => {
     const saved = { command, nodes: 1, config: {}, topics: { orders: {} }, basePort: 9092 };
     expect(retargeted(saved, { target: "staging:9093" })).toEqual({
       options: { command, target: "staging:9093", basePort: 9092 },
-      notices: [expect.stringMatching(/left out: topics, nodes\.$/)],
+      warnings: [expect.stringMatching(/left out: topics, nodes\.$/)],
     });
   });
 
@@ -74,14 +74,14 @@ describe("the saved options", () => {
 });
 
 describe("a fault that the target cannot do", () => {
-  const replay = { savedKinds: [], notices: [], skipsUnsupported: false };
+  const replay = { savedKinds: [], warnings: [], skipsUnsupported: false };
 
   test("makes a run that names it inconclusive before anything starts, in every format", async () => {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-replay-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const report = await run({ ...KAFKA, faults: ["default", "full-disk"], report: directory });
     const reason = "full-disk cannot be played on Apache Kafka, because Holdfast cannot fail";
-    expect(report).toMatchObject({ verdict: "inconclusive", run: { failures: [] } });
+    expect(report).toMatchObject({ verdict: "inconclusive" });
     expect(report.doubts[0]?.remedy).toContain("--faults");
     for (const file of ["report.json", "report.html", "junit.xml"])
       expect(readFileSync(join(directory, file), "utf8")).toContain(reason);

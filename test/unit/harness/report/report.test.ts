@@ -18,12 +18,11 @@ import {
 } from "../../../support/audit-reports.ts";
 
 const FAILING = auditReport({ findings: [LOST, DUPLICATED] });
-const FAILED_RUN = { ...RUN, failures: ["The command never connected."] };
 const INCONCLUSIVE = auditReport({
   doubts: [{ reason: "The ledger of node 2 is unreadable.", remedy: "Audit again." }],
 });
 const BROKEN = auditReport({
-  doubts: [{ reason: "The command never connected.", remedy: "Run it again.", isBreakdown: true }],
+  doubts: [{ code: "run-broke", reason: "The command never connected.", remedy: "Run it again." }],
 });
 const IDLE = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 };
 
@@ -72,8 +71,8 @@ describe("the summary", () => {
       auditReport({ findings: [DUPLICATED] }),
       RUN,
     ],
-    ["FAILED: 24 acknowledged records lost", auditReport({ findings: [LOST, LOST] }), FAILED_RUN],
-    ["BROKEN: The command never connected", BROKEN, FAILED_RUN],
+    ["FAILED: 24 acknowledged records lost", auditReport({ findings: [LOST, LOST] }), RUN],
+    ["BROKEN: The command never connected", BROKEN, RUN],
     ["INCONCLUSIVE: Data loss is neither shown nor ruled out", INCONCLUSIVE, RUN],
   ])("opens with %s", (verdict, report, run) => {
     expect(formatSummary(report, { run }).split("\n")[0]).toBe(verdict);
@@ -120,7 +119,12 @@ describe("the JUnit file", () => {
     ["no test case for a warning", auditReport({ findings: [DUPLICATED] }), RUN, []],
     ["the test case of an error's kind", FAILING, undefined, ["no lost records"]],
     ["a test case for an inconclusive audit", INCONCLUSIVE, RUN, ["the audit is conclusive"]],
-    ["a test case for a failed run", auditReport(), FAILED_RUN, ["the application ran"]],
+    [
+      "a test case for a failed run",
+      BROKEN,
+      RUN,
+      ["the application ran", "the audit is conclusive"],
+    ],
   ])("fails %s", (_name, report, run, expected) => {
     const xml = renderJunit(report, run);
     expect(failedCases(xml)).toEqual(expected);
@@ -166,13 +170,13 @@ test("writeReports creates the directory, and report.json of a failed run is not
   const parent = await mkdtemp(join(tmpdir(), "holdfast-report-"));
   onTestFinished(() => rm(parent, { recursive: true }));
   const report = BROKEN;
-  const paths = await writeReports(join(parent, "a", "b"), report, FAILED_RUN);
+  const paths = await writeReports(join(parent, "a", "b"), report, RUN);
   expect(JSON.parse(await readFile(paths.json, "utf8"))).toEqual({
     ...report,
     verdict: "inconclusive",
     ok: false,
-    run: FAILED_RUN,
+    run: RUN,
   });
-  expect(await readFile(paths.junit, "utf8")).toBe(renderJunit(report, FAILED_RUN));
-  expect(await readFile(paths.html, "utf8")).toBe(renderHtml(report, FAILED_RUN));
+  expect(await readFile(paths.junit, "utf8")).toBe(renderJunit(report, RUN));
+  expect(await readFile(paths.html, "utf8")).toBe(renderHtml(report, RUN));
 });

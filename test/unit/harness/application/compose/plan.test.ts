@@ -140,7 +140,7 @@ describe("the Kafka service", () => {
       KAFKA_DEFAULT_REPLICATION_FACTOR: "1",
       KAFKA_MIN_INSYNC_REPLICAS: "1",
     };
-    const { kafka, notices } = plan({
+    const { kafka, warnings } = plan({
       kafka: { image: "wurstmeister/kafka", environment },
       app: APP,
     });
@@ -149,7 +149,7 @@ describe("the Kafka service", () => {
       orders: { partitions: 4 },
       users: { partitions: 1, config: { "cleanup.policy": "compact" } },
     });
-    expect(notices.join()).toContain(
+    expect(warnings.join()).toContain(
       "not adopt default.replication.factor=1, min.insync.replicas=1.",
     );
     expect(ADOPTED_CONFIGS.filter((key) => specOf(key) === undefined)).toEqual([]);
@@ -198,7 +198,7 @@ test("only the services that use Kafka are the application", () => {
 describe("the run's project", () => {
   test("shares no name, volume, network or tag with the user's stack", () => {
     const bind = (target: string) => ({ type: "bind", source: "/home/me/x", target });
-    const { project, notices } = plan(
+    const { project, warnings } = plan(
       {
         kafka: KAFKA,
         app: {
@@ -254,8 +254,8 @@ describe("the run's project", () => {
       { ...bind("/init.sql"), read_only: true },
       { ...bind("/var/lib/postgresql/pg_hba.conf"), read_only: true },
     ]);
-    expect(notices).toContain("app can write to /home/me/x, which it mounts.");
-    expect(notices.join()).toMatch(/watchtower can control all.*The volume dir is replaced/);
+    expect(warnings).toContain("app can write to /home/me/x, which it mounts.");
+    expect(warnings.join()).toMatch(/watchtower can control all.*The volume dir is replaced/);
   });
 
   test.each([
@@ -281,7 +281,7 @@ describe("the run's project", () => {
       CASSANDRA_REPLICATION_FACTOR: "1",
     };
     const store = { image: "store", environment: { REPLICATION_FACTOR: "1" } };
-    const { project, notices } = plan({
+    const { project, warnings } = plan({
       kafka: KAFKA,
       app: { ...after("kafka"), environment },
       store,
@@ -292,7 +292,7 @@ describe("the run's project", () => {
       CASSANDRA_REPLICATION_FACTOR: "1",
     });
     expect(project.services["store"]).toMatchObject(store);
-    expect(notices).toContain(
+    expect(warnings).toContain(
       "app gets a replication factor of 3 instead of 1 in TOPIC_REPLICATION_FACTOR, PROPERTIES.",
     );
   });

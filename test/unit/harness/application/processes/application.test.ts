@@ -15,7 +15,7 @@ const sh = (script: string): string[] => ["/bin/sh", "-c", script];
 
 function setUp(options: RunOptions) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-processes-"));
-  const [lines, notices]: [string[], string[]] = [[], []];
+  const [lines, warnings]: [string[], string[]] = [[], []];
   const expired: number[] = [];
   const application = new Application({
     timeline: { append: () => undefined },
@@ -26,12 +26,12 @@ function setUp(options: RunOptions) {
     expireClients: ({ clientPorts }) =>
       Promise.resolve(expired.push(...clientPorts)).then(() => []),
     onOutput: () => undefined,
-    onNotice: (sentence) => notices.push(sentence),
+    onWarning: (sentence) => warnings.push(sentence),
   });
   onTestFinished(() => application.stop().then(() => rmSync(directory, { recursive: true })));
   const start = (timeoutMs = Infinity) => application.start(timeoutMs, NEVER);
   const untilLines = (count: number) => until(() => lines.length >= count, `${count} lines came`);
-  return { application, expired, lines, notices, start, untilLines };
+  return { application, expired, lines, warnings, start, untilLines };
 }
 
 describe("a command", () => {
@@ -76,11 +76,11 @@ describe("a service", () => {
   });
 
   test("is restarted, until it has kept exiting without faults", async () => {
-    const { application, notices, start } = setUp({ command: ["true"], service: true });
+    const { application, warnings, start } = setUp({ command: ["true"], service: true });
     await start(0);
     const { status, code } = await application.exited;
     expect([status.slice(0, 12), code]).toEqual(["kept exiting", 1]);
-    expect(notices).toEqual(
+    expect(warnings).toEqual(
       Array(3).fill('The process "application" exited with code 0, and was restarted.'),
     );
   });
@@ -152,7 +152,7 @@ describe("a service", () => {
     const client = `net.connect(${port}, "127.0.0.1").write(process.argv[1])`;
     const connect = (name: string) =>
       sh(`printf 'up\\npart'; "${process.execPath}" -e '${client}' ${name} & wait`);
-    const { application, lines, notices, start, untilLines } = setUp({
+    const { application, lines, warnings, start, untilLines } = setUp({
       processes: {
         worker: { command: connect("$HOLDFAST_INSTANCE"), instances: 2, ready: "stdout:up" },
         load: { command: connect("load"), driver: true },
@@ -169,6 +169,6 @@ describe("a service", () => {
     expect(await instance.resume()).toBeNull();
     await untilLines(4);
     // The line that the kill has cut short is not among them.
-    expect([lines.slice(3), notices]).toEqual([["worker#2: up"], []]);
+    expect([lines.slice(3), warnings]).toEqual([["worker#2: up"], []]);
   });
 });

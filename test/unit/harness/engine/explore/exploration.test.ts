@@ -185,7 +185,7 @@ describe("an application that cannot be explored", () => {
       { jobs: 3 },
     );
     expect(report.verdict).toBe("passed");
-    expect(report.notices).toEqual([expect.stringContaining("continues with one job")]);
+    expect(report.warnings).toEqual([expect.stringContaining("continues with one job")]);
   });
 });
 

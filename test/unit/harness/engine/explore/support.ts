@@ -96,7 +96,7 @@ export async function exploreModel(
   const exploration = new Exploration({ trial, directory, reporters, clock }, config, state);
   await exploration.run();
   return {
-    report: reportOf(state, "out", exploration.notices),
+    report: reportOf(state, "out", exploration.warnings),
     state: JSON.parse(text) as State,
     runs: world.runs,
   };
@@ -209,12 +209,11 @@ function reportWith(
     verdict: findings.length > 0 ? "failed" : hasStarted ? "passed" : "inconclusive",
     scope: "end-to-end",
     findings,
-    doubts: failures.map((reason) => ({ reason, remedy: "Remove that cause." })),
+    doubts: failures.map((reason) => ({ code: "run-broke", reason, remedy: "Remove that cause." })),
     run: {
       command: ["app"],
       exitCode: failures.length,
       isInterrupted: false,
-      failures,
       scenarios,
     },
   } as unknown as RunReport;

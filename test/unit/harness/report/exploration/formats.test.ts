@@ -44,7 +44,7 @@ describe("the summary", () => {
         Fix: Wait for the ISR. (producer: acks=all)
         Replay: holdfast replay out/failures/1
 
-      Notices:
+      Warnings:
         - Resumed an earlier exploration."
     `);
   });
