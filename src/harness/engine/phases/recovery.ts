@@ -1,3 +1,4 @@
+import { ignore } from "../../../base/ignore.ts";
 import { Liveness } from "../../checks/liveness/liveness.ts";
 import type { WaitStatus } from "../../checks/liveness/types.ts";
 import { type HeldRequest, TRIGGER_APIS } from "../../faults/target.ts";
@@ -9,6 +10,7 @@ import type { LiveState } from "./monitor.ts";
 export class Recovery {
   readonly #state: LiveState;
   readonly #liveness: Liveness;
+  #lastWait: Promise<unknown> = Promise.resolve();
 
   /** Create it before the first event. */
   constructor(state: LiveState, timeline: Pick<TimelineWriter, "follow">) {
@@ -48,7 +50,18 @@ export class Recovery {
     return state !== "waiting" && (state !== "recovered" || !this.#liveness.hasRecovered);
   }
 
-  async #wait(goal: WaitGoal, signal: AbortSignal, isCalledOff = () => false): Promise<WaitStatus> {
+  /** A timeline has one wait at a time, so those that a user's scenario begins together take turns. */
+  #wait(goal: WaitGoal, signal: AbortSignal, isCalledOff = () => false): Promise<WaitStatus> {
+    const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, isCalledOff));
+    this.#lastWait = wait.catch(ignore);
+    return wait;
+  }
+
+  async #waitNow(
+    goal: WaitGoal,
+    signal: AbortSignal,
+    isCalledOff: () => boolean,
+  ): Promise<WaitStatus> {
     const [state, liveness, callMs] = [this.#state, this.#liveness, this.#state.nowMs];
     // The inputs and arrivals from before the wait must precede it on the timeline.
     await state.until(() => state.deliveryPollMs >= callMs, signal);
