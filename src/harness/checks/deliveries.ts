@@ -108,8 +108,17 @@ export class Deliveries {
     }
   }
 
+  /**
+   * Returns the partition of an input, as far as one can be stuck while the others deliver. The connections of a feed
+   * come and go, and all lead to the same application, so they count as one.
+   */
+  partitionOf(input: number): number {
+    const { source } = this;
+    return source?.isFed === true && source.topic === null ? 0 : (this.partitions[input] ?? 0);
+  }
+
   isOwed(input: number): boolean {
-    return this.#probes?.has(input, this.#probedPartitionOf(input)) !== true;
+    return this.#probes?.has(input, this.partitionOf(input)) !== true;
   }
 
   /** Whether the input has arrived at some time. It may have been lost since. */
@@ -165,7 +174,7 @@ export class Deliveries {
     this.acceptedMs.push(timeMs);
     this.partitions.push(partition);
     if (offset !== undefined) this.offsets.push(offset);
-    if (this.#isInBaseline) this.#probes?.onInput(this.#probedPartitionOf(this.ids.length - 1));
+    if (this.#isInBaseline) this.#probes?.onInput(this.partitionOf(this.ids.length - 1));
   }
 
   #readPhase(isBaseline: boolean): void {
@@ -202,7 +211,7 @@ export class Deliveries {
     for (const input of inputs) {
       if (this.sinks.some((sink) => !sink.isAlternative && sink.seenCount(input) === 0)) continue;
       this.hasComeThrough = true;
-      this.#probes?.onThrough(input, this.#probedPartitionOf(input));
+      this.#probes?.onThrough(input, this.partitionOf(input));
     }
   }
 
@@ -211,10 +220,5 @@ export class Deliveries {
     const sink = known ?? new SinkOutputs({ name, topic: null, isAlternative: false });
     if (known === undefined) this.sinks.push(sink);
     return sink;
-  }
-
-  /** The connections and instances of another feed all lead to the same application. */
-  #probedPartitionOf(input: number): number {
-    return this.source?.topic === null ? 0 : (this.partitions[input] ?? 0);
   }
 }

@@ -44,6 +44,7 @@ export interface ProcessTraffic {
   readonly fetches: Occurrences;
   lastWrite: RequestLogEntry | null;
   lastRequest: RequestLogEntry;
+  lastRestartMs: number;
 }
 
 /** The requests of one consumer group. */
@@ -118,7 +119,10 @@ export class Traffic implements TrafficView {
   read(event: RunEvent): void {
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
-    else if (event.kind === "write-held") {
+    else if (event.kind === "process-start") {
+      const process = this.processes.get(event.process);
+      if (process !== undefined) process.lastRestartMs = event.timeMs;
+    } else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
       this.#addWriter(event);
     } else if (event.kind === "group-lag") {
@@ -164,6 +168,7 @@ export class Traffic implements TrafficView {
       fetches: new Occurrences(),
       lastWrite: null,
       lastRequest: request,
+      lastRestartMs: -Infinity,
     };
     this.processes.set(processName, process);
     // The logs of the nodes are read one after another, so a request may be older than the last one.

@@ -179,14 +179,11 @@ function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeg
   const { options, isService, situation, startTimeoutMs, commandTimeoutMs } = config;
   // JSON has no Infinity.
   const finite = (timeoutMs: number): number => Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
-  const { feed, expect = [], recoveryTimeoutMs } = options;
+  const { recoveryTimeoutMs } = options;
   return {
     kind: "run-begin",
     isService,
     survivesKill: situation.survivesKill,
-    hasFeed: feed !== undefined,
-    inputTopic: feedSpecOf(options)?.topic ?? null,
-    hasSink: expect.length > 0,
     isClusterShared: isShared,
     securityProtocol: owned.cluster.security.protocol,
     containerAddress: stack?.brokerAddress ?? null,

@@ -44,10 +44,6 @@ export interface RunBeginEvent {
   readonly isService: boolean;
   /** Whether the source of the input can deliver it again, or has got a response, so that SIGKILL need lose none. */
   readonly survivesKill: boolean;
-  readonly hasFeed: boolean;
-  /** The topic of a `topic:` feed. */
-  readonly inputTopic: string | null;
-  readonly hasSink: boolean;
   /** Whether other clients may use the cluster. */
   readonly isClusterShared: boolean;
   /** Such as `PLAINTEXT` or `SASL_SSL`. */

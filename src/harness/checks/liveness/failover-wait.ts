@@ -59,8 +59,8 @@ export class FailoverWait {
     const stalls = this.#stalls(this.#pauseUntil(nowMs), nowMs - timeoutMs / 2);
     const { topic, partition, isAcksAll, downNode } = this.#goal;
     // A command, or a service whose work goes on, need not send such a request again.
-    const { isService, hasSink } = this.#work.run;
-    if (!isService || (stalls.length === 0 && (hasSink || !isAcksAll)))
+    const { run, hasSink } = this.#work;
+    if (!run.isService || (stalls.length === 0 && (hasSink || !isAcksAll)))
       return { state: "recovered", isIdle: true };
     // No broker sees a client's attempts to reach the dead node, so it counts as retrying (rule `slow-is-not-stalled`).
     if (waitedMs <= RETRY_TIMEOUT_FACTOR * timeoutMs)

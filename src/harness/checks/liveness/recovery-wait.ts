@@ -36,8 +36,8 @@ export class RecoveryWait {
   readonly #hasDelivered = new Map<number, boolean>();
   /** The first measurement of each group that began during the wait. */
   readonly #firstLags = new Map<string, GroupLagEvent>();
-  /** The counters whose change is progress, as a text. */
-  #counters: string;
+  /** The values that the counters of progress have had, as texts. To return to one is no progress. */
+  readonly #counters = new Set<string>();
   /** The state in which the wait has ended. */
   #endState: WaitStatus["state"] = "waiting";
 
@@ -55,7 +55,7 @@ export class RecoveryWait {
     this.#firstNewInput = work.inputCount;
     this.#firstOutputCount = work.deliveries.arrivalCount;
     this.#oldPartitions = new Set(work.partitions);
-    this.#counters = this.#readCounters();
+    this.#counters.add(this.#readCounters());
   }
 
   get pauses(): readonly Pause[] {
@@ -70,17 +70,19 @@ export class RecoveryWait {
   read(event: RunEvent): void {
     this.#deadline.read(event);
     let hasProgressed = this.#readArrivals();
-    if (event.kind === "input" && !this.#hasDelivered.has(event.partition)) {
-      this.#hasDelivered.set(event.partition, false);
+    if (event.kind === "input") {
+      const partition = this.#work.deliveries.partitionOf(this.#work.inputCount - 1);
+      if (this.#hasDelivered.has(partition)) return;
+      this.#hasDelivered.set(partition, false);
       // The time of a partition runs from its first new input.
-      hasProgressed ||= this.#oldPartitions.has(event.partition);
+      hasProgressed ||= this.#oldPartitions.has(partition);
     } else if (event.kind === "group-lag" && event.startMs >= this.#beginMs) {
       if (!this.#firstLags.has(event.group)) this.#firstLags.set(event.group, event);
     }
     if (event.kind === "group-lag" || event.kind === "sink-read") {
       const counters = this.#readCounters();
-      hasProgressed ||= counters !== this.#counters;
-      this.#counters = counters;
+      hasProgressed ||= !this.#counters.has(counters);
+      this.#counters.add(counters);
     }
     if (hasProgressed) this.#deadline.onProgress(event.timeMs);
   }
@@ -130,12 +132,12 @@ export class RecoveryWait {
   }
 
   #awaitedAfterFault(): Awaited | null {
-    const { run, isFed, oldestPending, inputCount, deliveries } = this.#work;
+    const { isFed, oldestPending, inputCount, deliveries } = this.#work;
     if (this.#hasStuckPartition()) return "arrival";
     if (isFed) {
-      // A stuck partition may have nothing pending yet. Only a topic keeps its partitions, unlike the connections of a feed.
+      // A stuck partition may have nothing pending yet.
       const isUntested = (partition: number): boolean => !this.#hasDelivered.has(partition);
-      const hasUntested = run.inputTopic !== null && [...this.#oldPartitions].some(isUntested);
+      const hasUntested = [...this.#oldPartitions].some(isUntested);
       return hasUntested || this.#hasDelivered.size === 0 ? "input" : null;
     }
     if (oldestPending < inputCount && deliveries.arrivalCount === this.#firstOutputCount)
@@ -145,7 +147,7 @@ export class RecoveryWait {
   }
 
   #hasStuckPartition(): boolean {
-    return this.#work.run.hasSink && [...this.#hasDelivered.values()].includes(false);
+    return this.#work.hasSink && [...this.#hasDelivered.values()].includes(false);
   }
 
   /**
@@ -153,10 +155,10 @@ export class RecoveryWait {
    * healthy partitions cannot prolong the wait for a stuck one.
    */
   #readArrivals(): boolean {
-    const { justArrived, partitions } = this.#work.deliveries;
+    const { deliveries } = this.#work;
     let hasProgressed = false;
-    for (const input of justArrived) {
-      const partition = partitions[input] ?? -1;
+    for (const input of deliveries.justArrived) {
+      const partition = deliveries.partitionOf(input);
       hasProgressed ||=
         input < this.#firstNewInput ||
         (this.#oldPartitions.has(partition) && this.#hasDelivered.get(partition) === false);
@@ -199,7 +201,21 @@ export class RecoveryWait {
         process.name !== UNKNOWN_PROCESS &&
         process.writes.lastMs < this.#beginMs &&
         // A pipeline without input has nothing to write.
-        (hasFailedWrite(process) || (process.writes.isSteady && process.fetches.count === 0)),
+        ((hasFailedWrite(process) && !this.#isRelieved(process)) ||
+          (process.writes.isSteady && process.fetches.count === 0)),
+    );
+  }
+
+  /**
+   * Whether a process has been restarted since its last write, and another member of its group writes. That one may have
+   * got its partitions, and an idle instance owes nothing (rule `recover-each-partition`).
+   */
+  #isRelieved(process: ProcessTraffic): boolean {
+    if (process.lastRestartMs <= (process.lastWrite?.timestampMs ?? 0)) return false;
+    return [...this.#work.traffic.groups.values()].some(
+      ({ processes }) =>
+        processes.has(process) &&
+        [...processes].some(({ writes }) => writes.lastMs >= this.#beginMs),
     );
   }
 
@@ -237,14 +253,14 @@ export class RecoveryWait {
 
   #stalls(pause: Pause): Stall[] {
     const [work, afterFault] = [this.#work, this.#previous ?? this];
-    const { run, traffic } = work;
+    const { hasFeed, hasSink, inputTopic, traffic } = work;
     // With a feed, the application should have read all records by now.
-    const groups = (run.hasFeed ? [...traffic.lags.values()] : this.#laggingGroups())
+    const groups = (hasFeed ? [...traffic.lags.values()] : this.#laggingGroups())
       .filter(({ pending }) => pending > 0)
       .map(({ group }) => group);
     // Inputs that the application has gone past are dropped rather than waiting.
     const isBehind =
-      run.inputTopic !== null && traffic.lags.size > 0
+      inputTopic !== null && traffic.lags.size > 0
         ? groups.length > 0
         : afterFault.#hasStuckPartition();
     if (isBehind && work.oldestPending < work.inputCount)
@@ -259,21 +275,19 @@ export class RecoveryWait {
         .#silentWriters()
         .filter((process) => hasFailedWrite(process) && process.writes.isSteady)
         .map((process) => work.stallOfWrite(pause, process)),
-      ...(run.hasSink ? [] : groups.filter(hasStopped)).map((group) =>
-        work.stallOfGroup(pause, group),
-      ),
+      ...(hasSink ? [] : groups.filter(hasStopped)).map((group) => work.stallOfGroup(pause, group)),
     ];
   }
 
   #doubt(waitedMs: number): LivenessDoubt | null {
-    const { run, isFed, deliveries } = this.#work;
+    const { hasSink, isFed, deliveries } = this.#work;
     const [silent] = (this.#previous ?? this).#silentWriters();
     if (silent !== undefined) return { code: "silent-writer", process: silent.name, waitedMs };
     // The sink is incomplete, which another check reports, or a group is only slow to commit.
-    if (run.hasSink && this.#goal === "drain") return null;
+    if (hasSink && this.#goal === "drain") return null;
     if (isFed && this.#hasDelivered.size === 0)
       return { code: "input-rejected", waitedMs, error: deliveries.inputError };
-    return { code: "no-progress", waitedMs, hasSink: run.hasSink };
+    return { code: "no-progress", waitedMs, hasSink };
   }
 }
 

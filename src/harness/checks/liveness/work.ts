@@ -33,7 +33,20 @@ export class Work {
 
   /** With a feed and a sink, the inputs show all progress. Otherwise the requests must show some of it. */
   get isFed(): boolean {
-    return this.run.hasFeed && this.run.hasSink;
+    return this.hasFeed && this.hasSink;
+  }
+
+  get hasFeed(): boolean {
+    return this.deliveries.source?.isFed === true;
+  }
+
+  get hasSink(): boolean {
+    return this.deliveries.sinks.length > 0;
+  }
+
+  /** The topic of a `topic:` feed. */
+  get inputTopic(): string | null {
+    return this.deliveries.source?.topic ?? null;
   }
 
   get inputCount(): number {
@@ -42,7 +55,7 @@ export class Work {
 
   /** The number of the oldest input that has not arrived, or `inputCount` if there is none or no sink. */
   get oldestPending(): number {
-    return this.run.hasSink ? this.deliveries.firstPending : this.inputCount;
+    return this.hasSink ? this.deliveries.firstPending : this.inputCount;
   }
 
   /** When the oldest input that has not arrived was accepted, or Infinity. */
@@ -67,7 +80,8 @@ export class Work {
     for (const reader of [this.traffic, this.deliveries, this.starts]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
-    else if (event.kind === "input") this.partitions.add(event.partition);
+    else if (event.kind === "input")
+      this.partitions.add(this.deliveries.partitionOf(this.inputCount - 1));
     const { justArrived, acceptedMs } = this.deliveries;
     for (const input of this.#hasHadFault ? [] : justArrived) {
       const latencyMs = event.timeMs - (acceptedMs[input] ?? Infinity);
@@ -85,7 +99,7 @@ export class Work {
     let count = 0;
     for (let input = this.oldestPending; input < this.inputCount; input += 1)
       if (this.deliveries.isPending(input)) count += 1;
-    const topic = this.run.inputTopic;
+    const topic = this.inputTopic;
     return { ...pause, ...suspectOf(process), pending: "inputs", count, topic, group };
   }
 

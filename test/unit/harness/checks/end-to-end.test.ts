@@ -195,7 +195,7 @@ describe("stalled", () => {
     const script = pipeline();
     script.fault("move-coordinator");
     const report = await script.audit(
-      delivered([1], { runEvents: eventsOfRun({ isStalled: true }) }),
+      delivered([1], { input: { isTopic: true }, runEvents: eventsOfRun({ isStalled: true }) }),
     );
     expect(linesOf(report)).toEqual(["error missing committed 1 101", "error stalled 2 103 104"]);
     const { message, cause, fault } = report.findings[1]!;

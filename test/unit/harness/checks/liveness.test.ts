@@ -1,18 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { verdictOf } from "../../../../src/harness/checks/verdict.ts";
-import type {
-  FailoverGoal,
-  RunBeginEvent,
-  RunFact,
-} from "../../../../src/harness/timeline/run-events.ts";
-import { ScriptedRun } from "./support/scripted-run.ts";
+import type { FailoverGoal, RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import { type RunChanges, ScriptedRun } from "./support/scripted-run.ts";
 
 const RECOVERED = { state: "recovered" };
 const HELD = { stalls: [], doubts: [], hasRecoveryEnded: true };
-const UNDESCRIBED = { hasFeed: false, inputTopic: null, hasSink: false };
+const UNDESCRIBED = { source: null };
 
 /** A pipeline that has worked on three partitions, at the end of a fault. Its recovery timeout is 30 seconds. */
-function pipeline(description: Partial<RunBeginEvent> = {}): ScriptedRun {
+function pipeline(description: RunChanges = {}): ScriptedRun {
   const run = new ScriptedRun(description);
   run.append({ kind: "process-start", process: "application" });
   run.sendSteadily("Fetch");
@@ -77,6 +73,34 @@ describe("recover-each-partition", () => {
     expect([run.wait("recovery", () => work(run)), run.waitedMs]).toEqual([RECOVERED, 1_000]);
   });
 
+  test("an instance that is idle after its restart does not owe the write that it was killed in", () => {
+    const stateWith = (others: readonly string[]): string => {
+      const run = new ScriptedRun(UNDESCRIBED);
+      for (const process of ["killed", ...others]) {
+        run.send("Heartbeat", { process, group: "billing" });
+        run.sendSteadily("Fetch", { process });
+        run.sendSteadily("Produce", { process });
+      }
+      run.send("Produce", { process: "killed", errors: null });
+      run.tick();
+      run.restart("killed");
+      return run.wait("recovery", () => {
+        run.send("Fetch", { process: others[0] ?? "killed" });
+        for (const process of others) run.send("Produce", { process });
+      }).state;
+    };
+    expect([stateWith(["successor"]), stateWith([])]).toEqual(["recovered", "stalled"]);
+  });
+
+  test("a connection of a feed is no partition, and may close with its input", () => {
+    const run = pipeline({ source: { topic: null } });
+    const status = run.wait("recovery", (second) => {
+      run.accept(second === 1 ? 2 : 3);
+      run.deliver((connection) => connection === 3);
+    });
+    expect([status, run.waitedMs]).toEqual([RECOVERED, 2_000]);
+  });
+
   test("output that only the stop brings about is no recovery", () => {
     const run = pipeline();
     run.wait("recovery", () => run.accept(0, 1, 2));
@@ -86,7 +110,7 @@ describe("recover-each-partition", () => {
   });
 
   test("a gateway that rejects all input has not recovered because an older id arrives", () => {
-    const run = pipeline({ inputTopic: null });
+    const run = pipeline({ source: { topic: null } });
     run.accept(-1);
     run.append({ kind: "input-error", error: "HTTP 503" });
     expect(run.wait("recovery", () => run.deliver())).toMatchObject({
@@ -294,7 +318,7 @@ describe("while a node stays down", () => {
 });
 
 describe("without a sink", () => {
-  function steady(api: string, description: Partial<RunBeginEvent> = {}): ScriptedRun {
+  function steady(api: string, description: RunChanges = {}): ScriptedRun {
     const run = new ScriptedRun({ ...UNDESCRIBED, ...description });
     run.sendSteadily(api, { timeoutMs: 30_000 });
     return run;
@@ -344,7 +368,7 @@ describe("without a sink", () => {
 });
 
 describe("at the end, an input that has not arrived", () => {
-  function withGap(pending: number, description: Partial<RunBeginEvent> = {}): ScriptedRun {
+  function withGap(pending: number, description: RunChanges = {}): ScriptedRun {
     const run = pipeline(description);
     run.accept(0);
     run.lags.set("billing", { pending, committed: 3 });
@@ -376,6 +400,14 @@ describe("at the end, an input that has not arrived", () => {
       run.lags.set("heartbeats", { pending: 30, committed: 10 * second }),
     );
     expect(run.waitedMs).toBeLessThan(60_000);
+  });
+
+  test("is a stall if the group commits the same offsets back and forth", () => {
+    const run = withGap(9);
+    run.wait("end", (second) =>
+      run.lags.set("billing", { pending: 9 - (second % 2), committed: 3 + (second % 2) }),
+    );
+    expect(run.finish().stalls).toMatchObject([{ pending: "inputs", group: "billing" }]);
   });
 
   test.for<[string, RunFact]>([
@@ -422,7 +454,7 @@ describe("at the end, an input that has not arrived", () => {
   );
 
   test("gets its time although another instance has fallen silent", () => {
-    const run = new ScriptedRun({ hasFeed: false, inputTopic: null });
+    const run = new ScriptedRun({ source: { isFed: false, topic: null } });
     run.sendSteadily("Produce");
     run.wait("recovery");
     run.accept(1);

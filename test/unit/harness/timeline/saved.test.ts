@@ -119,7 +119,10 @@ describe("a saved timeline", () => {
 
 describe("the timeline of a killed run", () => {
   test("is inconclusive and reports no loss, wherever the kill has ended its files", async () => {
-    const { runEvents } = delivered([0], { runEvents: eventsOfRun({ isStalled: true }) });
+    const { runEvents } = delivered([0], {
+      input: { isTopic: true },
+      runEvents: eventsOfRun({ isStalled: true }),
+    });
     const { directory } = record({ ...lossySource(), runEvents: () => runEvents });
     for (const name of ["run", "node-1.1.events"]) {
       const path = join(directory, name);

@@ -12,11 +12,14 @@ export interface DeliveryChanges {
     readonly acceptedMs?: readonly number[];
     readonly partitions?: readonly number[];
     readonly hasDriver?: boolean;
+    /** Whether the feed writes to the topic `orders`, instead of stdin. */
+    readonly isTopic?: boolean;
   };
   /** The run's other events. Its inputs are the first of the ids. */
   readonly runEvents?: readonly RunEvent[];
 }
 
+const STDIN = { name: "stdin", topic: null };
 export const IDS = ["101", "102", "103", "104"];
 
 /** Returns the request to audit a run whose sink has an identical output for each element of `inputs`. */
@@ -25,7 +28,11 @@ export function delivered(inputs: readonly number[], changes: DeliveryChanges = 
   const { topic = null, ...contents } = changes.sink ?? {};
   const sink = "file:out";
   let usedCount = 0;
-  const [begin, ...others] = (changes.runEvents ?? eventsOfRun()).map((event): RunEvent => {
+  const events = (changes.runEvents ?? eventsOfRun()).map((event): RunEvent => {
+    if (event.kind === "description") {
+      const source = { ...event.source, ...(changes.input?.isTopic !== true && STDIN), hasDriver };
+      return { ...event, source, sinks: [{ name: sink, topic, isAlternative: false }] };
+    }
     if (event.kind === "input") return { ...event, id: ids[usedCount++]! };
     return event.kind === "sink-read" ? { ...event, sink } : event;
   });
@@ -35,18 +42,11 @@ export function delivered(inputs: readonly number[], changes: DeliveryChanges = 
   });
   const zeros = inputs.map(() => 0);
   const runEvents: RunEvent[] = [
-    begin!,
-    {
-      kind: "description",
-      timeMs: 0,
-      source: { name: "stdin", topic: null, isFed: true, hasDriver },
-      sinks: [{ name: sink, topic, isAlternative: false }],
-    },
-    ...others,
+    ...events,
     ...accepted.slice(usedCount),
     {
       kind: "sink-contents",
-      timeMs: others.at(-1)?.timeMs ?? 0,
+      timeMs: events.at(-1)?.timeMs ?? 0,
       sink,
       inputs,
       partitions: zeros,

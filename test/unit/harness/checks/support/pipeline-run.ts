@@ -17,17 +17,12 @@ export class PipelineRun extends ScriptedRun {
 
   /** A sink whose name begins with "or " is an alternative. */
   constructor(sinks = ["file:out"], source: Partial<DescriptionEvent["source"]> = {}) {
-    super({ hasSink: sinks.length > 0, recoveryTimeoutMs: 5_000 }, 1_000);
     const described = sinks.map((text) => {
       const name = text.replace("or ", "");
       return { name, topic: /^topic:(.*)/.exec(name)?.[1] ?? null, isAlternative: name !== text };
     });
+    super({ source, sinks: described, recoveryTimeoutMs: 5_000 }, 1_000);
     for (const { name } of described) this.#outputs.set(name, []);
-    this.append({
-      kind: "description",
-      source: { name: "topic:orders", topic: "orders", isFed: true, hasDriver: false, ...source },
-      sinks: described,
-    });
     this.append({ kind: "phase", phase: "baseline" });
   }
 

@@ -4,6 +4,7 @@ import {
 } from "../../../../../src/harness/checks/liveness/liveness.ts";
 import type { WaitStatus } from "../../../../../src/harness/checks/liveness/types.ts";
 import type {
+  DescriptionEvent,
   RunBeginEvent,
   RunEvent,
   RunFact,
@@ -49,14 +50,19 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
   return requests.map((request) => ({ kind: "request", process, request }));
 }
 
-/** A service that reads the topic `orders` from a feed, and has a sink. */
-const PIPELINE: RunBeginEvent = {
+/** How a run differs from that of a service that reads the topic `orders` from a feed, and has one sink. */
+export interface RunChanges extends Partial<RunBeginEvent> {
+  /** Null if the application's input is not described. */
+  readonly source?: Partial<DescriptionEvent["source"]> | null;
+  readonly sinks?: DescriptionEvent["sinks"];
+}
+
+const SOURCE = { name: "topic:orders", topic: "orders", isFed: true, hasDriver: false };
+const SINK = { name: "sink", topic: null, isAlternative: false };
+const SERVICE: RunBeginEvent = {
   kind: "run-begin",
   isService: true,
   survivesKill: true,
-  hasFeed: true,
-  inputTopic: "orders",
-  hasSink: true,
   isClusterShared: false,
   securityProtocol: "PLAINTEXT",
   containerAddress: null,
@@ -83,9 +89,11 @@ export class ScriptedRun {
   #inputCount = 0;
   #outputCount = 0;
 
-  constructor(description: Partial<RunBeginEvent> = {}, nowMs = 1_000_000) {
+  constructor({ source, sinks = [SINK], ...changes }: RunChanges = {}, nowMs = 1_000_000) {
     this.nowMs = nowMs;
-    this.append({ ...PIPELINE, ...description });
+    this.append({ ...SERVICE, ...changes });
+    if (source !== null)
+      this.append({ kind: "description", source: { ...SOURCE, ...source }, sinks });
   }
 
   append(fact: RunFact): void {
@@ -181,7 +189,7 @@ export class ScriptedRun {
  * 1100, with 99 records pending.
  */
 export function eventsOfRun({ isStalled = false, hasSink = true } = {}): RunEvent[] {
-  const run = new ScriptedRun({ hasSink }, 1_100);
+  const run = new ScriptedRun(hasSink ? {} : { source: null }, 1_100);
   if (isStalled) {
     const member = { process: "worker#2", group: "billing" };
     run.send("Fetch", member);

@@ -27,14 +27,8 @@ const PROVOKED: Readonly<Record<string, readonly string[]>> = {
 
 const RUN_BEGIN: RunFact = {
   kind: "run-begin",
-  ...{
-    isService: true,
-    survivesKill: true,
-    hasFeed: false,
-    hasSink: false,
-    isClusterShared: false,
-  },
-  ...{ inputTopic: null, securityProtocol: "PLAINTEXT", containerAddress: null },
+  ...{ isService: true, survivesKill: true, isClusterShared: false },
+  ...{ securityProtocol: "PLAINTEXT", containerAddress: null },
   ...{ startTimeoutMs: 60_000, recoveryTimeoutMs: null, commandTimeoutMs: 60_000 },
 };
 
