@@ -1,5 +1,6 @@
 // Builders of schemas whose errors list the valid choices.
 import * as z from "zod";
+import { unknownName } from "./unknown-name.ts";
 
 /** An input object. A misspelled property is an error that lists the valid ones. */
 export function input<Shape extends z.ZodRawShape>(shape: Shape) {
@@ -8,7 +9,7 @@ export function input<Shape extends z.ZodRawShape>(shape: Shape) {
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
-        ? `unknown option ${quoted(issue.keys[0])}; ${hint}`
+        ? `unknown option ${JSON.stringify(issue.keys[0])}; ${hint}`
         : undefined,
   });
 }
@@ -30,13 +31,4 @@ export function variants<const Options extends readonly [z.ZodObject, ...z.ZodOb
         ? unknownName(key, Reflect.get(value, key), names)
         : undefined,
   });
-}
-
-export function unknownName(what: string, value: unknown, names: readonly string[]): string {
-  const problem = value === undefined ? `missing ${what}` : `unknown ${what} ${quoted(value)}`;
-  return `${problem}; the choices are ${names.join(", ")}`;
-}
-
-function quoted(value: unknown): string {
-  return JSON.stringify(value);
 }

@@ -5,6 +5,7 @@ import * as z from "zod";
 import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
+import { SCHEMA_KIT } from "../../harness/engine/option-table/schema-kit.ts";
 import { RUN_FLAGS, type RunFlags } from "./flags.ts";
 
 const DEFAULT_FILE = "holdfast.yaml";
@@ -13,7 +14,7 @@ const DEFAULT_FILE = "holdfast.yaml";
 const KEYS = Object.entries(RUN_FLAGS).flatMap(([name, { type, flag = "", help }]) => {
   if (help === undefined) return [];
   const [, key = name] = /^--(\S+)/.exec(flag) ?? [];
-  return { key, name, schema: (type.file ?? type.schema).describe(help).optional() };
+  return { key, name, schema: (type.file ?? type.schema)(SCHEMA_KIT).describe(help).optional() };
 });
 
 const schema = input(Object.fromEntries(KEYS.map((each) => [each.key, each.schema])));

@@ -21,7 +21,7 @@ import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
-import { schemasOf } from "./option-table/definition.ts";
+import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
 import type { RunOptions } from "./options.ts";

@@ -2,7 +2,8 @@
 import * as z from "zod";
 import { DISK_OPERATIONS } from "../../base/disk-operations.ts";
 import { groupBy } from "../../base/group-by.ts";
-import { input, oneOf, unknownName, variants } from "../../base/schema-builders.ts";
+import { input, oneOf, variants } from "../../base/schema-builders.ts";
+import { unknownName } from "../../base/unknown-name.ts";
 import type { ParameterName } from "../../intercept/faults/action-definition.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import {

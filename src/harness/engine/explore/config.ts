@@ -16,7 +16,7 @@ import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
 import { redactorOf } from "../secrets.ts";
-import { schemasOf } from "../option-table/definition.ts";
+import { SCHEMA_KIT, schemasOf } from "../option-table/schema-kit.ts";
 import { isModuleList } from "../option-table/saving.ts";
 import { EXPLORE_OPTIONS } from "./option-table.ts";
 import type { ExploreOptions } from "./options.ts";
@@ -50,7 +50,7 @@ const excluded = (remedy: string) =>
   z.undefined(`is not an option of an exploration. ${remedy}`).optional();
 const schema = z.looseObject({
   ...schemasOf(EXPLORE_OPTIONS),
-  report: EXPLORE_OPTIONS.report.type.schema,
+  report: EXPLORE_OPTIONS.report.type.schema(SCHEMA_KIT),
   plan: excluded("Pass it to run instead"),
   durationMs: excluded("Use budgetMs instead"),
   stdio: excluded("Take the output with a reporter's onRun instead"),

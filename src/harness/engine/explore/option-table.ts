@@ -1,6 +1,4 @@
 // The options that only an exploration has, or to which it gives another meaning than a run does.
-import * as z from "zod";
-import { input } from "../../../base/schema-builders.ts";
 import type { Shard } from "../../report/exploration/types.ts";
 import type { OptionDefinition } from "../option-table/definition.ts";
 import * as values from "../option-table/values.ts";
@@ -12,10 +10,8 @@ export const EXPLORE_OPTIONS = {
   budgetMs: {
     type: {
       ...values.duration,
-      schema: values.duration.schema.refine(
-        (budgetMs) => budgetMs > 0,
-        "must be a positive number",
-      ),
+      schema: (kit) =>
+        values.duration.schema(kit).refine((budgetMs) => budgetMs > 0, "must be a positive number"),
     },
     flag: "--budget <time>",
     help: "Begin no fault after this time, such as 90s, 1h or unlimited",
@@ -23,7 +19,7 @@ export const EXPLORE_OPTIONS = {
   },
   jobs: {
     type: {
-      schema: z.int().min(1).max(MAX_JOBS),
+      schema: ({ z }) => z.int().min(1).max(MAX_JOBS),
       parse: (text) =>
         /^[1-9]\d*$/.test(text) ? Number(text) : values.fail("Expected an integer above 0."),
     },
@@ -34,7 +30,7 @@ export const EXPLORE_OPTIONS = {
   },
   depth: {
     type: {
-      schema: z.literal([1, 2]),
+      schema: ({ z }) => z.literal([1, 2]),
       parse: (text) =>
         ([1, 2] as const).find((each) => String(each) === text) ?? values.fail("Expected 1 or 2."),
     },
@@ -44,10 +40,11 @@ export const EXPLORE_OPTIONS = {
   },
   shard: {
     type: {
-      schema: input({ index: z.int().min(1), count: z.int().min(1) }).refine(
-        ({ index, count }) => index <= count,
-        "the index must not exceed the count",
-      ),
+      schema: ({ z, input }) =>
+        input({ index: z.int().min(1), count: z.int().min(1) }).refine(
+          ({ index, count }) => index <= count,
+          "the index must not exceed the count",
+        ),
       parse: parseShard,
     },
     flag: "--shard <I/N>",
@@ -64,7 +61,7 @@ export const EXPLORE_OPTIONS = {
     help: "Discard an unfinished exploration instead of resuming it",
   },
   faults: {
-    type: { ...values.names, schema: values.names.schema.min(1) },
+    type: { ...values.names, schema: (kit) => values.names.schema(kit).min(1) },
     flag: "--faults <names>",
     help: "Try only these APIs, outcomes and scenarios, such as Produce, lost-response or leader-crash",
     defaultHelp: "all",

@@ -1,4 +1,3 @@
-import type * as z from "zod";
 import type { ValueType } from "./values.ts";
 
 /** One option. Its flag, its key in holdfast.yaml, its validation and its saved form all follow from this. */
@@ -23,10 +22,3 @@ export interface RunOptionDefinition<T = unknown> extends OptionDefinition<T> {
 
 /** Definitions by the names that their options have in the library. */
 export type OptionTable = Readonly<Record<string, OptionDefinition>>;
-
-/** Returns the library's schema of each option. */
-export function schemasOf(table: OptionTable): z.ZodRawShape {
-  return Object.fromEntries(
-    Object.entries(table).map(([name, { type }]) => [name, type.schema.optional()]),
-  );
-}

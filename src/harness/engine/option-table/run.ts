@@ -1,9 +1,7 @@
 // The table of a run's options, in the sections of `holdfast run --help`. CONTRIBUTING.md says how to add one.
-import * as z from "zod";
 import { PROFILES } from "../../../server/config/profiles.ts";
 import { DEFAULT_START_TIMEOUT_MS } from "../../application/processes/spec.ts";
 import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
-import { clusterSpec } from "../../control/api/schemas.ts";
 import type { Plan } from "../../faults/plan.ts";
 import { SCENARIO_SETS } from "../../faults/selection.ts";
 import { SCENARIO_NAMES } from "../../faults/scenarios/table.ts";
@@ -12,9 +10,8 @@ import type { Reporter } from "../../report/reporter.ts";
 import type { RunOptionDefinition } from "./definition.ts";
 import * as save from "./saving.ts";
 import type { RunOptions } from "../options.ts";
+import type { SchemaKit } from "./schema-kit.ts";
 import * as values from "./values.ts";
-
-const cluster = clusterSpec.shape;
 
 export const APPLICATION_OPTIONS = {
   command: {
@@ -31,9 +28,10 @@ export const APPLICATION_OPTIONS = {
   compose: {
     type: {
       ...values.texts,
-      schema: z
-        .array(values.text.schema, 'must be a list of files, such as ["compose.yaml"]')
-        .min(1),
+      schema: (kit: SchemaKit) =>
+        kit.z
+          .array(values.text.schema(kit), 'must be a list of files, such as ["compose.yaml"]')
+          .min(1),
     },
     flag: "--compose <file>",
     help: "Instead of a command, run this Compose file, and stand in for its Kafka service",
@@ -144,10 +142,11 @@ export const PLAN_OPTIONS = {
   },
   plan: {
     type: {
-      schema: z.union(
-        [values.text.schema, values.objectOf<Plan>()],
-        "must be a plan, or the path of a JSON file",
-      ),
+      schema: (kit: SchemaKit) =>
+        kit.z.union(
+          [values.text.schema(kit), values.objectOf<Plan>(kit)],
+          "must be a plan, or the path of a JSON file",
+        ),
       file: values.text.schema,
     },
     flag: "--plan <file>",
@@ -182,7 +181,8 @@ export const FAULT_OPTIONS = {
   outageMs: {
     type: {
       ...values.duration,
-      schema: z.int32("must be a whole number of milliseconds, below 24 days").min(0),
+      schema: ({ z }: SchemaKit) =>
+        z.int32("must be a whole number of milliseconds, below 24 days").min(0),
     },
     flag: "--outage <time>",
     help: "How long the scenarios of a long outage last",
@@ -192,10 +192,11 @@ export const FAULT_OPTIONS = {
   scenarios: {
     type: {
       ...values.texts,
-      schema: z.union(
-        [values.texts.schema, values.objectOf<Record<string, Scenario>>()],
-        "must be scenarios by name, or a list of paths",
-      ),
+      schema: (kit: SchemaKit) =>
+        kit.z.union(
+          [values.texts.schema(kit), values.objectOf<Record<string, Scenario>>(kit)],
+          "must be scenarios by name, or a list of paths",
+        ),
     },
     flag: "--scenario <file>",
     help: "Load scenarios of your own from this JavaScript module",
@@ -249,7 +250,10 @@ export const TARGET_OPTIONS = {
     save: save.asIs,
   },
   kafkaVersion: {
-    type: { ...values.text, file: z.string("must be a full version, such as 3.9.1") },
+    type: {
+      ...values.text,
+      file: ({ z }: SchemaKit) => z.string("must be a full version, such as 3.9.1"),
+    },
     flag: "--kafka-version <version>",
     help: "For --target kafka, the version to download: 4.3.1 (default) or 3.9.1. For another, use --kafka-home",
     overrides: ["kafkaHome"],
@@ -272,13 +276,13 @@ export const CLUSTER_OPTIONS = {
     save: save.asIs,
   },
   security: {
-    type: values.secretObjectOf(cluster.security.unwrap()),
+    type: values.secretObjectOf(({ cluster }) => cluster.security.unwrap()),
     flag: "--security <file>",
     help: "The tls, sasl, users and acls of the cluster; the flag takes a JSON file",
     save: save.withoutPasswords,
   },
   config: {
-    type: values.mapOf(cluster.config.unwrap()),
+    type: values.mapOf(({ cluster }) => cluster.config.unwrap()),
     flag: "--config <key=value>",
     help: "Set a broker config",
     save: save.publicConfig,
@@ -299,8 +303,8 @@ export const CLUSTER_OPTIONS = {
   basePort: {
     type: {
       ...values.integer,
-      schema: cluster.basePort.unwrap(),
-      file: z.int().min(0).max(65_535),
+      schema: ({ cluster }: SchemaKit) => cluster.basePort.unwrap(),
+      file: ({ z }: SchemaKit) => z.int().min(0).max(65_535),
     },
     flag: "--base-port <port>",
     help: "Client port of the first node; each further node adds 100",
@@ -315,15 +319,27 @@ export const CLUSTER_OPTIONS = {
     save: save.asIs,
   },
   advertise: {
-    type: values.mapOf(cluster.advertise.unwrap()),
+    type: values.mapOf(({ cluster }) => cluster.advertise.unwrap()),
     flag: "--advertise <id=host:port>",
     help: "The address that a broker advertises to clients",
     save: save.asIs,
   },
-  nodes: { type: { schema: cluster.nodes.unwrap() }, save: save.publicNodes },
-  control: { type: { schema: cluster.control.unwrap() }, save: save.withheld },
-  ledger: { type: { schema: cluster.ledger.unwrap() }, save: save.asIs },
-  timeoutMs: { type: { schema: cluster.timeoutMs.unwrap() }, save: save.asIs },
+  nodes: {
+    type: { schema: ({ cluster }: SchemaKit) => cluster.nodes.unwrap() },
+    save: save.publicNodes,
+  },
+  control: {
+    type: { schema: ({ cluster }: SchemaKit) => cluster.control.unwrap() },
+    save: save.withheld,
+  },
+  ledger: {
+    type: { schema: ({ cluster }: SchemaKit) => cluster.ledger.unwrap() },
+    save: save.asIs,
+  },
+  timeoutMs: {
+    type: { schema: ({ cluster }: SchemaKit) => cluster.timeoutMs.unwrap() },
+    save: save.asIs,
+  },
 };
 
 export const REPORT_OPTIONS = {
@@ -350,12 +366,15 @@ export const REPORT_OPTIONS = {
   },
   reporters: {
     type: {
-      schema: z.array(values.objectOf<Reporter>("must be an object with methods such as onEnd")),
+      schema: (kit: SchemaKit) =>
+        kit.z.array(values.objectOf<Reporter>(kit, "must be an object with methods such as onEnd")),
     },
     save: save.never,
   },
   signal: {
-    type: { schema: z.instanceof(AbortSignal, { error: "must be an AbortSignal" }) },
+    type: {
+      schema: ({ z }: SchemaKit) => z.instanceof(AbortSignal, { error: "must be an AbortSignal" }),
+    },
     save: save.never,
   },
 };

@@ -1,17 +1,18 @@
 // The types of value that options have, each in its three forms: for the library, as a flag, and in holdfast.yaml.
+// The CLI loads this file when it starts, so it must not load zod: each schema is built on demand, from a kit.
 import { readFileSync } from "node:fs";
-import * as z from "zod";
-import { input, oneOf, unknownName } from "../../../base/schema-builders.ts";
+import type { core, ZodType } from "zod";
+import { unknownName } from "../../../base/unknown-name.ts";
 import { messageOf } from "../../../client/errors.ts";
 import { SHELL } from "../../application/execution/process-tree.ts";
-import { clusterSpec } from "../../control/api/schemas.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
+import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
 
 export interface ValueType<T> {
   /** Validates the value that the library takes. */
-  readonly schema: z.ZodType<T>;
+  readonly schema: SchemaBuilder<T>;
   /** Validates the value in holdfast.yaml, and converts it to the library's. Default: `schema`. */
-  readonly file?: z.ZodType<T>;
+  readonly file?: SchemaBuilder<T>;
   /**
    * Converts the argument of a flag, or throws with what it expects. `earlier` is the value so far of a flag that is
    * repeated. Default: the text as it is.
@@ -41,21 +42,22 @@ const DURATION = 'must be a time such as 90s, 5m or 1h, or "unlimited"';
 const SIZE = "must be a size such as 4096, 64KiB or 2GiB";
 const COMMAND = 'must be a list of a program and its arguments, such as ["node", "app.js"]';
 
-const nonEmpty = z.string().min(1, "must not be empty");
-const scalar = z.union([z.string(), z.number(), z.boolean()], "must be a string").transform(String);
+const nonEmpty = ({ z }: SchemaKit) => z.string().min(1, "must not be empty");
+const scalar = ({ z }: SchemaKit) =>
+  z.union([z.string(), z.number(), z.boolean()], "must be a string").transform(String);
 
 export const text = { schema: nonEmpty } satisfies ValueType<string>;
 
-export const boolean = { schema: z.boolean() } satisfies ValueType<boolean>;
+export const boolean = { schema: ({ z }) => z.boolean() } satisfies ValueType<boolean>;
 
 export const template: ValueType<string> = {
-  schema: z.string(),
-  file: z.string("must be a string; put a template that has braces in quotes"),
+  schema: ({ z }) => z.string(),
+  file: ({ z }) => z.string("must be a string; put a template that has braces in quotes"),
 };
 
 export const texts = {
-  schema: z.array(nonEmpty),
-  file: listOf(nonEmpty),
+  schema: (kit) => kit.z.array(nonEmpty(kit)),
+  file: (kit) => listOf(kit, nonEmpty(kit)),
   parse: (argument, earlier = []) => [...earlier, argument],
   collects: "list",
 } satisfies ValueType<readonly string[]>;
@@ -77,8 +79,8 @@ export function namesOf<const Name extends string>(
   const checked = (word: string): Name =>
     choices.find((each) => each === word) ?? fail(unknownName(what, word, choices));
   return {
-    schema: z.array(oneOf(what, choices)),
-    file: listOf(oneOf(what, choices)),
+    schema: ({ z, oneOf }) => z.array(oneOf(what, choices)),
+    file: (kit) => listOf(kit, kit.oneOf(what, choices)),
     parse: (argument, earlier = []) => [...earlier, ...names.parse(argument).map(checked)],
     collects: "comma-separated",
   };
@@ -89,52 +91,57 @@ export function choiceOf<const Name extends string>(
   what: string,
   choices: readonly Name[],
 ): ValueType<Name> {
-  return { schema: oneOf(what, choices), choices };
+  return { schema: ({ oneOf }) => oneOf(what, choices), choices };
 }
 
 export const integer = {
-  schema: z.int(),
+  schema: ({ z }) => z.int(),
   parse: (argument) => (/^-?\d+$/.test(argument) ? Number(argument) : fail("Expected an integer.")),
 } satisfies ValueType<number>;
 
 export const positiveNumber = {
-  schema: z.number().positive(),
+  schema: ({ z }) => z.number().positive(),
   parse: (argument) =>
     /^\d*\.?\d+$/.test(argument) ? Number(argument) : fail("Expected a number."),
 } satisfies ValueType<number>;
 
 /** Milliseconds for the library. Elsewhere, a number without a unit is in seconds. */
 export const duration = {
-  schema: z.custom<number>(
-    (value) => typeof value === "number" && value >= 0,
-    "must be a number of milliseconds, or Infinity",
-  ),
-  file: converted(
-    z.union(
-      [z.number().positive(DURATION), z.string().regex(DURATION_PATTERN, DURATION)],
-      DURATION,
+  schema: ({ z }) =>
+    z.custom<number>(
+      (value) => typeof value === "number" && value >= 0,
+      "must be a number of milliseconds, or Infinity",
     ),
-    (value) => parseDuration(String(value)),
-  ),
+  file: (kit) =>
+    converted(
+      kit,
+      kit.z.union(
+        [kit.z.number().positive(DURATION), kit.z.string().regex(DURATION_PATTERN, DURATION)],
+        DURATION,
+      ),
+      (value) => parseDuration(String(value)),
+    ),
   parse: parseDuration,
   format: (durationMs) => withUnit(durationMs, UNITS_MS),
 } satisfies ValueType<number>;
 
 /** Bytes. */
 export const size = {
-  schema: z.int().min(0),
-  file: converted(
-    z.union([z.int().min(0, SIZE), z.string().regex(SIZE_PATTERN, SIZE)], SIZE),
-    (value) => parseSize(String(value)),
-  ),
+  schema: ({ z }) => z.int().min(0),
+  file: (kit) =>
+    converted(
+      kit,
+      kit.z.union([kit.z.int().min(0, SIZE), kit.z.string().regex(SIZE_PATTERN, SIZE)], SIZE),
+      (value) => parseSize(String(value)),
+    ),
   parse: parseSize,
   format: (sizeBytes) => withUnit(sizeBytes, UNITS_BYTES),
 } satisfies ValueType<number>;
 
 /** Values by name, which a flag takes as `KEY=VALUE`. */
 export const pairs = {
-  schema: z.record(z.string(), z.string()),
-  file: z.record(z.string(), scalar),
+  schema: ({ z }) => z.record(z.string(), z.string()),
+  file: (kit) => kit.z.record(kit.z.string(), scalar(kit)),
   parse: (argument, earlier?) => {
     const equals = argument.indexOf("=");
     if (equals <= 0) fail("Expected KEY=VALUE.");
@@ -153,55 +160,62 @@ export const headers = {
 } satisfies ValueType<Strings>;
 
 /** A map whose library form `schema` defines, and which a flag takes as `KEY=VALUE`. */
-export function mapOf<T extends object>(schema: z.ZodType<T>): ValueType<T> {
+export function mapOf<T extends object>(schema: SchemaBuilder<T>): ValueType<T> {
   // The run validates the result with `schema`.
   const parse = (argument: string, earlier?: T) => ({ ...earlier, ...pairs.parse(argument) }) as T;
   return { schema, parse, collects: "map" };
 }
 
-const topicsByName = clusterSpec.shape.topics.unwrap();
+const topicsByName = ({ cluster }: SchemaKit) => cluster.topics.unwrap();
 
 export const topics: ValueType<Readonly<Record<string, TopicOptions>>> = {
   schema: topicsByName,
-  file: converted(
-    z.union(
-      [nonEmpty, z.array(nonEmpty), topicsByName],
-      "must be a list of NAME[:PARTITIONS], or a map",
+  file: (kit) =>
+    converted(
+      kit,
+      kit.z.union(
+        [nonEmpty(kit), kit.z.array(nonEmpty(kit)), topicsByName(kit)],
+        "must be a list of NAME[:PARTITIONS], or a map",
+      ),
+      (value) =>
+        typeof value === "string" || Array.isArray(value)
+          ? Object.fromEntries([value].flat().map(parseTopic))
+          : value,
     ),
-    (value) =>
-      typeof value === "string" || Array.isArray(value)
-        ? Object.fromEntries([value].flat().map(parseTopic))
-        : value,
-  ),
   parse: (argument, earlier) => ({ ...earlier, ...Object.fromEntries([parseTopic(argument)]) }),
   collects: "map",
 };
 
 /** An object, which a flag takes as the path of a JSON file, because `ps` would show its passwords. */
-export function secretObjectOf<T extends object>(schema: z.ZodType<T>): ValueType<T> {
+export function secretObjectOf<T extends object>(schema: SchemaBuilder<T>): ValueType<T> {
   // The cluster validates the result with `schema`.
   return { schema, parse: (path) => readJsonObject(path) as T };
 }
 
 export const command = {
-  schema: z.array(z.string(), COMMAND).refine(([program = ""]) => program !== "", COMMAND),
-  file: z
-    .union(
-      [nonEmpty, z.array(scalar).min(1)],
-      'must be a shell command, or a list of a program and its arguments; put "{brokers}" in quotes',
-    )
-    .transform((value) => (typeof value === "string" ? [...SHELL, value] : value)),
+  schema: ({ z }) =>
+    z.array(z.string(), COMMAND).refine(([program = ""]) => program !== "", COMMAND),
+  file: (kit) =>
+    kit.z
+      .union(
+        [nonEmpty(kit), kit.z.array(scalar(kit)).min(1)],
+        'must be a shell command, or a list of a program and its arguments; put "{brokers}" in quotes',
+      )
+      .transform((value) => (typeof value === "string" ? [...SHELL, value] : value)),
 } satisfies ValueType<readonly string[]>;
 
-export const instanceCount = { ...integer, schema: z.int().min(1).max(MAX_INSTANCE_COUNT) };
+export const instanceCount = {
+  ...integer,
+  schema: ({ z }) => z.int().min(1).max(MAX_INSTANCE_COUNT),
+} satisfies ValueType<number>;
 
 export const processes = {
-  schema: processesSchema(command.schema, pairs.schema),
-  file: processesSchema(command.file, pairs.file),
+  schema: (kit: SchemaKit) => processesSchema(kit, command.schema(kit), pairs.schema(kit)),
+  file: (kit: SchemaKit) => processesSchema(kit, command.file(kit), pairs.file(kit)),
 };
 
 /** An object that another module validates, such as a plan. */
-export function objectOf<T extends object>(message?: string): z.ZodType<T> {
+export function objectOf<T extends object>({ z }: SchemaKit, message?: string): ZodType<T> {
   return z.custom<T>((value) => typeof value === "object" && value !== null, message);
 }
 
@@ -210,13 +224,18 @@ export function fail(expectation: string): never {
   throw new SyntaxError(expectation);
 }
 
-function processesSchema(commandSchema: z.ZodType<string[]>, variables: z.ZodType<Strings>) {
+function processesSchema(
+  kit: SchemaKit,
+  commandSchema: ZodType<string[]>,
+  variables: ZodType<Strings>,
+) {
+  const { z, input } = kit;
   const name = z.string().regex(/^[\w.-]+$/, "a name may have only letters, digits and _.-");
   const options = input({
     command: commandSchema.describe("A list of a program and its arguments, or a shell command"),
     env: variables.optional().describe("Variables to add to its environment"),
-    instances: instanceCount.schema.optional().describe("Copies, each with HOLDFAST_INSTANCE"),
-    ready: nonEmpty
+    instances: instanceCount.schema(kit).optional().describe("Copies, each with HOLDFAST_INSTANCE"),
+    ready: nonEmpty(kit)
       .optional()
       .describe(
         "How to tell that it is ready: an HTTP URL, tcp:PORT, stdout:REGEX or exec:COMMAND",
@@ -270,8 +289,8 @@ function readJsonObject(path: string): object {
 }
 
 /** A list, or its only element. */
-function listOf<Item extends string>(item: z.ZodType<Item, Item>) {
-  const error = ({ errors }: { readonly errors?: readonly (readonly z.core.$ZodIssue[])[] }) =>
+function listOf<Item extends string>({ z }: SchemaKit, item: ZodType<Item, Item>) {
+  const error = ({ errors }: { readonly errors?: readonly (readonly core.$ZodIssue[])[] }) =>
     errors?.[0]?.[0]?.message;
   return z
     .union([item, z.array(item)], { error })
@@ -279,7 +298,7 @@ function listOf<Item extends string>(item: z.ZodType<Item, Item>) {
 }
 
 /** Converts a value with the parser of its flag. */
-function converted<From, To>(from: z.ZodType<From>, convert: (value: From) => To) {
+function converted<From, To>({ z }: SchemaKit, from: ZodType<From>, convert: (value: From) => To) {
   return from.transform((value, context) => {
     try {
       return convert(value);
