@@ -164,14 +164,15 @@ function auditRun(
  * inputs are not known, so an aborted read counts as their arrival (rule `no-aborted-output`).
  */
 function severityOf(
-  { incident, startMs, endMs }: Tally,
+  tally: Tally,
   options: AuditOptions,
   run: CheckedRun | undefined,
 ): Incident["severity"] {
+  const { incident } = tally;
   const { kind, severity } = incident;
   const isExempt = isOnTheWay(incident, run?.arrivals ?? null);
   if ((isExempt ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind)) return "error";
-  return run?.fatalExits.explains({ kind, startMs, endMs }) === true ? "warning" : severity;
+  return run?.fatalExits.explains(tally) === true ? "warning" : severity;
 }
 
 function isOnTheWay({ kind, isEndToEnd, log }: Incident, arrivals: Arrivals | null): boolean {

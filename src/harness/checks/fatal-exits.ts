@@ -1,6 +1,6 @@
 import type { RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
-import type { CodedFinding } from "./findings/findings.ts";
+import type { Incident, Tally } from "./findings/findings.ts";
 
 /** The time from the last recovery before some steps to the beginning of the next ones, and what happened in it. */
 interface Period {
@@ -39,15 +39,22 @@ export class FatalExits implements EventReader {
   }
 
   /** Whether a finding is only about ids that such an exit has taken with it. */
-  explains({ kind, startMs, endMs }: Pick<CodedFinding, "kind" | "startMs" | "endMs">): boolean {
+  explains({ incident, startMs, endMs }: Pick<Tally, "incident" | "startMs" | "endMs">): boolean {
     return (
-      kind === "missing" &&
+      wasOnlyInMemory(incident) &&
       !this.#run.survivesKill &&
       this.#periods.some(
         (each) => isFatalExit(each) && each.startMs <= startMs && endMs <= each.endMs,
       )
     );
   }
+}
+
+/** A missing id whose write has failed is `abandoned` too. One that a group has committed past was safe in Kafka. */
+function wasOnlyInMemory({ kind, lastSeen, isEndToEnd }: Incident): boolean {
+  return kind === "missing"
+    ? lastSeen !== "committed"
+    : kind === "abandoned" && isEndToEnd === true;
 }
 
 function periodFrom(startMs: number): Period {

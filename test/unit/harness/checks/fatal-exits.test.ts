@@ -1,6 +1,11 @@
 import { describe, expect, test } from "vitest";
 import { FatalExits } from "../../../../src/harness/checks/fatal-exits.ts";
+import type { Incident } from "../../../../src/harness/checks/findings/findings.ts";
+import type { LastSeen } from "../../../../src/harness/checks/types.ts";
 import type { RunBeginEvent, RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import { delivered } from "./support/delivered.ts";
+import { Script } from "./support/script.ts";
+import { ScriptedRun } from "./support/scripted-run.ts";
 
 const BEGIN: RunFact = { kind: "step-begin", names: [] };
 const HIT = { kind: "step-end", name: "error", steps: [], outcome: "hit" } as const;
@@ -9,7 +14,12 @@ const CRASH: RunFact = { kind: "crash" };
 const WAIT: RunFact = { kind: "wait-begin", goal: "catch-up" };
 
 /** Whether an id that was accepted at `timeMs` may be missing. The events have the times 1, 2 and so on. */
-function isExplained(timeMs: number, facts: RunFact[], run: Partial<RunBeginEvent> = {}): boolean {
+function isExplained(
+  timeMs: number,
+  facts: RunFact[],
+  run: Partial<RunBeginEvent> = {},
+  lastSeen: LastSeen = "never-sent",
+): boolean {
   const check = new FatalExits();
   const begin = {
     kind: "run-begin",
@@ -18,13 +28,35 @@ function isExplained(timeMs: number, facts: RunFact[], run: Partial<RunBeginEven
     ...run,
   } as RunBeginEvent;
   for (const [index, fact] of [begin, ...facts].entries()) check.read({ ...fact, timeMs: index });
-  return check.explains({ kind: "missing", startMs: timeMs, endMs: timeMs });
+  const incident = { kind: "missing", lastSeen } as Incident;
+  return check.explains({ incident, startMs: timeMs, endMs: timeMs });
 }
 
 describe("fatal-exit", () => {
   test("an exit at a fatal error may lose what is in memory, but not input that can be delivered again", () => {
     expect(isExplained(2, [BEGIN, FATAL, CRASH])).toBe(true);
     expect(isExplained(2, [BEGIN, FATAL, CRASH], { survivesKill: true })).toBe(false);
+  });
+
+  test("an id that a group has committed past was not only in memory", () => {
+    expect(isExplained(2, [BEGIN, FATAL, CRASH], {}, "committed")).toBe(false);
+  });
+
+  test("the write that has met the error is no error, although the restarted producer goes on", async () => {
+    const script = new Script();
+    script.send(["101"]);
+    script.send(["102"], { result: "TOPIC_AUTHORIZATION_FAILED" });
+    script.send(["103", "104"]);
+    const run = new ScriptedRun({ survivesKill: false }, 1_100);
+    for (const fact of [BEGIN, FATAL, CRASH]) run.append(fact);
+    run.wait("end");
+    const request = delivered([0, 2, 3], { runEvents: run.events });
+    const { findings } = await script.audit(request);
+    expect(findings).toMatchObject([
+      { kind: "missing", severity: "warning" },
+      { kind: "abandoned", severity: "warning" },
+    ]);
+    expect((await script.audit({ ...request, failOn: ["abandoned"] })).verdict).toBe("failed");
   });
 
   test.for<[string, RunFact[]]>([
