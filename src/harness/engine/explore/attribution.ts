@@ -80,15 +80,22 @@ export class Attribution {
     );
   }
 
-  /**
-   * A doubt that has ended a service's faults is about the last of them. Any other may be about each. A command's exit
-   * code answers a fatal error only if that was its only fault.
-   */
   #doubtAbout(attempt: Attempt): Doubt | null {
-    const { findings, run } = this.#report;
-    const doubt = this.#report.doubts[0] ?? null;
-    if (run.isInterrupted || this.#errors.length > 0) return null;
-    if (!this.#isService) return attempt.hasExited && this.#injected.length === 1 ? null : doubt;
+    if (this.#report.run.isInterrupted || this.#errors.length > 0) return null;
+    return this.#isService ? this.#doubtAboutService(attempt) : this.#doubtAboutCommand(attempt);
+  }
+
+  /** An exit code answers a fatal error only if that was the only fault. It never makes up for missing evidence. */
+  #doubtAboutCommand({ hasExited }: Attempt): Doubt | null {
+    const isAnswered = hasExited && this.#injected.length === 1;
+    const { doubts } = this.#report;
+    return doubts.find(({ code }) => !isAnswered || code === "incomplete-evidence") ?? null;
+  }
+
+  /** A doubt that has ended the faults is about the last of them. Any other may be about each. */
+  #doubtAboutService(attempt: Attempt): Doubt | null {
+    const { doubts, findings } = this.#report;
+    const doubt = doubts[0] ?? null;
     // Ids that are missing without an error tell why the sink has not caught up.
     const isExplained = findings.some(({ kind }) => kind === "missing");
     if (isExplained || this.#attempts.at(-1)?.recoveredMs !== null) return doubt;

@@ -18,7 +18,7 @@ interface Played {
 function statesOf(
   isService: boolean,
   played: readonly Played[],
-  run: { findings?: object[]; exitCode?: number; isInterrupted?: boolean },
+  run: { findings?: object[]; doubts?: object[]; exitCode?: number; isInterrupted?: boolean },
 ): string[] {
   const { findings = [], exitCode = 0, isInterrupted = false } = run;
   const attempts = played.map(
@@ -33,7 +33,7 @@ function statesOf(
   const doubts = exitCode === 0 ? [] : [{ reason: "The command exited with code 1.", remedy: "" }];
   const report = {
     findings,
-    doubts,
+    doubts: [...doubts, ...(run.doubts ?? [])],
     scope: "end-to-end",
     run: { exitCode, isInterrupted, scenarios: [] },
   } as unknown as RunReport;
@@ -97,6 +97,11 @@ describe("a command", () => {
       expect(statesOf(COMMAND, [fatal], { findings, exitCode: 1 })).toEqual(["survived"]);
     },
   );
+
+  test("that exits at a fatal error has not survived it if the evidence is incomplete", () => {
+    const run = { exitCode: 1, doubts: [{ code: "incomplete-evidence" }] };
+    expect(statesOf(COMMAND, [{ hasExited: true }], run)).toEqual(["inconclusive"]);
+  });
 
   test("that fails at its end, as a test suite does, leaves every point in doubt", () => {
     expect(statesOf(COMMAND, [{}, {}, {}, { hasRecovered: false }], { exitCode: 1 })).toEqual(
