@@ -138,7 +138,7 @@ export class Traffic implements TrafficView {
     if (seen.length === 0) return null;
     return {
       lastMs: Math.max(...seen.map(({ lastMs }) => lastMs)),
-      // A single request may be the first of a slow series, as commits every 30 seconds are.
+      // A single request may recur slowly, as commits every 30 seconds do.
       maxGapMs: Math.min(
         ...seen.map((each) => (each.count > 1 ? each.maxGapMs : each.firstMs - this.#firstMs)),
       ),

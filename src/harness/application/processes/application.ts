@@ -26,7 +26,7 @@ export type { ApplicationExit };
 
 /** The number of exits in a row, on a healthy cluster, after which a service is not restarted. */
 const MAX_EXIT_COUNT = 4;
-/** An exit after this much uptime does not continue a series. */
+/** An exit after this much uptime does not count as one in a row. */
 const STABLE_UPTIME_MS = 30_000;
 const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [250, 4_000];
 

@@ -146,11 +146,11 @@ class HistoryReader {
   }
 
   #findNeighbors(send: Send, hasAttempt: boolean): void {
-    const lane = `${send.connectionId}/${send.topicId}/${send.partition}`;
-    const previous = this.#previous.get(lane);
+    const pipeline = `${send.connectionId}/${send.topicId}/${send.partition}`;
+    const previous = this.#previous.get(pipeline);
     if (hasAttempt && previous !== undefined && previous !== null) this.#neighbors.push(previous);
     if (!hasAttempt && previous === null) this.#neighbors.push(send);
-    this.#previous.set(lane, hasAttempt ? null : send);
+    this.#previous.set(pipeline, hasAttempt ? null : send);
   }
 
   /** Adds an attempt to its record's history. Returns false if the history has no use for it. */

@@ -68,9 +68,9 @@ export class Producers {
       if (send.outcome === "acknowledged" && send.transactionalId === null)
         getOrCreate(this.#firstSequences, sequenceKeyOf(send), () => send.baseSequence);
     } else if (send.acks !== 0) {
-      const lane = `${send.connectionId}/${send.topicId}/${send.partition}`;
-      activity.hasUnsequencedPipeline ||= send.arrivalMs < (this.#lastResultsMs.get(lane) ?? 0);
-      this.#lastResultsMs.set(lane, send.resultMs);
+      const pipeline = `${send.connectionId}/${send.topicId}/${send.partition}`;
+      activity.hasUnsequencedPipeline ||= send.arrivalMs < (this.#lastResultsMs.get(pipeline) ?? 0);
+      this.#lastResultsMs.set(pipeline, send.resultMs);
     }
   }
 

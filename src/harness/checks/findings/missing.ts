@@ -26,7 +26,7 @@ import { tallyOfStall } from "./stalled.ts";
 /** The number of arrived ids that are looked up to learn whether records contain their ids as text. */
 const SAMPLE_COUNT = 20;
 
-/** The stage at which an id was last seen, in the terms of a finding. */
+/** The place at which an id was last seen, in the terms of a finding. */
 interface Place extends Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
   readonly offset: number | null;
   readonly timeMs: number;
@@ -201,7 +201,7 @@ class MissingRecords {
       .addId(ids[index], null, timeMs);
   }
 
-  /** An application may discard its input long after a fault, so an unbroken series keeps the fault at its start. */
+  /** An application may discard its input long after a fault, so consecutive ids keep the fault of the first. */
   #faultBehindUnsent(index: number, acceptedMs: number): LedgerFault | null {
     const near = faultNear(this.#evidence, acceptedMs);
     const earlier = this.#lastUnsent?.index === index - 1 ? this.#lastUnsent.fault : null;

@@ -41,15 +41,17 @@ export function findReordered(
         : [];
     }),
   ];
-  const lanes = new Map<string, Landing[]>();
+  const pipelines = new Map<string, Landing[]>();
   for (const landing of landings) {
     const { log, first, stored } = landing;
     for (const connectionId of new Set([first.connectionId, stored.connectionId])) {
-      getOrCreate(lanes, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(landing);
+      getOrCreate(pipelines, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(
+        landing,
+      );
     }
   }
   for (const { log, offset, first } of new Set(
-    [...lanes.values()].flatMap((lane) => overtakenIn(evidence, lane)),
+    [...pipelines.values()].flatMap((pipeline) => overtakenIn(evidence, pipeline)),
   )) {
     const tally = findings.tally({
       kind: "reordered",
@@ -96,9 +98,9 @@ function landingOf(history: RecordHistory): Landing[] {
 }
 
 /** Returns the retried records of one connection and partition that a later batch has overtaken. */
-function overtakenIn(evidence: Evidence, lane: Landing[]): Landing[] {
+function overtakenIn(evidence: Evidence, pipeline: Landing[]): Landing[] {
   // Most recently sent first. Within one send the offsets descend, so its records overtake no other.
-  lane.sort(
+  pipeline.sort(
     (a, b) =>
       b.first.arrivalMs - a.first.arrivalMs ||
       b.first.requestId - a.first.requestId ||
@@ -108,7 +110,7 @@ function overtakenIn(evidence: Evidence, lane: Landing[]): Landing[] {
   // Of the landings so far, the one with the min offset: overall, and by the connection of `first`.
   let lowest: Landing | undefined;
   const lowestByConnection = new Map<string, Landing>();
-  for (const landing of lane) {
+  for (const landing of pipeline) {
     const { connectionId } = landing.first;
     const lowestOnConnection = lowestByConnection.get(connectionId);
     const candidates = [lowest, lowestOnConnection];

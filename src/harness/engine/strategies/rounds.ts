@@ -63,7 +63,7 @@ export class Rounds implements Strategy {
 
   /**
    * For a service with a sink, a set plans only for requests that recur, unlike the writes that a consumer makes at
-   * its start. The others are tried too, because one may be the first of a slow series.
+   * its start. The others are tried too, because they may recur slowly.
    */
   planned(): readonly Point[] {
     const { isService, options } = this.#config;
