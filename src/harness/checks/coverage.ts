@@ -57,9 +57,17 @@ export class Coverage implements EventReader {
     };
   }
 
-  /** Returns the reasons why the faults do not support a pass. */
-  doubts(): CodedDoubt[] {
+  /**
+   * Returns the reasons why the faults do not support a pass. The early end of a run explains the steps that were
+   * never played, so only those that were played and missed count then.
+   */
+  doubts({ hasEndedEarly = false } = {}): CodedDoubt[] {
     const { hit, missed, untested } = this.result;
+    if (hasEndedEarly) {
+      const played = new Set(this.#ended.missed.values());
+      const names = missed.filter((name) => played.has(name));
+      return names.length > 0 ? [{ code: "fault-missed", names }] : [];
+    }
     const idle = new Set(this.#ended["nothing-to-test"].values());
     for (const name of this.#owed()) idle.delete(name);
     const doubts = [

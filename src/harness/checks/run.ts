@@ -46,7 +46,6 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
   if (arrivals !== null) arrivals.isFinal &&= liveness.hasRecoveryEnded;
   const doubts = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
-  // A run that has ended early has left faults out, but the reason for its end says more than that.
   const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
   return {
     liveness,
@@ -54,7 +53,7 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
     fatalExits,
     arrivals,
     output,
-    doubts: [...(hasEndedEarly ? doubts : coverage.doubts()), ...doubtUnchecked(deliveries)],
+    doubts: [...doubts, ...coverage.doubts({ hasEndedEarly }), ...doubtUnchecked(deliveries)],
   };
 }
 
@@ -71,7 +70,8 @@ function finalSinksOf({ deliveries, absent, isFinal, gaps }: Arrivals): FinalSin
   return {
     arrivedCount: deliveries.hasComeThrough ? deliveries.arrivedCount : 0,
     absentCount: absent.length,
-    isReadable: isFinal && gaps.length === 0,
+    isReadable: isFinal,
+    hasGaps: gaps.length > 0,
   };
 }
 

@@ -140,7 +140,7 @@ describe.concurrent("a wrong description is inconclusive, without a fault or a l
 
 describe.concurrent("a sink command that worked at first is inconclusive, and nothing is missing,", () => {
   test.for([
-    ["fails", "exit 7", "exit code 7"],
+    ["fails", "exit 7", "exited with code 7"],
     ["hangs", "exec sleep 3600", "did not finish"],
   ] as const)("if it then %s", async ([, failure, reason], { folder }) => {
     const [input, broken, pids] = ["input", "broken", "pids"].map((name) => join(folder, name));

@@ -26,6 +26,8 @@ export interface FinalSinks {
   readonly arrivedCount: number;
   readonly absentCount: number;
   readonly isReadable: boolean;
+  /** Whether a part of a sink was hidden, as by an open transaction. */
+  readonly hasGaps: boolean;
 }
 
 interface Wait {
@@ -98,11 +100,10 @@ export class Liveness {
       sinks?.arrivedCount !== 0 &&
       excuses.length === 0 &&
       !doubts.some(({ code }) => code === "recovery-unobserved" || code === "not-restarted");
-    // Another producer's open transaction can hide the application's output. The sink's error is a doubt.
-    const isHidden = this.#work.run.isClusterShared && sinks?.isReadable === false;
     return {
       stalls: stalls.filter(
-        ({ pending }) => sinks?.arrivedCount !== 0 && !(isHidden && pending === "inputs"),
+        ({ pending }) =>
+          sinks?.arrivedCount !== 0 && !(pending === "inputs" && this.#mayHideOutput(sinks)),
       ),
       pauses: excuses.length > 0 ? [] : this.#pauses,
       doubts: [...general, ...excuses, ...doubts],
@@ -113,6 +114,15 @@ export class Liveness {
         this.#hasHadTime &&
         !general.some(({ code }) => code === "run-broke"),
     };
+  }
+
+  /**
+   * Whether inputs may have arrived unseen, which is a doubt about the sink and no stall. A read that hangs reports
+   * its error only later, and on a shared cluster another producer's open transaction can hide the output.
+   */
+  #mayHideOutput(sinks: FinalSinks | null): boolean {
+    if (sinks === null) return false;
+    return !sinks.isReadable || (this.#work.run.isClusterShared && sinks.hasGaps);
   }
 
   /** A command that has ended by itself has had all the time that it wanted. */

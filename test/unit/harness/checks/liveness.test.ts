@@ -434,6 +434,12 @@ describe("at the end, an input that has not arrived", () => {
   test("is no stall on a shared cluster if a sink's records are hidden", () => {
     const run = withGap(1, { isClusterShared: true });
     run.wait("end");
+    expect(run.finish({ hasGaps: true }).stalls).toEqual([]);
+  });
+
+  test("is no stall if the sink cannot be read in the end", () => {
+    const run = withGap(1);
+    run.wait("end");
     expect(run.finish({ isReadable: false }).stalls).toEqual([]);
   });
 

@@ -174,12 +174,17 @@ export class ScriptedRun {
   }
 
   /** Stops the application, and returns the result of a new check that has read the events back, as an audit does. */
-  finish({ isReadable = true } = {}): LivenessResult {
+  finish({ isReadable = true, hasGaps = false } = {}): LivenessResult {
     this.append({ kind: "phase", phase: "stopping" });
     const check = new Liveness();
     for (const event of structuredClone(this.events)) check.read(event);
     const absentCount = this.pending.size;
-    const sinks = { arrivedCount: this.#inputCount - absentCount, absentCount, isReadable };
+    const sinks = {
+      arrivedCount: this.#inputCount - absentCount,
+      absentCount,
+      isReadable,
+      hasGaps,
+    };
     return check.result(this.#inputCount === 0 ? null : sinks);
   }
 }
