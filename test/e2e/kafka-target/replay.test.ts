@@ -1,5 +1,6 @@
 import { expect } from "vitest";
 import { messageOf } from "../../../src/client/errors.ts";
+import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import { DEFAULT_KAFKA_VERSION } from "../../../src/harness/targets/kafka/distribution.ts";
 import { findJava } from "../../../src/harness/targets/kafka/java.ts";
 import { run } from "../../../src/index.ts";
@@ -21,6 +22,7 @@ test("a plan of one step loses acks=1 records on Apache Kafka", async ({ skip })
     service: true,
   });
   expect(report.target).toEqual({ kind: "kafka", name: `Apache Kafka ${DEFAULT_KAFKA_VERSION}` });
-  expect(report.run).toMatchObject({ failures: [], scenarios: [{ metTraffic: true }] });
+  expect(breakdownsIn(report)).toEqual([]);
+  expect(report.run.scenarios).toMatchObject([{ metTraffic: true }]);
   expect(kindsOf(report)).toContain("lost");
 });
