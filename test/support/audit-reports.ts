@@ -137,7 +137,7 @@ export function auditReport(changes: Partial<AuditReport> = {}): AuditReport {
 /** Puts {@link HOSTILE} in every string that is free text. */
 export function poison<T>(value: T): T {
   const isFreeText = (key: string): boolean =>
-    !/^(verdict|kind|severity|scope|profile|state|end)$/.test(key);
+    !/^(verdict|kind|code|severity|scope|profile|state|end)$/.test(key);
   return JSON.parse(JSON.stringify(value), (key, each: unknown) =>
     typeof each === "string" && isFreeText(key) ? HOSTILE : each,
   ) as T;
@@ -148,7 +148,10 @@ export function hostileAudit(): [AuditReport, RunDetails] {
   const report = auditReport({
     findings: [{ ...LOST, group: "" }, DUPLICATED],
     warnings: [{ code: "no-fsync", message: "", topics: [""], clientIds: [""], fix: LOST.fix }],
-    doubts: [{ reason: "", remedy: "" }],
+    doubts: [
+      { code: "run-broke", reason: "", remedy: "" },
+      { reason: "", remedy: "" },
+    ],
   });
   return [
     poison(report),
