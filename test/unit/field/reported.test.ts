@@ -44,6 +44,15 @@ describe("the truth of a run", () => {
     expect(isStalled(at(0, `handled ${FIRST}`, `handled ${SECOND}`))).toBe(false);
   });
 
+  test("shows a stall of one partition while another goes on", () => {
+    const inputs = [...at(0, FIRST), ...at(28_000, SECOND)];
+    const topics = new Map([
+      ["topic:in", inputs.map((each, partition) => ({ ...each, partition }))],
+    ]);
+    const lines = at(29_000, `handled ${SECOND}`);
+    expect(truthOf(CONSUMER, { lines, topics, endMs: 30_000 }).isStalled).toBe(true);
+  });
+
   test("shows a stall of a producer that accepts ids but stores none", () => {
     const lines = [...at(0, "accepted a-1"), ...at(29_000, "accepted a-2")];
     const topics = new Map([["topic:out", at(0, "a-1")]]);

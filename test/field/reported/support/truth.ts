@@ -170,7 +170,10 @@ export function truthOf(description: Description, observed: Observed): Truth {
       Math.min(observed.endMs, inputs[0]?.timeMs ?? Infinity),
     );
   // A producer always has work. It has stalled if it accepts nothing, or stores nothing of what it accepts.
-  const idleMs = Math.max(idleMsOf(arrived), feed === undefined ? idleMsOf(accepted) : 0);
+  const idleMs = Math.max(
+    idleMsOf(arrived),
+    feed === undefined ? idleMsOf(accepted) : partitionIdleMsOf(accepted, arrived, observed.endMs),
+  );
   return {
     accepted: accepted.size,
     missing,
@@ -179,6 +182,26 @@ export function truthOf(description: Description, observed: Observed): Truth {
     idleMs,
     isStalled: idleMs >= STALL_MS && (feed === undefined || isPending),
   };
+}
+
+/** Returns the longest time for which a partition has had input, none of which has arrived. The others may go on. */
+function partitionIdleMsOf(
+  accepted: ReadonlyMap<string, Sighting>,
+  arrived: ReadonlyMap<string, Sighting>,
+  endMs: number,
+): number {
+  const lastArrivalsMs = new Map<string, number>();
+  const waitingSinceMs = new Map<string, number>();
+  for (const { id, partition, timeMs } of accepted.values()) {
+    const arrivalMs = arrived.get(id)?.timeMs ?? Infinity;
+    if (arrivalMs <= endMs) {
+      lastArrivalsMs.set(partition, arrivalMs);
+      waitingSinceMs.delete(partition);
+    } else if (!waitingSinceMs.has(partition)) {
+      waitingSinceMs.set(partition, Math.max(timeMs, lastArrivalsMs.get(partition) ?? timeMs));
+    }
+  }
+  return endMs - Math.min(endMs, ...waitingSinceMs.values());
 }
 
 /** Removes the inputs that were fed without a fault before a consumer had started, which auto.offset.reset=latest skips. */
