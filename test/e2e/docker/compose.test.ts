@@ -196,7 +196,9 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     const { code, stdout, stderr } = await startRun(folder, { ...OPTIONS, plan: "plan.json" })
       .exited;
     expect(code, stdout + stderr).toBe(0);
-    expect(kindsOf(reportIn(join(folder, "holdfast-report")))).toEqual([]);
+    // A kill between an output and its commit makes the consumer print that output again.
+    const kinds = kindsOf(reportIn(join(folder, "holdfast-report")));
+    expect(kinds.filter((kind) => kind !== "duplicated")).toEqual([]);
   });
 
   test("a second file adds a job, and a client that is not recognized", async ({ folder }) => {
