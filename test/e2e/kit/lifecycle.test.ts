@@ -166,7 +166,7 @@ describe("a failed start leaves nothing behind", () => {
     [{ config: { listeners: "x" } }, "INVALID_CONFIG", "listeners is set by the cluster"],
     [{ config: { "num.partitions": 0 } }, "INVALID_CONFIG", "num.partitions=0"],
     [{ nodes: [{ rack: "a\0b" }] }, "INVALID_CONFIG", "no NUL character"],
-    [{ nodes: [{ config: { "log.dirs": ".." } }] }, "START_FAILED", 'it holds "cluster.json"'],
+    [{ nodes: [{ config: { "log.dirs": ".." } }] }, "START_FAILED", 'it holds "audit-timeline"'],
     [{ nodes: [{ roles: ["broker"] }] }, "INVALID_ARGUMENT", "must have the role controller"],
     [{ nodes: [{ id: 2 }, {}] }, "INVALID_ARGUMENT", "two nodes have the id 2"],
     [{ advertise: { 4: "a:1" } }, "NOT_FOUND", "Unknown node 4"],
