@@ -30,9 +30,10 @@ test("the kafka profile is reported to clients, does not fsync, and lists no fen
   await send(cluster, "orders", "after");
   expect(await valuesIn(cluster, "orders")).toEqual(["after"]);
 
-  // A broker leaves the ISR and is fenced in one metadata batch.
+  // The leader may remove a lagging broker from the ISR before the controller fences it.
   await cluster.node(3).kill();
   const hasLeftIsr = async () => !(await partitionAt(cluster.node(1), "orders")).isr.includes(3);
   await until(hasLeftIsr, "node 3 has left the ISR");
+  await until(async () => !(await brokersAt(cluster.node(1))).includes(3), "node 3 is not listed");
   expect(await brokersAt(cluster.node(1))).toEqual([1, 2]);
 });
