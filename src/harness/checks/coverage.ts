@@ -3,7 +3,7 @@ import type { RunEvent, StepOutcome } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt } from "./doubt.ts";
 
-/** What a run has tested, as names of scenarios and kinds of fault. All four lists are empty for `--faults none`. */
+/** The faults that a run has tested, as names of scenarios and kinds of fault. All four lists are empty for `--faults none`. */
 export interface FaultCoverage {
   /** Those that have met the application. */
   readonly hit: readonly string[];

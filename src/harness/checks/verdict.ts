@@ -4,7 +4,7 @@ import type { Verdict } from "./types.ts";
 export interface Results {
   /** The guarantees that were violated are errors. The other findings are warnings. */
   readonly findings: readonly { readonly severity: "error" | "warning" }[];
-  /** What is unknown, which includes everything after the point at which a run broke. */
+  /** The questions that the checks could not decide. A run that broke always has one. */
   readonly doubts: readonly unknown[];
 }
 

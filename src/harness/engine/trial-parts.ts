@@ -51,7 +51,7 @@ export class Announcer {
   }
 }
 
-/** Where the events of a trial go. */
+/** The destinations of a trial's events. */
 export interface TrialOutputs {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   readonly announcer: Announcer;

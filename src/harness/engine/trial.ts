@@ -24,7 +24,7 @@ const PROGRESS_INTERVAL_MS = 500;
 
 const clock = new SystemClock();
 
-/** What a trial plays, and the exploration or the replay that it belongs to. */
+/** The points that a trial plays, and the exploration or the replay that it belongs to. */
 export interface TrialContext {
   readonly strategy: Strategy;
   /** They read the timeline while it grows. */

@@ -61,7 +61,7 @@ export const ENDPOINTS = ["kafka"] as const;
 export interface Trigger {
   /** Default: `"kafka"`. */
   readonly endpoint?: Endpoint | undefined;
-  /** What the request asks of the endpoint. For Kafka, this is the name of an API. */
+  /** The operation that the request performs at the endpoint. For Kafka, this is the name of an API. */
   readonly operation: TriggerApi;
   /** For a request to a partition's leader. Default: any topic. */
   readonly topic?: string | undefined;

@@ -65,7 +65,7 @@ interface ApplicationFaultDefinition {
 /** A coordinator's timeout for the sender of a request. `TargetSession.expire` applies it. */
 interface ExpiryFaultDefinition {
   readonly needs: readonly Capability[];
-  /** What must be true of the request. It ends the sentence "No request …". */
+  /** The condition that the request must meet. It ends the sentence "No request …". */
   readonly requirement: string;
   /** `name` is that of the group or the transactional id. */
   sentence(name: string): string;

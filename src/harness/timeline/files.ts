@@ -28,7 +28,7 @@ export interface ProcessId {
   readonly processId: number;
 }
 
-/** What is known about the size of a file. */
+/** The known bounds on the size of a file. */
 export type FileExtent = Omit<FrameFile, "path">;
 
 interface FileHeader {

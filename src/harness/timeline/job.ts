@@ -18,7 +18,7 @@ export interface StartOffset {
   readonly offset: number | null;
 }
 
-/** What an audit needs to copy the logs of a running cluster. */
+/** The parameters with which an audit copies the logs of a running cluster. */
 export interface AuditJob {
   readonly target: TargetInfo;
   readonly timeline: TimelineRange;

@@ -1,6 +1,6 @@
 import type { TargetInfo } from "./source.ts";
 
-/** What a target is like. What can be done to it is in `TARGET_CAPABILITIES`. */
+/** The properties of a target. The faults that it supports are in `TARGET_CAPABILITIES`. */
 export interface TargetTraits {
   /**
    * Other clients use the cluster, and someone else operates it. It outlives the run, so its logs hold foreign

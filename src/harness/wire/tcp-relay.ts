@@ -13,7 +13,7 @@ export interface TcpFault {
   readonly latencyMs: number;
 }
 
-/** Where a relay forwards one connection, and with which faults. */
+/** The destination of one relayed connection, and its faults. */
 export interface Route {
   /** Addresses on this machine. The connection goes to the first that accepts it, and is reset if none does. */
   readonly upstreams: readonly Address[];

@@ -98,7 +98,7 @@ export class PeerTransport implements RaftTransport {
   readonly #unreachableIds = new Set<number>();
   /** The outgoing links whose current stream has carried a fetch response. */
   readonly #followerLinks = new WeakSet<Sender>();
-  /** Where the last fetch response of the newest epoch came from. */
+  /** The source of the last fetch response of the newest epoch. */
   #recordSource: RecordSource | null = null;
   #listener: RaftTransportListener | null = null;
   #lastRejectionMessage = "";

@@ -200,7 +200,7 @@ export class SimRpcConnection {
 
 interface EndOptions {
   readonly remote: string;
-  /** What the peer sees if this end closes abruptly. */
+  /** The end of the stream that the peer sees if this side closes abruptly. */
   readonly abortEnd: RpcEnd;
   /** The peer ends the stream if this end sends a larger message. */
   readonly maxSentBytes: number;

@@ -39,7 +39,7 @@ const LATE_MS = 6_000;
 
 /** Supplies a run's input, and records on the timeline which ids the application has accepted and which are in a sink. */
 export class DeliveryTracker {
-  /** What is owed and has arrived so far. */
+  /** The inputs that the application owes, and those that have arrived so far. */
   readonly deliveries: Deliveries;
   readonly #spec: DeliverySpec;
   readonly #dependencies: DeliveryTrackerDependencies;

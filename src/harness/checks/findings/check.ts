@@ -24,7 +24,7 @@ export interface Check {
   readonly onRun?: (evidence: Evidence, run: RunEvidence, findings: Findings) => void;
 }
 
-/** What the checks of a run's events have found. */
+/** The results of the checks that read a run's events. */
 export interface RunEvidence {
   readonly stalls: readonly Stall[];
   readonly pauses: readonly Pause[];

@@ -18,7 +18,7 @@ export interface CheckResults {
   readonly arrivals: Arrivals | null;
 }
 
-/** What the checks of a run have found before. */
+/** The results of the earlier checks of a run. */
 interface RunResults {
   readonly liveness: LivenessResult;
   readonly doubts: readonly CodedDoubt[];

@@ -13,7 +13,7 @@ export type WaitStatus =
   | { readonly state: "stalled"; readonly stalls: readonly Stall[] }
   | { readonly state: "unknown"; readonly doubt: LivenessDoubt };
 
-/** What a wait lacks: inputs in a sink, new input to test a partition with, a request, a commit, or a command's exit. */
+/** The event that a wait still needs: inputs in a sink, new input to test a partition with, a request, a commit, or a command's exit. */
 export type Awaited = "arrival" | "input" | "fetch" | "write" | "commit" | "failover" | "exit";
 
 /** A time in which the application made no progress, although it had work and the cluster could serve it. */

@@ -3,7 +3,7 @@ import * as z from "zod";
 import { input, oneOf } from "../../../base/schema-builders.ts";
 import { clusterSpec } from "../../control/api/schemas.ts";
 
-/** What the schema of an option is built from. */
+/** The zod builders from which the schema of an option is built. */
 export const SCHEMA_KIT = {
   // To pass on the whole namespace would put all of zod into the bundles, with each of its locales.
   z: {

@@ -27,7 +27,7 @@ const BASELINE_MS = 2_000;
 const STEP_MS = 1_500;
 const STEP_COUNT = 2;
 
-/** What the feed and the application know after a trial, and the final logs. */
+/** The knowledge of the feed and the application after a trial, and the final logs. */
 export interface TrialTruth {
   /** The inputs that the brokers have acknowledged, and that the application has not written to its sink. */
   readonly absentIds: readonly string[];
