@@ -6,7 +6,7 @@ import kafkajs from "kafkajs";
 const { values } = parseArgs({
   options: {
     group: { type: "string", default: "billing" },
-    // Drops a batch whose write has failed.
+    // Drops a batch whose write has failed. It copies only records with a key, so that each batch has one of the feed's.
     drop: { type: "boolean", default: false },
     password: { type: "string" },
   },
@@ -40,7 +40,10 @@ await Promise.all([producer.connect(), consumer.connect()]);
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
 await consumer.run({
   async eachBatch({ batch }) {
-    const messages = batch.messages.map(({ value }) => ({ value }));
+    const records = batch.messages.filter(({ key }) => !values.drop || key !== null);
+    // A send to several partitions can lose records: a retry of kafkajs partitions them again, and then skips each
+    // broker that has responded.
+    const messages = records.map(({ value }) => ({ partition: batch.partition, value }));
     try {
       await producer.send({ topic: "invoices", messages });
     } catch (error) {
