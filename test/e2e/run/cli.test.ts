@@ -10,7 +10,7 @@ import { auditSaved, PRODUCER, reportIn, test, verdictIn } from "./support.ts";
 // finishes only if that child process, which shares stdout, has been ended too.
 
 function start(folder: string, line: string) {
-  const cli = new CliProcess(`run ${line}`, { folder });
+  const cli = new CliProcess(`run --seed 7 ${line}`, { folder });
   const directory = join(folder, "holdfast-report");
   const finished = async () => {
     const result = await cli.exited;
@@ -45,7 +45,7 @@ describe.concurrent("holdfast run", () => {
   test("fails on a warning that --fail-on names, and keeps stdout for --json", async ({
     folder,
   }) => {
-    const options = "--faults retriable-errors --fail-on abandoned --topic orders --seed 7 --json";
+    const options = "--faults retriable-errors --fail-on abandoned --topic orders --json";
     const line = `${options} -- ${PRODUCER} --count 10 --retries 0`;
     const { code, stdout, stderr, report } = await start(folder, line).finished();
     expect(code).toBe(3);

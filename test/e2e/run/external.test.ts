@@ -5,12 +5,12 @@ import { parseAddress } from "../../../src/base/address.ts";
 import type { ConnectionSecurity } from "../../../src/client/socket.ts";
 import { checkReachable } from "../../../src/harness/targets/external/reachability.ts";
 import { readCommandConfig } from "../../../src/harness/targets/security/command-config.ts";
-import { type Cluster, connectCluster, run, startCluster } from "../../../src/index.ts";
+import { type Cluster, connectCluster, startCluster } from "../../../src/index.ts";
 import { ForeignClients } from "../../support/foreign-clients.ts";
 import { readMetrics } from "../../support/metrics.ts";
 import { freePorts } from "../../support/ports.ts";
 import { propertiesFile } from "../../support/properties-file.ts";
-import { contentsOf, kindsOf, SECURED_PIPELINE_WORDS, test } from "./support.ts";
+import { contentsOf, kindsOf, run, SECURED_PIPELINE_WORDS, test } from "./support.ts";
 
 const PASSWORD = 'Zq7vXk2m"of\\staging';
 /** The part of the password that no escaping changes. */

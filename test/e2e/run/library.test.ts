@@ -2,9 +2,9 @@ import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect } from "vitest";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
-import { type Reporter, run, type RunOptions, type Scenario } from "../../../src/index.ts";
+import type { Reporter, RunOptions, Scenario } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
-import { PRODUCER_WORDS, test } from "./support.ts";
+import { PRODUCER_WORDS, run, test } from "./support.ts";
 
 const ONE_NODE = { nodes: 1, topics: { orders: {} } } satisfies Partial<RunOptions>;
 const WRITER = [...PRODUCER_WORDS, "--count", "3"];

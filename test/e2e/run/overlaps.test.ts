@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { type PlanStep, run } from "../../../src/index.ts";
-import { PIPELINE_WORDS } from "./support.ts";
+import type { PlanStep } from "../../../src/index.ts";
+import { PIPELINE_WORDS, run } from "./support.ts";
 
 const error = (name: string) => ({ kind: "error", error: name }) as const;
 const restart = {

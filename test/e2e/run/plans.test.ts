@@ -84,7 +84,7 @@ describe.concurrent("holdfast run --scenario", () => {
     const { code, report } = await runWith(
       folder,
       files,
-      `--scenario mine.mjs -- ${PRODUCER} --count 3`,
+      `--seed 1 --scenario mine.mjs -- ${PRODUCER} --count 3`,
     );
     expect([code, report.run.faults]).toEqual([0, ["mine"]]);
     expect(report.run.scenarios[0]).toEqual({
@@ -111,7 +111,7 @@ describe.concurrent("holdfast run --scenario", () => {
   ])(
     "fails, restores the cluster and exits if the scenario %s",
     async ([, options, play, failure], { folder }) => {
-      const line = `--scenario mine.mjs ${options}--service -- ${PRODUCER}`;
+      const line = `--seed 1 --scenario mine.mjs ${options}--service -- ${PRODUCER}`;
       const { code, stdout, report } = await runWith(folder, moduleWith(play!), line);
       expect([code, breakdownsIn(report)]).toEqual([1, [textWith(failure!)]]);
       // A node that is still down would leave the evidence incomplete, which is a further doubt.

@@ -10,10 +10,10 @@ describe.concurrent("a saved run", () => {
   }) => {
     const command = `${PRODUCER} --count 10 --acks 1`;
     const first = await holdfast(
-      `run --faults lost-ack,unreplicated-tail --topic orders --fail-on duplicated -- ${command}`,
+      `run --seed 1 --faults lost-ack,unreplicated-tail --topic orders --fail-on duplicated -- ${command}`,
       { folder },
     );
-    expect(first.code, first.stderr).toBe(3);
+    expect(first.code, first.stdout + first.stderr).toBe(3);
     const directory = join(folder, "holdfast-report");
     const { run, ...original } = reportIn(directory);
     expect(kindsOf(original)).toEqual(expect.arrayContaining(["lost", "duplicated"]));
@@ -23,7 +23,7 @@ describe.concurrent("a saved run", () => {
     expect([audit.code, JSON.parse(audit.stdout)]).toEqual([3, original]);
 
     const replay = await holdfast(run.replay!.replace("holdfast ", ""), { folder });
-    expect(replay.code, replay.stderr).toBe(3);
+    expect(replay.code, replay.stdout + replay.stderr).toBe(3);
     expect(replay.stderr.split("\n")[0]).toBe(`holdfast: Replaying holdfast-report: ${command}`);
     const replayed = reportIn(join(folder, "holdfast-replay"));
     expect(kindsOf(replayed)).toEqual(expect.arrayContaining(["lost", "duplicated"]));
@@ -51,10 +51,10 @@ describe.concurrent("a saved run", () => {
     const secured =
       "--tls --sasl plain --security security.json --config ssl.truststore.password=SECRET-config";
     const first = await holdfast(
-      `run ${secured} --faults lost-ack --report out -- ${PRODUCER} --count 3`,
+      `run --seed 1 ${secured} --faults lost-ack --report out -- ${PRODUCER} --count 3`,
       { folder, env },
     );
-    expect(first.code, first.stderr).toBe(0);
+    expect(first.code, first.stdout + first.stderr).toBe(0);
     const filesWith = (pattern: RegExp): string[] =>
       Object.entries(contentsOf(directory)).flatMap(([path, text]) =>
         pattern.test(text) ? path : [],
@@ -66,7 +66,7 @@ describe.concurrent("a saved run", () => {
     expect(contentsOf(directory)["evidence/.gitignore"]).toMatch(/^\*$/m);
 
     const replay = await holdfast("replay out", { folder });
-    expect(replay.code, replay.stderr).toBe(0);
+    expect(replay.code, replay.stdout + replay.stderr).toBe(0);
     expect(replay.stderr).toContain(
       "not saved: security.users (passwords), config ssl.truststore.password",
     );

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import { run, type RunOptions, type RunPhase, type Scenario } from "../../../src/index.ts";
+import type { RunOptions, RunPhase, Scenario } from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { textWith } from "../../support/cli.ts";
 import {
@@ -11,6 +11,7 @@ import {
   PIPELINE_WORDS,
   PRODUCER_WORDS,
   reportIn,
+  run,
   test,
   verdictIn,
 } from "./support.ts";

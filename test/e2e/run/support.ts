@@ -1,10 +1,41 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
-import { onTestFinished, test as plainTest } from "vitest";
-import type { AuditReport, ExplorationReport, FindingKind, RunReport } from "../../../src/index.ts";
+import { aroundEach, onTestFinished, test as plainTest } from "vitest";
+import { formatSummary } from "../../../src/harness/report/summary.ts";
+import {
+  type AuditReport,
+  type ExplorationReport,
+  type FindingKind,
+  run as plainRun,
+  type RunOptions,
+  type RunReport,
+} from "../../../src/index.ts";
 import { killProcessesIn } from "../../support/child-processes.ts";
 import { holdfast } from "../../support/cli.ts";
+
+/** The reports that the current test has got from `run` and `reportIn`. */
+const reportsOfTest = new AsyncLocalStorage<RunReport[]>();
+
+// A failed assertion about a verdict does not show its findings and doubts, and the report is gone by then.
+aroundEach(async (runTest, { task }) => {
+  const reports: RunReport[] = [];
+  await reportsOfTest.run(reports, runTest);
+  if (task.result?.state !== "fail" || reports.length === 0) return;
+  const summaries = new Set(reports.map((report) => formatSummary(report, { run: report.run })));
+  throw new Error(`The reports of this test:\n\n${[...summaries].join("\n\n")}`);
+});
+
+function remembered(report: RunReport): RunReport {
+  reportsOfTest.getStore()?.push(report);
+  return report;
+}
+
+/** The library's `run` with a fixed seed. If the test fails, its log has the report. */
+export async function run(options: RunOptions): Promise<RunReport> {
+  return remembered(await plainRun(options.plan === undefined ? { seed: 1, ...options } : options));
+}
 
 /** The command of the sample producer, as words and as a line. */
 export const PRODUCER_WORDS = [process.execPath, resolve("test/e2e/run/sample-producer.mjs")];
@@ -48,8 +79,9 @@ export function kindsOf({ findings }: AuditReport): FindingKind[] {
   return [...new Set(findings.map(({ kind }) => kind))];
 }
 
+/** Reads a saved report. If the test fails, its log has it. */
 export function reportIn(directory: string): RunReport {
-  return JSON.parse(readFileSync(join(directory, "report.json"), "utf8")) as RunReport;
+  return remembered(JSON.parse(readFileSync(join(directory, "report.json"), "utf8")) as RunReport);
 }
 
 /** Returns the report of an exploration, or null if it has not been written yet. */
