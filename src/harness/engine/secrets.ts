@@ -71,6 +71,7 @@ export function redacting(
 export function redactFact(fact: RunFact, redact: Redact): RunFact {
   if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
   if (fact.kind === "application-exit") return { ...fact, status: redact(fact.status) };
+  if (fact.kind === "cluster-health") return { ...fact, problems: fact.problems.map(redact) };
   if (fact.kind === "description") {
     const hide = <Named extends { name: string }>(each: Named) => ({
       ...each,

@@ -55,6 +55,7 @@ test("no text of the timeline keeps a secret", () => {
   const named = { name: text, topic: null };
   const quoting: RunFact[] = [
     { kind: "obstacle", code: "container-not-started", error: text },
+    { kind: "cluster-health", problems: [text] },
     { kind: "sink-read", sink: text, arrived: [], arrivalCount: 0, error: text },
     {
       kind: "description",
@@ -68,7 +69,7 @@ test("no text of the timeline keeps a secret", () => {
   });
   recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
   expect(JSON.stringify(facts)).not.toContain("hunter22");
-  expect(facts).toHaveLength(4);
+  expect(facts).toHaveLength(5);
 });
 
 test.for(['p"a\\ss wörd', "pw1"])(
