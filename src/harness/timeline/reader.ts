@@ -38,7 +38,8 @@ export class TimelineReader {
   readonly start: NonNullable<ClusterState["start"]>;
   /** The sizes of the brokers' files that the supervisor has measured, by name. */
   readonly #measured = new Map<string, Omit<FileExtent, "sizeBytes">>();
-  readonly #problems = new Set<string>();
+  /** The first problem with the ledger of each process, by its id. Later ones mostly have the same cause. */
+  readonly #problems = new Map<number, string>();
 
   constructor({ directory, endMs, sizes, omitsRun }: TimelineRange) {
     this.files = TimelineFiles.open(directory);
@@ -61,13 +62,16 @@ export class TimelineReader {
         .set(ledgerFileName(process, "events"), { minBytes: eventBytes, mayBeTorn })
         .set(ledgerFileName(process, "metadata"), { minBytes: metadataBytes, mayBeTorn });
       if (failure !== null)
-        this.#problems.add(`Node ${nodeId} did not record all requests in its ledger: ${failure}.`);
+        this.#addProblem(
+          process,
+          `Node ${nodeId} did not record all requests in its ledger: ${failure}.`,
+        );
     }
   }
 
   /** Why events are missing, as far as the files have been read. */
   get problems(): readonly string[] {
-    return [...this.#problems];
+    return [...this.#problems.values()];
   }
 
   /** Reads all files, and returns the time of the last event. Throws INVALID_ARGUMENT if any file is damaged. */
@@ -152,7 +156,11 @@ export class TimelineReader {
   #ledger(process: LedgerProcess, kind: "events" | "metadata"): Generator<Frame> {
     const name = ledgerFileName(process, kind);
     const subject = `The ledger ${this.files.pathOf(name)} of node ${process.nodeId}`;
-    return this.frames(name, (problem) => this.#problems.add(`${subject} ${problem}.`));
+    return this.frames(name, (problem) => this.#addProblem(process, `${subject} ${problem}.`));
+  }
+
+  #addProblem({ processId }: LedgerProcess, problem: string): void {
+    if (!this.#problems.has(processId)) this.#problems.set(processId, problem);
   }
 
   *#values<Value>(name: string): Generator<Value> {

@@ -89,8 +89,7 @@ test("is inconclusive if the ledger of a node is removed before the node is kill
   expect(await cluster.audit(WAIT)).toMatchObject({
     ok: false,
     findings: [],
-    // Both the supervisor, at the kill, and the audit miss the file.
-    doubts: [{ reason: textWith("node-1.1.events") }, { reason: textWith("node-1.1.events") }],
+    doubts: [{ reason: textWith("node-1.1.events") }],
   });
 });
 

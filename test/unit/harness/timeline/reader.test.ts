@@ -187,6 +187,13 @@ describe("a ledger", () => {
     expect(read().problems).toEqual([expect.stringContaining("is missing")]);
   });
 
+  test("that the supervisor has missed too is one problem", () => {
+    const { node, read } = writeTwo();
+    rmSync(node.eventsPath);
+    node.measure();
+    expect(read().problems).toEqual([expect.stringContaining(node.eventsPath)]);
+  });
+
   test("that reaches its size limit stops, reports it once and is incomplete", () => {
     const { open, read } = setUp();
     const node = open(1, 1_000);
