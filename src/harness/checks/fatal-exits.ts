@@ -2,21 +2,26 @@ import type { RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { Incident, Tally } from "./findings/findings.ts";
 
-/** The time from the last recovery before some steps to the beginning of the next ones, and what happened in it. */
+/** The time in which the ids were accepted that an exit at some steps can take with it, and what happened at those steps. */
 interface Period {
   readonly startMs: number;
   endMs: number;
   hasFatalError: boolean;
-  hasExit: boolean;
+  /** The number of inputs at the last exit with an error, or null without one. */
+  inputCountAtExit: number | null;
 }
 
 /**
  * Rule `fatal-exit`: an application may exit at an error that clients do not retry. Like SIGKILL, that loses what it has
- * accepted into its memory only, so those ids are a warning. Input that its source can deliver again is still owed.
+ * accepted into its memory only, so those ids are a warning. Input that its source can deliver again is still owed. So
+ * is an id that it had gone past before the fault, or has accepted when it worked again.
  */
 export class FatalExits implements EventReader {
   #run = { isService: false, survivesKill: true };
   #lastWaitMs = -Infinity;
+  /** The steps between two waits share their start, because one may hold back an id for the next. */
+  #startMs: number | null = null;
+  readonly #order = new ArrivalOrder();
   /** A command has a single period, because its exit code does not tell which fault has caused it. */
   #current = periodFrom(-Infinity);
   readonly #periods = [this.#current];
@@ -27,15 +32,18 @@ export class FatalExits implements EventReader {
   }
 
   read(event: RunEvent): void {
+    const [period, order, { timeMs }] = [this.#current, this.#order, event];
+    order.read(event);
     if (event.kind === "run-begin") this.#run = event;
-    else if (event.kind === "wait-begin") this.#lastWaitMs = event.timeMs;
-    else if (event.kind === "step-begin" && this.#run.isService) {
-      this.#current.endMs = event.timeMs;
-      this.#periods.push((this.#current = periodFrom(this.#lastWaitMs)));
-    } else if (event.kind === "step-end" && event.outcome === "hit")
-      this.#current.hasFatalError ||= event.isFatal === true;
-    else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0))
-      this.#current.hasExit = true;
+    else if (event.kind === "wait-begin") [this.#lastWaitMs, this.#startMs] = [timeMs, null];
+    else if (event.kind === "step-begin") this.#beginPeriod(timeMs);
+    else if (event.kind === "step-end" && event.outcome === "hit")
+      period.hasFatalError ||= event.isFatal === true;
+    else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
+      period.inputCountAtExit = order.inputCount;
+      period.endMs = Infinity;
+    } else if (order.newestArrived >= (period.inputCountAtExit ?? Infinity))
+      period.endMs = Math.min(period.endMs, timeMs);
   }
 
   /** Whether a finding is only about ids that such an exit has taken with it. */
@@ -48,6 +56,43 @@ export class FatalExits implements EventReader {
       )
     );
   }
+
+  #beginPeriod(timeMs: number): void {
+    if (!this.#run.isService) return;
+    this.#current.endMs = Math.min(this.#current.endMs, timeMs);
+    this.#startMs ??= Math.max(this.#lastWaitMs, this.#order.inMemorySinceMs(timeMs));
+    this.#periods.push((this.#current = periodFrom(this.#startMs)));
+  }
+}
+
+/** Tells from the order of the arrivals which inputs the application has gone past. An input is known by its number. */
+class ArrivalOrder {
+  readonly #acceptedMs: number[] = [];
+  /** For each input before the newest that has arrived, when a later one first did. */
+  readonly #overtakenMs: number[] = [];
+  /** The longest time after which an overtaken input has still arrived, as with a batch for each partition. */
+  #maxDelayMs = 0;
+  newestArrived = -1;
+
+  get inputCount(): number {
+    return this.#acceptedMs.length;
+  }
+
+  read(event: RunEvent): void {
+    const { timeMs } = event;
+    if (event.kind === "input") this.#acceptedMs.push(timeMs);
+    for (const input of event.kind === "sink-read" ? event.arrived : []) {
+      this.#maxDelayMs = Math.max(this.#maxDelayMs, timeMs - (this.#overtakenMs[input] ?? timeMs));
+      while (this.#overtakenMs.length < input) this.#overtakenMs.push(timeMs);
+      this.newestArrived = Math.max(this.newestArrived, input);
+    }
+  }
+
+  /** Returns when the oldest input was accepted that may still arrive, given twice the longest delay so far. */
+  inMemorySinceMs(nowMs: number): number {
+    const passed = this.#overtakenMs.findLastIndex((each) => each <= nowMs - 2 * this.#maxDelayMs);
+    return passed === -1 ? -Infinity : (this.#acceptedMs[passed + 1] ?? nowMs);
+  }
 }
 
 /** A missing id whose write has failed is `abandoned` too. One that a group has committed past was safe in Kafka. */
@@ -58,9 +103,9 @@ function wasOnlyInMemory({ kind, lastSeen, isEndToEnd }: Incident): boolean {
 }
 
 function periodFrom(startMs: number): Period {
-  return { startMs, endMs: Infinity, hasFatalError: false, hasExit: false };
+  return { startMs, endMs: Infinity, hasFatalError: false, inputCountAtExit: null };
 }
 
-function isFatalExit({ hasFatalError, hasExit }: Period): boolean {
-  return hasFatalError && hasExit;
+function isFatalExit({ hasFatalError, inputCountAtExit }: Period): boolean {
+  return hasFatalError && inputCountAtExit !== null;
 }

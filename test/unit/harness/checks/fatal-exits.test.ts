@@ -72,6 +72,40 @@ describe("fatal-exit", () => {
     expect(isExplained(2, facts)).toBe(false);
   });
 
+  describe("in the time around the exit,", () => {
+    const INPUT: RunFact = { kind: "input", id: "", partition: 0 };
+    const arrival = (input: number): RunFact => ({
+      kind: "sink-read",
+      sink: "sink",
+      arrived: [input],
+      arrivalCount: 0,
+      error: null,
+    });
+
+    test("an id that the application had gone past before the fault was lost earlier", () => {
+      const facts = [INPUT, INPUT, INPUT, arrival(1), BEGIN, FATAL, CRASH];
+      expect([1, 3].map((timeMs) => isExplained(timeMs, facts))).toEqual([false, true]);
+    });
+
+    test("an application whose outputs overtake each other may still have such an id", () => {
+      const reordered = [INPUT, INPUT, arrival(1), arrival(0)];
+      const facts = [...reordered, INPUT, INPUT, arrival(3), BEGIN, FATAL, CRASH];
+      expect(isExplained(5, facts)).toBe(true);
+    });
+
+    test("a step may hold back an id until the next has the fatal error", () => {
+      expect(isExplained(2, [BEGIN, INPUT, INPUT, arrival(1), HIT, BEGIN, FATAL, CRASH])).toBe(
+        true,
+      );
+    });
+
+    test("an id that the application has accepted when it worked again was lost later", () => {
+      const facts = [BEGIN, FATAL, INPUT, CRASH, INPUT, arrival(1), INPUT];
+      expect([3, 7].map((timeMs) => isExplained(timeMs, facts))).toEqual([true, false]);
+      expect(isExplained(7, [...facts, CRASH])).toBe(true);
+    });
+  });
+
   test("a command may report the error by its exit code, after further faults", () => {
     const exit = { kind: "application-exit", status: "", code: 1, hasStarted: true } as const;
     const facts = [BEGIN, FATAL, WAIT, BEGIN, HIT];
