@@ -44,7 +44,8 @@ export interface ProcessTraffic {
   readonly fetches: Occurrences;
   lastWrite: RequestLogEntry | null;
   lastRequest: RequestLogEntry;
-  lastRestartMs: number;
+  /** Its first Fetch request since it was restarted or has joined its group again, or Infinity if it has sent none. */
+  assignedMs: number;
 }
 
 /** The requests of one consumer group. */
@@ -121,7 +122,7 @@ export class Traffic implements TrafficView {
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
     else if (event.kind === "process-start") {
       const process = this.processes.get(event.process);
-      if (process !== undefined) process.lastRestartMs = event.timeMs;
+      if (process !== undefined) process.assignedMs = Infinity;
     } else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
       this.#addWriter(event);
@@ -168,11 +169,12 @@ export class Traffic implements TrafficView {
       fetches: new Occurrences(),
       lastWrite: null,
       lastRequest: request,
-      lastRestartMs: -Infinity,
+      assignedMs: -Infinity,
     };
     this.processes.set(processName, process);
     // The logs of the nodes are read one after another, so a request may be older than the last one.
     if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
+    if (losesAssignment(request)) process.assignedMs = Infinity;
     if (request.api === "Produce") this.#addWrite(request, process);
     if (request.errors === null) this.#addArrival(request, process);
   }
@@ -212,6 +214,7 @@ export class Traffic implements TrafficView {
     this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
     if (api === "Fetch") {
       process.fetches.add(timestampMs);
+      process.assignedMs = Math.min(process.assignedMs, timestampMs);
       for (const fetched of topics) this.#addFetch(fetched, timestampMs);
     }
     for (const name of groups) {
@@ -230,6 +233,14 @@ export class Traffic implements TrafficView {
       for (const { topic } of topics) group.topics.add(topic);
     }
   }
+}
+
+/** Whether a member must get its partitions again. The consumer protocol (KIP-848) has no request for that, but an error. */
+function losesAssignment({ api, errors }: RequestLogEntry): boolean {
+  if (api !== "ConsumerGroupHeartbeat") return api === "JoinGroup";
+  return (errors ?? []).some(
+    (each) => each === "UNKNOWN_MEMBER_ID" || each === "FENCED_MEMBER_EPOCH",
+  );
 }
 
 function hasAny({ apis }: GroupTraffic, wanted: ReadonlySet<string>): boolean {

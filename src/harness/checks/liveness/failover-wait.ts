@@ -22,8 +22,11 @@ export class FailoverWait {
   readonly #beginMs: number;
   readonly #timeoutMs: number;
   #isServed = false;
-  /** The oldest pending input, and since when it has been that. */
-  #oldest: { readonly input: number; readonly sinceMs: number };
+  /** The inputs with lower numbers were accepted before the wait. */
+  readonly #firstNewInput: number;
+  /** The oldest input that is waiting, and when the application last came closer to it. */
+  #oldestWaiting = 0;
+  #movedMs: number;
   /** The offsets of each group with a lag, and since when it has had both. */
   readonly #lagging = new Map<string, { readonly committed: number; readonly sinceMs: number }>();
 
@@ -34,7 +37,9 @@ export class FailoverWait {
     // A client may leave a failed commit to its next regular one.
     const gapMs = goal.groups.length > 0 ? (work.traffic.intervalOf([goal.api])?.maxGapMs ?? 0) : 0;
     this.#timeoutMs = work.timeoutMs + gapMs;
-    this.#oldest = { input: work.oldestPending, sinceMs: beginMs };
+    this.#firstNewInput = work.inputCount;
+    this.#movedMs = beginMs;
+    this.#findOldestWaiting();
   }
 
   read(event: RunEvent): void {
@@ -48,8 +53,9 @@ export class FailoverWait {
       else if (this.#lagging.get(group)?.committed !== committed)
         this.#lagging.set(group, { committed, sinceMs: timeMs });
     }
-    const input = this.#work.oldestPending;
-    if (input !== this.#oldest.input) this.#oldest = { input, sinceMs: timeMs };
+    if (this.#work.deliveries.justArrived.some((input) => input <= this.#oldestWaiting))
+      this.#movedMs = timeMs;
+    this.#findOldestWaiting();
   }
 
   statusAt(nowMs: number): WaitStatus {
@@ -72,6 +78,15 @@ export class FailoverWait {
     };
   }
 
+  /** An input from before the wait that the application has gone past may be lost, and says nothing about this node. */
+  #findOldestWaiting(): void {
+    const { deliveries, oldestPending, inputCount } = this.#work;
+    const firstNotPassed = Math.min(deliveries.newestArrived + 1, this.#firstNewInput);
+    let input = Math.max(this.#oldestWaiting, oldestPending, firstNotPassed);
+    while (input < inputCount && !deliveries.isPending(input)) input += 1;
+    this.#oldestWaiting = input;
+  }
+
   #pauseUntil(endMs: number): Pause {
     return { lastProgressMs: this.#beginMs, endMs, downNode: this.#goal.downNode };
   }
@@ -79,7 +94,8 @@ export class FailoverWait {
   /** Returns the work that has not moved since `stuckMs`. */
   #stalls(pause: Pause, stuckMs: number): Stall[] {
     const [work, { groups, topic }] = [this.#work, this.#goal];
-    const isInputStuck = Math.max(this.#oldest.sinceMs, work.pendingSinceMs) <= stuckMs;
+    const acceptedMs = work.deliveries.acceptedMs[this.#oldestWaiting] ?? Infinity;
+    const isInputStuck = Math.max(this.#movedMs, acceptedMs) <= stuckMs;
     if (isInputStuck && work.deliveries.sinkError === null)
       return [work.stallOfInputs(pause, null)];
     const isAffected = (group: string): boolean =>

@@ -207,11 +207,11 @@ export class RecoveryWait {
   }
 
   /**
-   * Whether a process has been restarted since its last write, and another member of its group writes. That one may have
-   * got its partitions, and an idle instance owes nothing (rule `recover-each-partition`).
+   * Whether the last write of a process was for the partitions that it had before, and another member of its group writes.
+   * That one may have got them, and an idle instance owes nothing (rule `recover-each-partition`).
    */
   #isRelieved(process: ProcessTraffic): boolean {
-    if (process.lastRestartMs <= (process.lastWrite?.timestampMs ?? 0)) return false;
+    if (process.assignedMs <= (process.lastWrite?.timestampMs ?? 0)) return false;
     return [...this.#work.traffic.groups.values()].some(
       ({ processes }) =>
         processes.has(process) &&

@@ -73,23 +73,49 @@ describe("recover-each-partition", () => {
     expect([run.wait("recovery", () => work(run)), run.waitedMs]).toEqual([RECOVERED, 1_000]);
   });
 
-  test("an instance that is idle after its restart does not owe the write that it was killed in", () => {
-    const stateWith = (others: readonly string[]): string => {
+  describe.for<[string, (run: ScriptedRun, process: string) => void]>([
+    ["its restart", (run, process) => run.restart(process)],
+    ["a freeze", (run, process) => run.send("JoinGroup", { process, group: "billing" })],
+    [
+      "a freeze, with the consumer protocol",
+      (run, process) =>
+        run.send("ConsumerGroupHeartbeat", { process, errors: ["UNKNOWN_MEMBER_ID"] }),
+    ],
+  ])("after %s, an instance", ([, rejoin]) => {
+    function stateWith(others: readonly string[], next?: (run: ScriptedRun) => void): string {
       const run = new ScriptedRun(UNDESCRIBED);
-      for (const process of ["killed", ...others]) {
+      for (const process of ["hit", ...others]) {
         run.send("Heartbeat", { process, group: "billing" });
         run.sendSteadily("Fetch", { process });
         run.sendSteadily("Produce", { process });
       }
-      run.send("Produce", { process: "killed", errors: null });
+      run.send("Produce", { process: "hit", errors: null });
       run.tick();
-      run.restart("killed");
+      rejoin(run, "hit");
+      next?.(run);
       return run.wait("recovery", () => {
-        run.send("Fetch", { process: others[0] ?? "killed" });
+        run.send("Fetch", { process: others[0] ?? "hit" });
         for (const process of others) run.send("Produce", { process });
       }).state;
-    };
-    expect([stateWith(["successor"]), stateWith([])]).toEqual(["recovered", "stalled"]);
+    }
+    const fail = (run: ScriptedRun): void =>
+      run.send("Produce", { process: "hit", errors: ["INVALID_PRODUCER_EPOCH"] });
+
+    test("that is idle does not owe the writes for the partitions that it had", () => {
+      expect([stateWith(["other"]), stateWith(["other"], fail)]).toEqual([
+        "recovered",
+        "recovered",
+      ]);
+    });
+
+    test("owes a write if no other has taken over, or if it has new partitions", () => {
+      const fetchAndFail = (run: ScriptedRun): void => {
+        run.send("Fetch", { process: "hit" });
+        run.tick();
+        fail(run);
+      };
+      expect([stateWith([]), stateWith(["other"], fetchAndFail)]).toEqual(["stalled", "stalled"]);
+    });
   });
 
   test("a connection of a feed is no partition, and may close with its input", () => {
@@ -288,6 +314,28 @@ describe("while a node stays down", () => {
       { ...RECOVERED, isIdle: true },
       31_000,
     ]);
+  });
+
+  test("an input that was lost before is not stuck", () => {
+    const run = pipeline();
+    run.accept(0);
+    const status = run.wait(WRITE, () => work(run, (_, input) => input !== 3));
+    expect(status).toMatchObject(RECOVERED);
+  });
+
+  test("an input is stuck if the application takes no other", () => {
+    const run = pipeline();
+    run.accept(0);
+    expect(run.wait(WRITE).state).toBe("stalled");
+  });
+
+  test("a new input is not stuck behind a backlog that shrinks", () => {
+    const run = pipeline();
+    run.accept(...Array.from({ length: 100 }, () => 0));
+    const status = run.wait(WRITE, (second) =>
+      work(run, (partition, input) => partition > 0 || input < 3 + second),
+    );
+    expect(status).toMatchObject(RECOVERED);
   });
 
   test.for([
