@@ -122,13 +122,17 @@ export class DeliveryTracker {
   async duringShutdown(shutdown: () => Promise<void>): Promise<void> {
     const drainMs = this.#spec.feed?.drainMs;
     if (this.#feeder === null || drainMs === undefined) return shutdown();
-    this.#feeder.isPaused = true;
+    this.pauseFeed(true);
     try {
       await delay(this.#dependencies.clock, drainMs);
       await shutdown();
     } finally {
-      this.#feeder.isPaused = false;
+      this.pauseFeed(false);
     }
+  }
+
+  pauseFeed(isPaused: boolean): void {
+    if (this.#feeder !== null) this.#feeder.isPaused = isPaused;
   }
 
   /** Stops the feed for good. Resolves when no input is in flight, and abandons those that take too long. */

@@ -68,6 +68,11 @@ export class Liveness {
     return failovers.length === 0 && (afterFault?.state ?? "recovered") === "recovered";
   }
 
+  /** Whether the application has stalled after the last fault. If it goes on during the drain, that was only a pause. */
+  get isStalled(): boolean {
+    return this.#outcomes.afterFault?.state === "stalled";
+  }
+
   get deliveries(): Deliveries {
     return this.#work.deliveries;
   }
@@ -79,6 +84,7 @@ export class Liveness {
     if (this.#current !== this.#afterFault) this.#current?.read(event);
     if (event.kind === "wait-begin") this.#current = this.#beginWait(event, event.timeMs);
     else if (event.kind === "wait-end") this.#endWait(event.timeMs);
+    else if (event.kind === "phase" && event.phase === "faults") delete this.#outcomes.last;
     else if (event.kind === "group-members") this.#members.set(event.group, event.members);
     else if (event.kind === "cluster-health") this.#clusterProblems = event.problems;
   }

@@ -49,7 +49,7 @@ export class Attempts implements Strategy {
     if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
     else if (event.kind === "request" && event.request.timestampMs >= attempt.startMs)
       attempt.requests.add(event.request);
-    else if (this.#endsRecovery(event)) attempt.recoveredMs = event.timeMs;
+    else if (this.#endsRecovery(event)) attempt.recoveredMs ??= event.timeMs;
   }
 
   planned(): readonly Point[] {
@@ -73,8 +73,7 @@ export class Attempts implements Strategy {
   }
 
   #endsRecovery(event: RunEvent): boolean {
-    if (event.kind === "wait-begin")
-      this.#isWaitingForRecovery = event.goal === "recovery" || event.goal === "catch-up";
+    if (event.kind === "wait-begin") this.#isWaitingForRecovery = event.goal !== "failover";
     return event.kind === "wait-end" && this.#isWaitingForRecovery && this.#liveness.hasRecovered;
   }
 }

@@ -105,26 +105,36 @@ export class Phases {
     }
   }
 
-  /** Stops the input, and lets the application finish. Resolves with true if a command's new traffic calls for more faults. */
+  /**
+   * Stops the input, and lets the application finish. Resolves with whether the faults go on: after a stall that has
+   * ended meanwhile (rule `slow-is-not-stalled`), or if a command's new traffic calls for more.
+   */
   async #waitForEnd(signal: AbortSignal): Promise<boolean> {
     const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
-    const { isService } = this.#config;
-    const hasMore = (): boolean => !isService && faults.hasMore;
+    const [{ isService }, wasStalled] = [this.#config, recovery.isStalled];
+    const hasMore = (): boolean =>
+      wasStalled ? recovery.hasRecovered : !isService && faults.hasMore;
     this.waitingFor = isService
       ? `the last records, until ${formatSeconds(recovery.timeoutMs)} pass without progress`
       : "the command to exit";
     enter("recovery");
     application.stopRepeating();
-    await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
+    // Further faults would need the input again, and neither a feed nor a driver can start twice.
+    if (wasStalled) tracker.pauseFeed(true);
+    else await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
     const warning = this.#explainLongCommand();
     const hasRunOut = await recovery.waitForEnd(hasMore, signal).finally(() => warning?.cancel());
+    if (hasMore()) {
+      tracker.pauseFeed(false);
+      return !signal.aborted;
+    }
     // The application is not to blame for a lack of progress if a node has failed by itself.
     if (hasRunOut)
       state.append({
         kind: "cluster-health",
         problems: await this.#dependencies.clusterProblems(),
       });
-    return hasMore() && !signal.aborted;
+    return false;
   }
 
   /** A service that is not described as one looks like a run that hangs. */

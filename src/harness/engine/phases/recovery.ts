@@ -23,6 +23,16 @@ export class Recovery {
     return this.#liveness.timeoutMs;
   }
 
+  /** Whether the application has stalled after the last fault. */
+  get isStalled(): boolean {
+    return this.#liveness.isStalled;
+  }
+
+  /** Whether the application has recovered from every fault, so that another may follow. */
+  get hasRecovered(): boolean {
+    return this.#liveness.hasRecovered;
+  }
+
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
   async waitUntilServed(held: HeldRequest, signal: AbortSignal): Promise<boolean> {
     const { api, leader: downNode, topic, partition, groups, transactionalIds, isAcksAll } = held;
@@ -38,7 +48,7 @@ export class Recovery {
    */
   async waitAfterFault(catchUp: boolean, signal: AbortSignal): Promise<boolean> {
     await this.#wait({ goal: catchUp ? "catch-up" : "recovery" }, signal);
-    return this.#liveness.hasRecovered;
+    return this.hasRecovered;
   }
 
   /**
@@ -47,7 +57,7 @@ export class Recovery {
    */
   async waitForEnd(isCalledOff: () => boolean, signal: AbortSignal): Promise<boolean> {
     const { state } = await this.#wait({ goal: "end" }, signal, isCalledOff);
-    return state !== "waiting" && (state !== "recovered" || !this.#liveness.hasRecovered);
+    return state !== "waiting" && (state !== "recovered" || !this.hasRecovered);
   }
 
   /** A timeline has one wait at a time, so those that a user's scenario begins together take turns. */
