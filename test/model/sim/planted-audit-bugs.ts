@@ -82,14 +82,14 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "miss: one partition that delivers hides another that is stuck",
-    file: "harness/checks/liveness/recovery-wait.ts",
+    file: "harness/checks/liveness/progress.ts",
     from: "[...this.#hasDelivered.values()].includes(false);",
     to: "![...this.#hasDelivered.values()].includes(true);",
   },
   {
     name: "miss: a later fault may cure a stall",
     file: "harness/checks/liveness/liveness.ts",
-    from: 'return failovers.length === 0 && (afterFault?.state ?? "recovered") === "recovered";',
+    from: 'return this.#failovers.length === 0 && state === "recovered";',
     to: "return true;",
   },
   {

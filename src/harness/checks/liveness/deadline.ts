@@ -1,8 +1,10 @@
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { Start } from "./starts.ts";
 import type { Pause } from "./types.ts";
-import { RETRY_TIMEOUT_FACTOR, type Work } from "./work.ts";
+import type { Work } from "./work.ts";
 
+/** A client that still retries gets this many recovery timeouts. */
+export const RETRY_TIMEOUT_FACTOR = 2;
 /** The starts of one process that prolong a wait. More of them are a crash loop, which is a stall. */
 const MAX_START_COUNT = 3;
 /** The requests with which a client looks for a broker to retry at. */

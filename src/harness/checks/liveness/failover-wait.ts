@@ -1,7 +1,9 @@
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { FailoverGoal, RunEvent } from "../../timeline/run-events.ts";
+import { RETRY_TIMEOUT_FACTOR } from "./deadline.ts";
+import { stallOfGroup, stallOfInputs } from "./diagnosis.ts";
 import type { Pause, Stall, WaitStatus } from "./types.ts";
-import { RETRY_TIMEOUT_FACTOR, type Work } from "./work.ts";
+import type { Work } from "./work.ts";
 
 /** The errors with which a broker says that it does not serve a partition, group or transactional id. */
 const MISDIRECTED: ReadonlySet<string> = new Set([
@@ -61,7 +63,7 @@ export class FailoverWait {
   statusAt(nowMs: number): WaitStatus {
     if (this.#isServed) return { state: "recovered" };
     const [waitedMs, timeoutMs] = [nowMs - this.#beginMs, this.#timeoutMs];
-    if (waitedMs <= timeoutMs) return { state: "waiting", awaited: "failover" };
+    if (waitedMs <= timeoutMs) return { state: "waiting" };
     const stalls = this.#stalls(this.#pauseUntil(nowMs), nowMs - timeoutMs / 2);
     const { topic, partition, isAcksAll, downNode } = this.#goal;
     // A command, or a service whose work goes on, need not send such a request again.
@@ -69,8 +71,7 @@ export class FailoverWait {
     if (!run.isService || (stalls.length === 0 && (hasSink || !isAcksAll)))
       return { state: "recovered", isIdle: true };
     // No broker sees a client's attempts to reach the dead node, so it counts as retrying (rule `slow-is-not-stalled`).
-    if (waitedMs <= RETRY_TIMEOUT_FACTOR * timeoutMs)
-      return { state: "waiting", awaited: "failover" };
+    if (waitedMs <= RETRY_TIMEOUT_FACTOR * timeoutMs) return { state: "waiting" };
     if (stalls.length > 0) return { state: "stalled", stalls };
     return {
       state: "unknown",
@@ -97,12 +98,12 @@ export class FailoverWait {
     const acceptedMs = work.deliveries.acceptedMs[this.#oldestWaiting] ?? Infinity;
     const isInputStuck = Math.max(this.#movedMs, acceptedMs) <= stuckMs;
     if (isInputStuck && work.deliveries.sinkError === null)
-      return [work.stallOfInputs(pause, null)];
+      return [stallOfInputs(work, pause, null)];
     const isAffected = (group: string): boolean =>
       groups.includes(group) || work.traffic.groups.get(group)?.topics.has(topic) === true;
     return [...this.#lagging]
       .filter(([group, { sinceMs }]) => sinceMs <= stuckMs && isAffected(group))
-      .map(([group]) => work.stallOfGroup(pause, group));
+      .map(([group]) => stallOfGroup(work, pause, group));
   }
 
   #isAwaited(request: RequestLogEntry): boolean {

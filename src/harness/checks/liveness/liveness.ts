@@ -3,8 +3,8 @@ import type { GroupMembersEvent, RunEvent, WaitBeginEvent } from "../../timeline
 import type { Deliveries } from "../deliveries.ts";
 import { Completion } from "./completion.ts";
 import { FailoverWait } from "./failover-wait.ts";
-import { RecoveryWait } from "./recovery-wait.ts";
-import type { LivenessDoubt, Pause, Stall, WaitStatus } from "./types.ts";
+import type { LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
+import { type AfterFault, DrainWait, exitWait, RecoveryWait } from "./waits.ts";
 import { Work } from "./work.ts";
 
 /** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
@@ -30,12 +30,6 @@ export interface FinalSinks {
   readonly hasGaps: boolean;
 }
 
-interface Wait {
-  readonly pauses: readonly Pause[];
-  read(event: RunEvent): void;
-  statusAt(nowMs: number): WaitStatus;
-}
-
 /**
  * Checks that the application goes on working after each fault. A run asks `statusAt` whether to wait on, and the
  * audit asks `result` after the same events (rule `pure-verdict`).
@@ -49,12 +43,12 @@ export class Liveness {
   /** The members of each of the application's groups when it was last stable, on a shared cluster. */
   readonly #members = new Map<string, GroupMembersEvent["members"]>();
   #current: Wait | null = null;
-  /** The wait after the last fault. It reads the events after its end too, in case the application goes on by itself. */
-  #afterFault: RecoveryWait | null = null;
-  /** The statuses with which the waits have ended: for the failovers that ran out, after the last fault, and at the end. */
-  readonly #outcomes: { failovers: WaitStatus[]; afterFault?: WaitStatus; last?: WaitStatus } = {
-    failovers: [],
-  };
+  /** Its wait reads the events after its end too, in case the application goes on by itself. */
+  #afterFault: AfterFault | null = null;
+  /** The statuses of the failovers that have run out. */
+  readonly #failovers: WaitStatus[] = [];
+  /** The status of the wait after all faults. */
+  #atEnd: WaitStatus | null = null;
   #clusterProblems: readonly string[] = [];
 
   /** How long the application may make no progress. */
@@ -64,13 +58,13 @@ export class Liveness {
 
   /** Whether the application has recovered from every fault. If not, another could cure it and hide a stall. */
   get hasRecovered(): boolean {
-    const { failovers, afterFault } = this.#outcomes;
-    return failovers.length === 0 && (afterFault?.state ?? "recovered") === "recovered";
+    const state = this.#afterFault?.status.state ?? "recovered";
+    return this.#failovers.length === 0 && state === "recovered";
   }
 
   /** Whether the application has stalled after the last fault. If it goes on during the drain, that was only a pause. */
   get isStalled(): boolean {
-    return this.#outcomes.afterFault?.state === "stalled";
+    return this.#afterFault?.status.state === "stalled";
   }
 
   get deliveries(): Deliveries {
@@ -80,11 +74,11 @@ export class Liveness {
   read(event: RunEvent): void {
     this.#work.read(event);
     this.#completion.read(event);
-    this.#afterFault?.read(event);
-    if (this.#current !== this.#afterFault) this.#current?.read(event);
+    this.#afterFault?.wait.read(event);
+    if (this.#current !== this.#afterFault?.wait) this.#current?.read?.(event);
     if (event.kind === "wait-begin") this.#current = this.#beginWait(event, event.timeMs);
     else if (event.kind === "wait-end") this.#endWait(event.timeMs);
-    else if (event.kind === "phase" && event.phase === "faults") delete this.#outcomes.last;
+    else if (event.kind === "phase" && event.phase === "faults") this.#atEnd = null;
     else if (event.kind === "group-members") this.#members.set(event.group, event.members);
     else if (event.kind === "cluster-health") this.#clusterProblems = event.problems;
   }
@@ -134,48 +128,51 @@ export class Liveness {
   /** A command that has ended by itself has had all the time that it wanted. */
   get #hasHadTime(): boolean {
     if (!this.#work.run.isService) return this.#completion.hasEndedByItself;
-    return (this.#outcomes.last?.state ?? "waiting") !== "waiting";
+    return (this.#atEnd?.state ?? "waiting") !== "waiting";
   }
 
   #beginWait(event: WaitBeginEvent, beginMs: number): Wait {
     const work = this.#work;
     if (event.goal === "failover") return new FailoverWait(work, event, beginMs);
-    if (event.goal !== "end")
-      return (this.#afterFault = new RecoveryWait(work, event.goal, beginMs));
-    if (!work.run.isService) return new ExitWait(work, beginMs);
-    return new RecoveryWait(work, "drain", beginMs, this.#afterFault ?? undefined);
+    if (event.goal === "end")
+      return work.run.isService
+        ? new DrainWait(work, beginMs, this.#afterFault)
+        : exitWait(work, beginMs);
+    const wait = new RecoveryWait(work, beginMs, { catchesUp: event.goal === "catch-up" });
+    this.#afterFault = { wait, status: { state: "waiting" } };
+    return wait;
   }
 
   #endWait(timeMs: number): void {
-    const [wait, outcomes] = [must(this.#current, "a wait has begun"), this.#outcomes];
-    const status = wait instanceof RecoveryWait ? wait.end(timeMs) : wait.statusAt(timeMs);
+    const wait = must(this.#current, "a wait has begun");
+    const status = wait.statusAt(timeMs);
     this.#current = null;
     this.lastStatus = status;
     this.#pauses.push(...wait.pauses);
-    if (wait === this.#afterFault) outcomes.afterFault = status;
-    else if (!(wait instanceof FailoverWait)) this.#endRun(status, timeMs);
+    if (wait === this.#afterFault?.wait) this.#afterFault.status = status;
+    else if (!(wait instanceof FailoverWait)) this.#endDrain(status, timeMs);
     else if (status.state !== "recovered" && status.state !== "waiting")
-      outcomes.failovers.push(status);
+      this.#failovers.push(status);
   }
 
   /** A stall that has ended before the application is stopped was a pause (rule `slow-is-not-stalled`). */
-  #endRun(status: WaitStatus, endMs: number): void {
-    const outcomes = this.#outcomes;
-    outcomes.last = status;
-    if (outcomes.afterFault?.state !== "stalled" || this.#afterFault?.isMet !== true) return;
-    const lastProgressMs = outcomes.afterFault.stalls[0]?.lastProgressMs ?? endMs;
+  #endDrain(status: WaitStatus, endMs: number): void {
+    const afterFault = this.#afterFault;
+    this.#atEnd = status;
+    if (afterFault?.status.state !== "stalled" || !afterFault.wait.isMet) return;
+    const lastProgressMs = afterFault.status.stalls[0]?.lastProgressMs ?? endMs;
     const isSame = (pause: Pause): boolean => pause.lastProgressMs === lastProgressMs;
-    this.#pauses.push(this.#afterFault.pauses.find(isSame) ?? { lastProgressMs, endMs });
-    outcomes.afterFault = { state: "recovered" };
+    this.#pauses.push(afterFault.wait.pauses.find(isSame) ?? { lastProgressMs, endMs });
+    afterFault.status = { state: "recovered" };
   }
 
   /** The first wait that ran out tells what happened. The drain after it only lets the rest of the work end. */
   #finalStatuses(sinks: FinalSinks | null): WaitStatus[] {
-    const { failovers, afterFault, last } = this.#outcomes;
-    const isRepetition = afterFault?.state === "stalled" || afterFault?.state === last?.state;
+    const [afterFault, last] = [this.#afterFault?.status, this.#atEnd];
+    const isRepetition = this.isStalled || afterFault?.state === last?.state;
     const statuses = [afterFault ?? [], isRepetition ? [] : (last ?? [])].flat();
     return [
-      ...failovers,
+      ...this.#failovers,
       ...statuses.flatMap((status): WaitStatus | [] => {
         if (status.state !== "stalled" || status.stalls[0]?.pending !== "inputs") return status;
         if (sinks?.absentCount !== 0) return status;
@@ -196,27 +193,5 @@ export class Liveness {
     });
     const problems = this.#clusterProblems;
     return problems.length > 0 ? [...foreign, { code: "cluster-unhealthy", problems }] : foreign;
-  }
-}
-
-/** A wait until a command, which is a service that ends, has done so. The run ends the wait at the exit. */
-class ExitWait implements Wait {
-  readonly pauses = [];
-  readonly #timeoutMs: number;
-  readonly #beginMs: number;
-
-  constructor({ run }: Work, beginMs: number) {
-    this.#timeoutMs = run.commandTimeoutMs;
-    this.#beginMs = beginMs;
-  }
-
-  read(): void {
-    // Nothing that the command does prolongs the wait.
-  }
-
-  statusAt(nowMs: number): WaitStatus {
-    const timeoutMs = this.#timeoutMs;
-    if (nowMs <= this.#beginMs + timeoutMs) return { state: "waiting", awaited: "exit" };
-    return { state: "unknown", doubt: { code: "command-cut-off", timeoutMs } };
   }
 }

@@ -1,5 +1,13 @@
 // The answers of the liveness check. All times are in ms since the epoch.
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { RunEvent } from "../../timeline/run-events.ts";
+
+/** A wait for the application, from its `wait-begin` event on. */
+export interface Wait {
+  readonly pauses: readonly Pause[];
+  read?(event: RunEvent): void;
+  statusAt(nowMs: number): WaitStatus;
+}
 
 /**
  * The state of a wait for the application. Every state but `waiting` ends the wait. `overdue` means that inputs have
@@ -9,12 +17,9 @@ import type { RequestLogEntry } from "../../../intercept/supervised/request-log.
 export type WaitStatus =
   | { readonly state: "recovered"; readonly isIdle?: true }
   | { readonly state: "overdue" }
-  | { readonly state: "waiting"; readonly awaited: Awaited }
+  | { readonly state: "waiting" }
   | { readonly state: "stalled"; readonly stalls: readonly Stall[] }
   | { readonly state: "unknown"; readonly doubt: LivenessDoubt };
-
-/** The event that a wait still needs: inputs in a sink, new input to test a partition with, a request, a commit, or a command's exit. */
-export type Awaited = "arrival" | "input" | "fetch" | "write" | "commit" | "failover" | "exit";
 
 /** A time in which the application made no progress, although it had work and the cluster could serve it. */
 export interface Pause {

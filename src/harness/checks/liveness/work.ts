@@ -1,9 +1,8 @@
 import { must } from "../../../base/assert.ts";
 import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
 import { Deliveries } from "../deliveries.ts";
-import { type ProcessTraffic, Traffic, UNKNOWN_PROCESS } from "../traffic.ts";
+import { Traffic } from "../traffic.ts";
 import { Starts } from "./starts.ts";
-import type { Pause, Stall } from "./types.ts";
 
 /** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
 const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };
@@ -12,8 +11,6 @@ const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 }
  * timeout, and on an external cluster nothing removes a killed member sooner.
  */
 const BROKER_SESSION_TIMEOUT_MS = 45_000;
-/** A client that still retries gets this many recovery timeouts (rule `slow-is-not-stalled`). */
-export const RETRY_TIMEOUT_FACTOR = 2;
 
 /** The work that the application has been given and has done, up to the last event. Each wait compares it with its own begin. */
 export class Work {
@@ -88,35 +85,4 @@ export class Work {
       this.#maxLatencyMs = Math.max(this.#maxLatencyMs, latencyMs);
     }
   }
-
-  /** Describes the pending inputs as a stall of the process whose last Fetch or successful write is the oldest. */
-  stallOfInputs(pause: Pause, group: string | null): Stall {
-    const lastMs = ({ writes, fetches }: ProcessTraffic): number =>
-      Math.max(writes.lastMs, fetches.lastMs);
-    const [process] = [...this.traffic.processes.values()]
-      .filter((each) => each.name !== UNKNOWN_PROCESS && lastMs(each) > 0)
-      .sort((a, b) => lastMs(a) - lastMs(b));
-    let count = 0;
-    for (let input = this.oldestPending; input < this.inputCount; input += 1)
-      if (this.deliveries.isPending(input)) count += 1;
-    const topic = this.inputTopic;
-    return { ...pause, ...suspectOf(process), pending: "inputs", count, topic, group };
-  }
-
-  /** Describes the lag of a group as a stall of its first member. */
-  stallOfGroup(pause: Pause, group: string): Stall {
-    const { processes = [], topics = [] } = this.traffic.groups.get(group) ?? {};
-    const [[process], [topic = null]] = [processes, topics];
-    const count = this.traffic.lags.get(group)?.pending ?? 0;
-    return { ...pause, ...suspectOf(process), pending: "records", count, topic, group };
-  }
-
-  stallOfWrite(pause: Pause, { name: process, lastWrite: lastRequest }: ProcessTraffic): Stall {
-    const topic = lastRequest?.topics[0]?.topic ?? null;
-    return { ...pause, process, lastRequest, pending: "write", count: 1, topic, group: null };
-  }
-}
-
-function suspectOf(process: ProcessTraffic | undefined): Pick<Stall, "process" | "lastRequest"> {
-  return { process: process?.name ?? UNKNOWN_PROCESS, lastRequest: process?.lastRequest ?? null };
 }

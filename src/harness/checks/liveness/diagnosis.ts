@@ -1,0 +1,86 @@
+// Explains why a wait has run out: as a stall if work is known to be pending, and otherwise as a doubt.
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "../traffic.ts";
+import { hasFailedWrite, type Progress } from "./progress.ts";
+import type { Pause, Stall, WaitStatus } from "./types.ts";
+import type { Work } from "./work.ts";
+
+/** A consumer that has sent no Fetch for this long has stopped. Long polls take well under this time. */
+const SILENT_CONSUMER_MS = 20_000;
+
+/** Returns a doubt if the wait could not have seen a recovery: a sink is unreadable, or a process is still starting. */
+export function findBlindSpot({ work, deadline }: Progress, nowMs: number): WaitStatus | null {
+  const [{ sinkError }, start] = [work.deliveries, deadline.unconnectedStart];
+  if (sinkError !== null)
+    return { state: "unknown", doubt: { code: "recovery-unobserved", sinkError } };
+  if (start === undefined) return null;
+  const [{ process }, waitedMs] = [start, nowMs - start.beginMs];
+  return { state: "unknown", doubt: { code: "not-restarted", process, waitedMs } };
+}
+
+/** Returns the stalls, or else a doubt about a writer that may have stalled. A drain has the progress since the last fault too. */
+export function findStall(wait: Progress, sinceFault: Progress, endMs: number): WaitStatus | null {
+  const { lastProgressMs } = wait.deadline;
+  const stalls = stallsOf(wait, sinceFault, { lastProgressMs, endMs });
+  if (stalls.length > 0) return { state: "stalled", stalls };
+  const [[silent], waitedMs] = [sinceFault.silentWriters, endMs - lastProgressMs];
+  if (silent === undefined) return null;
+  return { state: "unknown", doubt: { code: "silent-writer", process: silent.name, waitedMs } };
+}
+
+function stallsOf({ work, laggingGroups }: Progress, sinceFault: Progress, pause: Pause): Stall[] {
+  const { hasFeed, hasSink, inputTopic, traffic } = work;
+  // With a feed, the application should have read all records by now.
+  const groups = (hasFeed ? [...traffic.lags.values()] : laggingGroups)
+    .filter(({ pending }) => pending > 0)
+    .map(({ group }) => group);
+  // Inputs that the application has gone past are dropped rather than waiting.
+  const isBehind =
+    inputTopic !== null && traffic.lags.size > 0 ? groups.length > 0 : sinceFault.hasStuckPartition;
+  if (isBehind && work.oldestPending < work.inputCount)
+    return [stallOfInputs(work, pause, groups[0] ?? null)];
+  const silentSinceMs = pause.endMs - Math.min(SILENT_CONSUMER_MS, work.timeoutMs);
+  const hasStopped = (group: string): boolean =>
+    [...(traffic.groups.get(group)?.processes ?? [])].every(
+      ({ fetches }) => fetches.lastMs < silentSinceMs,
+    );
+  return [
+    ...sinceFault.silentWriters
+      .filter((process) => hasFailedWrite(process) && process.writes.isSteady)
+      .map((process) => stallOfWrite(pause, process)),
+    ...(hasSink ? [] : groups.filter(hasStopped)).map((group) => stallOfGroup(work, pause, group)),
+  ];
+}
+
+/** Describes the pending inputs as a stall of the process whose last Fetch or successful write is the oldest. */
+export function stallOfInputs(work: Work, pause: Pause, group: string | null): Stall {
+  const lastMs = ({ writes, fetches }: ProcessTraffic): number =>
+    Math.max(writes.lastMs, fetches.lastMs);
+  const [process] = [...work.traffic.processes.values()]
+    .filter((each) => each.name !== UNKNOWN_PROCESS && lastMs(each) > 0)
+    .sort((a, b) => lastMs(a) - lastMs(b));
+  let count = 0;
+  for (let input = work.oldestPending; input < work.inputCount; input += 1)
+    if (work.deliveries.isPending(input)) count += 1;
+  const topic = work.inputTopic;
+  return { ...pause, ...suspectOf(process), pending: "inputs", count, topic, group };
+}
+
+/** Describes the lag of a group as a stall of its first member. */
+export function stallOfGroup({ traffic }: Work, pause: Pause, group: string): Stall {
+  const { processes = [], topics = [] } = traffic.groups.get(group) ?? {};
+  const [[process], [topic = null]] = [processes, topics];
+  const count = traffic.lags.get(group)?.pending ?? 0;
+  return { ...pause, ...suspectOf(process), pending: "records", count, topic, group };
+}
+
+function stallOfWrite(
+  pause: Pause,
+  { name: process, lastWrite: lastRequest }: ProcessTraffic,
+): Stall {
+  const topic = lastRequest?.topics[0]?.topic ?? null;
+  return { ...pause, process, lastRequest, pending: "write", count: 1, topic, group: null };
+}
+
+function suspectOf(process: ProcessTraffic | undefined): Pick<Stall, "process" | "lastRequest"> {
+  return { process: process?.name ?? UNKNOWN_PROCESS, lastRequest: process?.lastRequest ?? null };
+}

@@ -1,0 +1,109 @@
+// The waits for an application on a healthy cluster: when each is over, and with which status.
+import { findBlindSpot, findStall } from "./diagnosis.ts";
+import { Progress } from "./progress.ts";
+import type { LivenessDoubt, Wait, WaitStatus } from "./types.ts";
+import type { Work } from "./work.ts";
+
+/** How long to wait for a command between faults. Unlike a service, it may have nothing more to send. */
+const COMMAND_TIMEOUT_MS = 15_000;
+/** How long a drain lets the newest inputs arrive, if the older ones have already had their time. */
+const QUIET_MS = 3_000;
+
+const RECOVERED = { state: "recovered" } as const;
+const WAITING = { state: "waiting" } as const;
+const OVERDUE = { state: "overdue" } as const;
+
+/** The wait after a fault, until the application works again. With `catchesUp`, all earlier input must arrive too. */
+export class RecoveryWait extends Progress {
+  readonly #catchesUp: boolean;
+
+  constructor(work: Work, beginMs: number, { catchesUp }: { readonly catchesUp: boolean }) {
+    super(work, beginMs);
+    this.#catchesUp = catchesUp;
+  }
+
+  /** Whether the application has done all that the wait asks of it, with the input that there is. */
+  get isMet(): boolean {
+    return this.#worksAgain && !(this.#catchesUp && this.isOldInputPending);
+  }
+
+  /** Rule `recover-each-partition`. Where no feed and sink show the recovery, the requests must. */
+  get #worksAgain(): boolean {
+    const { isFed, oldestPending, inputCount } = this.work;
+    if (this.hasStuckPartition) return false;
+    if (isFed) return this.hasNewInput;
+    if (oldestPending < inputCount && !this.hasNewOutput) return false;
+    return this.haveConsumersResumed && this.silentWriters.length === 0;
+  }
+
+  statusAt(nowMs: number): WaitStatus {
+    const { work, deadline, isMet } = this;
+    const { isService } = work.run;
+    // A partition may be stuck before it has anything pending, so a feed gets the time to test each.
+    if (isMet && !(work.isFed && this.hasUntestedPartition)) return RECOVERED;
+    const endMs = isService ? deadline.timeMs : deadline.lastProgressMs + COMMAND_TIMEOUT_MS;
+    if (nowMs <= endMs) return WAITING;
+    if (isMet || !isService) return { ...RECOVERED, isIdle: true };
+    return (
+      findBlindSpot(this, nowMs) ??
+      (this.#worksAgain ? OVERDUE : findStall(this, this, nowMs)) ??
+      unknown(this.#doubt(nowMs - deadline.lastProgressMs))
+    );
+  }
+
+  #doubt(waitedMs: number): LivenessDoubt {
+    const { isFed, hasSink, deliveries } = this.work;
+    return isFed && !this.hasNewInput
+      ? { code: "input-rejected", waitedMs, error: deliveries.inputError }
+      : { code: "no-progress", waitedMs, hasSink };
+  }
+}
+
+/** The wait after the last fault, and the status with which it has ended. */
+export interface AfterFault {
+  readonly wait: RecoveryWait;
+  status: WaitStatus;
+}
+
+/** The last wait for a service. The input has stopped: all of it must arrive, and the groups must commit it. */
+export class DrainWait extends Progress {
+  readonly #afterFault: AfterFault | null;
+
+  constructor(work: Work, beginMs: number, afterFault: AfterFault | null) {
+    super(work, beginMs, { awaitsCommits: true });
+    this.#afterFault = afterFault;
+  }
+
+  statusAt(nowMs: number): WaitStatus {
+    const { work, deadline } = this;
+    if (!this.isOldInputPending && this.laggingGroups.length === 0) return RECOVERED;
+    const endMs = this.#hasHadItsTime ? deadline.lastProgressMs + QUIET_MS : deadline.timeMs;
+    if (nowMs <= endMs) return WAITING;
+    const waitedMs = nowMs - deadline.lastProgressMs;
+    return (
+      findBlindSpot(this, nowMs) ??
+      findStall(this, this.#afterFault?.wait ?? this, nowMs) ??
+      // The sink is incomplete, which another check reports, or a group is only slow to commit.
+      (work.hasSink ? OVERDUE : unknown({ code: "no-progress", waitedMs, hasSink: false }))
+    );
+  }
+
+  /** Whether the wait after the last fault has already spent a whole timeout on the same work. */
+  get #hasHadItsTime(): boolean {
+    const [{ pendingSinceMs, timeoutMs }, afterFault] = [this.work, this.#afterFault];
+    if (afterFault === null || afterFault.status.state === "recovered") return false;
+    if (afterFault.status.state === "stalled") return !afterFault.wait.isMet;
+    // Whether the groups commit the overdue inputs tells a loss from a stall.
+    return pendingSinceMs < this.beginMs - timeoutMs && this.laggingGroups.length === 0;
+  }
+}
+
+/** The last wait for a command, which is a service that ends. The run ends it at the exit, and nothing prolongs it. */
+export function exitWait({ run: { commandTimeoutMs: timeoutMs } }: Work, beginMs: number): Wait {
+  const cutOff = unknown({ code: "command-cut-off", timeoutMs });
+  return { pauses: [], statusAt: (nowMs) => (nowMs <= beginMs + timeoutMs ? WAITING : cutOff) };
+}
+
+function unknown(doubt: LivenessDoubt): WaitStatus {
+  return { state: "unknown", doubt };
+}
