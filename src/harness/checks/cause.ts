@@ -21,7 +21,11 @@ export type LossCause = { readonly acks: number } & Coded<{
   "all-disks-lost": { nodeIds: readonly number[] };
   "all-replicas-lost-power": { nodeIds: readonly number[]; flush: FlushPolicy };
   /** `flush` is null if the replica lost its disk, and not its power. */
-  "lone-replica-failed": { nodeId: number; isOnlyReplica: boolean; flush: FlushPolicy | null };
+  "only-in-sync-replica-failed": {
+    nodeId: number;
+    isOnlyReplica: boolean;
+    flush: FlushPolicy | null;
+  };
   "unreplicated-tail": { nodeId: number; successor: number | null };
   "leader-lost-power": { flush: FlushPolicy; isKafkaProfile: boolean };
   "only-copy-failed": { nodeId: number };

@@ -24,7 +24,7 @@ const WORDS: WordsByCode<Cause, string> = {
     `All in-sync replicas (nodes ${list(nodeIds)}) lost their data before another replica had copied it.`,
   "all-replicas-lost-power": ({ nodeIds, flush }) =>
     `All in-sync replicas (nodes ${list(nodeIds)}) lost power before any of them had fsynced these records. ${describeFlush(flush)}`,
-  "lone-replica-failed": ({ nodeId, acks, isOnlyReplica, flush }) =>
+  "only-in-sync-replica-failed": ({ nodeId, acks, isOnlyReplica, flush }) =>
     (isOnlyReplica
       ? `Node ${nodeId} is the partition's only replica. `
       : `Node ${nodeId} was the only in-sync replica, and ${acks === -1 ? "min.insync.replicas=1" : acksConfig(acks)} let it accept records alone. `) +

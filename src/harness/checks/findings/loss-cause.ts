@@ -166,7 +166,7 @@ function lostOnOnlyReplica(scene: Scene, fault: LedgerFault): Explanation {
   const flush = fault.kind === "wipe-disk" ? null : flushPolicy(scene);
   return {
     fault,
-    cause: { code: "lone-replica-failed", acks, nodeId, isOnlyReplica, flush },
+    cause: { code: "only-in-sync-replica-failed", acks, nodeId, isOnlyReplica, flush },
     fix: fixFor(scene, isOnlyReplica && flush !== null ? ["fsync"] : []),
   };
 }
