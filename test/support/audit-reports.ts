@@ -41,7 +41,7 @@ export const LOST: Finding = {
   fix: {
     changes: ["acks-all"],
     library: "java",
-    text: "Wait for the ISR.",
+    text: "Set acks=all on the producer.",
     configs: [{ scope: "producer", name: "acks", value: "all" }],
   },
   trace: {

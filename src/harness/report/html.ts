@@ -10,7 +10,6 @@ import { CONFIRMATION_LABEL, describeTarget, unsupportedHeadingOf } from "./targ
 import {
   countOf,
   describeFault,
-  formatAdvice,
   formatCount,
   formatList,
   formatOffsets,
@@ -66,7 +65,7 @@ function renderVerdict(
       ([group], index) =>
         markup`${index > 0 && ", "}<a href="#finding-${groups.indexOf(group) + 1}">${group.kind}</a>`,
     );
-    return markup`Fix for ${links}: ${prose(formatAdvice(sameFix[0].fix))}`;
+    return markup`Fix for ${links}: ${prose(sameFix[0].fix.text)}`;
   });
   const doubts = report.doubts.map(renderDoubt);
   return markup`<header class="verdict ${verdict}">
@@ -190,7 +189,7 @@ function renderWarning({ message, fix }: Warning): Markup {
 }
 
 export function renderFix(fix: Advice): Markup {
-  return markup`<p class="fix"><strong>Fix:</strong> ${prose(formatAdvice(fix))}</p>`;
+  return markup`<p class="fix"><strong>Fix:</strong> ${prose(fix.text)}</p>`;
 }
 
 /** Sets the configs and options in a sentence, such as "acks=all", as code. */

@@ -5,7 +5,6 @@ import { describeTarget, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
   describeFault,
-  formatAdvice,
   formatCount,
   formatList,
   formatOffsets,
@@ -133,7 +132,7 @@ function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string
     ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
     ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
     ...(isNew ? traceLines(trace, report) : []),
-    { text: `  Fix: ${formatAdvice(fix)}`, style: "fix" },
+    { text: `  Fix: ${fix.text}`, style: "fix" },
   ];
 }
 
@@ -171,7 +170,7 @@ function findingLines(finding: Finding, above: Finding | undefined, report: Audi
 
 function warningLines({ message, fix }: Warning): Line[] {
   if (fix === undefined) return [bullet(message)];
-  return [bullet(message), { text: `    Fix: ${formatAdvice(fix)}`, style: "fix" }];
+  return [bullet(message), { text: `    Fix: ${fix.text}`, style: "fix" }];
 }
 
 export function section(heading: string, lines: readonly Line[]): Line[] {

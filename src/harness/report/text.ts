@@ -1,6 +1,6 @@
 // The pieces of text that all sentences and formats share.
 import type { FaultEvent, OffsetRange, Timeline } from "../checks/types.ts";
-import type { Advice, Finding, TraceStep } from "./types.ts";
+import type { Finding, TraceStep } from "./types.ts";
 
 /** The part of a report from which its times are counted. */
 export interface TimeOrigin {
@@ -69,14 +69,6 @@ export function partitionName({ topic, partition }: Pick<Finding, "topic" | "par
 export function describeFault(fault: FaultEvent, { timeline }: TimeOrigin): string {
   const scenario = fault.scenario === null ? "" : `, scenario ${fault.scenario}`;
   return `${fault.description} (at ${formatSeconds(fault.startMs - timeline.startMs)}${scenario})`;
-}
-
-/** The advice, followed by the configs that its text does not already spell out. */
-export function formatAdvice({ text, configs }: Advice): string {
-  const unnamed = configs
-    .filter(({ name, value }) => !text.includes(`${name}=${value}`))
-    .map(({ scope, name, value }) => `${scope}: ${name}=${value}`);
-  return unnamed.length === 0 ? text : `${text} (${unnamed.join(", ")})`;
 }
 
 /** Quotes a word for a POSIX shell, if necessary. */

@@ -8,7 +8,7 @@ import {
   unsupportedLines,
 } from "../summary.ts";
 import { CONFIRMATION_LABEL } from "../target.ts";
-import { countOf, formatAdvice, formatList } from "../text.ts";
+import { countOf, formatList } from "../text.ts";
 import {
   describeExtent,
   describeShrinking,
@@ -65,7 +65,7 @@ function failureLines(failure: DistinctFailure): Line[] {
     ...(finding === undefined
       ? []
       : [{ text: `  Cause: ${finding.cause}` }, ...traceLines(finding.trace, originOf(failure))]),
-    ...fixesOf(failure).map((fix): Line => ({ text: `  Fix: ${formatAdvice(fix)}`, style: "fix" })),
+    ...fixesOf(failure).map((fix): Line => ({ text: `  Fix: ${fix.text}`, style: "fix" })),
     { text: `  Replay: ${replay}` },
     ...(replayOnKafka === undefined ? [] : [{ text: `  ${CONFIRMATION_LABEL}: ${replayOnKafka}` }]),
   ];

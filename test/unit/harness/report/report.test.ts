@@ -43,7 +43,7 @@ describe("the summary", () => {
         Trace of the record at offset 300 of orders-0:
              3.500 s  Node 1 acknowledged it at offset 300.
           In the end  orders-0 does not have it.
-        Fix: Wait for the ISR. (producer: acks=all)
+        Fix: Set acks=all on the producer.
 
       warning [duplicated]: 1 record duplicated
         - 1 record is stored twice in orders-0.

@@ -1,11 +1,6 @@
 import { useState } from "preact/hooks";
 import type { AuditReport, Finding } from "../../../../harness/report/types.ts";
-import {
-  formatAdvice,
-  formatList,
-  formatOffsets,
-  printable,
-} from "../../../../harness/report/text.ts";
+import { formatList, formatOffsets, printable } from "../../../../harness/report/text.ts";
 import {
   type FindingGroup,
   conclusionOf,
@@ -96,7 +91,7 @@ function Report({ report }: { report: AuditReport }) {
       <List
         title="Warnings"
         items={warnings.map(({ message, fix }) =>
-          fix === undefined ? message : `${message} ${formatAdvice(fix)}`,
+          fix === undefined ? message : `${message} ${fix.text}`,
         )}
       />
     </>
@@ -132,7 +127,7 @@ function Findings({ group: { kind, severity, title, fix, findings } }: { group: 
         />
       )}
       <p class="fix good">
-        <span class="toned">Fix:</span> {formatAdvice(fix)}
+        <span class="toned">Fix:</span> {fix.text}
       </p>
     </div>
   );

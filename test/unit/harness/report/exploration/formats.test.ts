@@ -41,7 +41,7 @@ describe("the summary", () => {
         Trace of the record at offset 300 of orders-0:
              0.000 s  Node 1 acknowledged it at offset 300.
           In the end  orders-0 does not have it.
-        Fix: Wait for the ISR. (producer: acks=all)
+        Fix: Set acks=all on the producer.
         Replay: holdfast replay out/failures/1
 
       Warnings:
