@@ -24,6 +24,8 @@ const FIVE_MINUTES_MS = "300000";
 const MAX_INT = "2147483647";
 const COMMIT_LATER = "Commit an offset only after its record has been processed.";
 const WAIT_FOR_EACH = "Wait for each send to a partition before you start the next.";
+/** Older versions reject a config that they do not know. */
+const NEEDS_KAFKA_PYTHON_2_2 = "That needs kafka-python 2.2 or later.";
 /** No number of retries prevents this loss (kafkajs#1798). */
 const ONE_PARTITION_PER_SEND =
   "Give each send() the records of one partition only: kafkajs can resolve a send() although one of its partitions has failed.";
@@ -97,7 +99,7 @@ export const CLIENT_CHANGES = {
       text: "kafka-go has no idempotent producer: give each record a unique id by which consumers can skip duplicates.",
     },
     "franz-go": { text: "Remove the option kgo.DisableIdempotentWrite." },
-    "kafka-python": set("enable_idempotence", "True", "That needs kafka-python 2.2 or later."),
+    "kafka-python": set("enable_idempotence", "True", NEEDS_KAFKA_PYTHON_2_2),
     aiokafka: set("enable_idempotence", "True"),
   } satisfies ConfigRow,
 
@@ -129,7 +131,7 @@ export const CLIENT_CHANGES = {
     "franz-go": {
       text: "Remove kgo.RecordDeliveryTimeout, and produce with a context that outlasts a failover.",
     },
-    "kafka-python": set("delivery_timeout_ms", FIVE_MINUTES_MS),
+    "kafka-python": set("delivery_timeout_ms", FIVE_MINUTES_MS, NEEDS_KAFKA_PYTHON_2_2),
     aiokafka: set("request_timeout_ms", FIVE_MINUTES_MS, "It limits the time for retries."),
   } satisfies ConfigRow,
 
@@ -201,7 +203,7 @@ export const CLIENT_CHANGES = {
     sarama: set("Consumer.IsolationLevel", "sarama.ReadCommitted"),
     "kafka-go": set("IsolationLevel", "kafka.ReadCommitted"),
     "franz-go": set("kgo.FetchIsolationLevel", "kgo.ReadCommitted()"),
-    "kafka-python": set("isolation_level", "read_committed"),
+    "kafka-python": set("isolation_level", "read_committed", NEEDS_KAFKA_PYTHON_2_2),
     aiokafka: set("isolation_level", "read_committed"),
   } satisfies ConfigRow,
 
@@ -247,7 +249,7 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Search the brokers' logs for the truncation of this partition, and for an unclean leader election.",
   "read-trace":
     "Follow the trace in the application's output. If the application drops these records on purpose, " +
-    "supply input that it keeps (--value), or name the place where they go (--expect).",
+    "supply input that it keeps (--value), or name the place where they go (--or-expect).",
   "replace-producer":
     "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
     "After a send has failed, replace the producer with a new one. A later version of the library may fix it.",
