@@ -91,7 +91,7 @@ function printReport(terminal: Terminal, report: RunReport, htmlPath: string): v
     Report: htmlPath,
     Replay: run.replay,
     [CONFIRMATION_LABEL]: run.replayOnKafka,
-  }).flatMap(([label, value]) => (value === undefined ? [] : `${label}: ${value}`));
+  }).flatMap(([label, value]) => (value === undefined ? [] : `${label}: ${printable(value)}`));
   terminal.printResult({ json: report, text: `\n${summary}\n\n${pointers.join("\n")}` });
 }
 

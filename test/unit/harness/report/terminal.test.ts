@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { RunProgress } from "../../../../src/harness/report/reporter.ts";
 import { terminalReporter } from "../../../../src/harness/report/terminal.ts";
+import { HOSTILE_SHOWN, hostileAudit } from "../../../support/audit-reports.ts";
 
 const PROGRESS: RunProgress = {
   phase: "faults",
@@ -16,7 +17,7 @@ function setUp(hasStatusLine: boolean) {
   const screen = { status: "", lines: [] as string[], nowMs: 0 };
   const terminal = {
     hasColor: false,
-    printResult: () => undefined,
+    printResult: ({ text }: { text: string }) => void screen.lines.push(text),
     printDiagnostic: (line: string) => void screen.lines.push(line),
     showStatus: hasStatusLine ? (line: string) => void (screen.status = line) : null,
     showActivity: () => () => undefined,
@@ -47,4 +48,12 @@ test("the baseline's progress names what it waits for", () => {
   const waitingFor = "the application to start";
   reporter.onProgress!({ ...PROGRESS, phase: "baseline", step: null, waitingFor });
   expect(screen.status).toContain("baseline, waiting for the application to start, ");
+});
+
+test("the result shows control characters as escapes, also in the command for a replay", async () => {
+  const { screen, reporter } = setUp(true);
+  const [report, run] = hostileAudit();
+  await reporter.onEnd!({ ...report, run });
+  expect(screen.lines[0]).toContain(`Replay: ${HOSTILE_SHOWN}\n`);
+  expect(screen.lines[0]).toMatch(/^[\n -~]+$/);
 });
