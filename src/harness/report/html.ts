@@ -194,7 +194,7 @@ export function renderFix(fix: Advice): Markup {
 
 /** Sets the configs and options in a sentence, such as "acks=all", as code. */
 export function prose(text: string): Content {
-  const parts = text.split(/(\b[a-z][a-z._]{0,60}=\w+|--[a-z][a-z-]{1,30})/);
+  const parts = text.split(/(\b[A-Za-z][\w.]{0,60}=[-"]?\w+(?:\.\w+|\(\)|")*|--[a-z][a-z-]{1,30})/);
   return parts.map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`));
 }
 

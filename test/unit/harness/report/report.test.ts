@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { writeReports } from "../../../../src/harness/report/files.ts";
-import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { prose, renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
+import { markup } from "../../../../src/harness/report/markup.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { withRunWarnings } from "../../../../src/harness/report/warnings.ts";
 import {
@@ -158,6 +159,18 @@ describe("the HTML page", () => {
     ]);
     expect(page).toMatch(
       /"bar-finding" x="35.00%" width="4.00%".*>orders-0: offsets 300-310, 315</,
+    );
+  });
+
+  test.for([
+    "acks=-1",
+    "fromBeginning=true",
+    "Producer.RequiredAcks=sarama.WaitForAll",
+    "kgo.ConsumeResetOffset=kgo.NewOffset().AtStart()",
+    'mode="committed"',
+  ])("sets all of %s as code", (config) => {
+    expect(markup`${prose(`Set ${config}. Run it.`)}`).toEqual(
+      markup`Set <code>${config}</code>. Run it.`,
     );
   });
 
