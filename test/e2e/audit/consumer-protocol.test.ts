@@ -92,6 +92,12 @@ describe("a group with group.protocol=consumer", () => {
     expect(await cluster.requests({ api: "JoinGroup" })).toEqual([]);
 
     expectNoFindings(await cluster.audit(WAIT));
+    // The audit sees what the consumer has fetched, and not what it has processed.
+    for (const partition of PARTITIONS) {
+      const records = consumer.records().filter((each) => each.partition === partition);
+      const offsets = [...new Set(records.map(({ offset }) => offset))];
+      expect(offsets).toEqual(offsets.map((_, index) => index));
+    }
   });
 
   test("skips records that only another group has fetched, and revokes a partition in a rebalance", async () => {

@@ -112,27 +112,30 @@ describe.concurrent("a described service", () => {
 });
 
 describe.concurrent("a wrong description is inconclusive, without a fault or a loss:", () => {
-  test.for<[string, RunOptions, string]>([
+  test.for<[string, RunOptions, string, string]>([
     [
       "another output topic",
       { expect: ["topic:receipts"], startTimeoutMs: 15_000 },
+      "nothing-arrived",
       "topic:receipts",
     ],
     [
       "another input topic",
       { feed: "topic:carts", startTimeoutMs: 3_000 },
+      "input-not-fetched",
       "never fetched from carts",
     ],
     [
       "a sink command that fails",
       { expect: ["exec:echo no such table >&2; exit 7"], startTimeoutMs: 15_000 },
+      "sink-unreadable",
       "no such table",
     ],
-  ])("%s", async ([, options, reason]) => {
+  ])("%s", async ([, options, code, reason]) => {
     const report = await run({ ...PIPELINE, ...options });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [], run: { scenarios: [] } });
     expect(report.doubts).toContainEqual({
-      code: textWith("-"),
+      code,
       reason: textWith(reason),
       remedy: textWith("--"),
     });
@@ -163,7 +166,7 @@ describe.concurrent("a sink command that worked at first is inconclusive, and no
     });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });
     expect(report.doubts).toContainEqual({
-      code: textWith("-"),
+      code: textWith(/^(recovery-unobserved|sink-unreadable)$/),
       reason: textWith(reason),
       remedy: textWith("--expect"),
     });

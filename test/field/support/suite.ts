@@ -175,17 +175,22 @@ async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
   }
 }
 
-/** Leaves out the inputs of each partition before the first that has arrived: the application had not started yet. */
+/**
+ * Leaves out the inputs of each partition before the first that has arrived: the application had not started yet.
+ * A partition of which nothing has arrived keeps all of its inputs.
+ */
 function withoutProbes(
   inputs: readonly string[],
   partitions: readonly string[] | undefined,
   arrived: ReadonlySet<string>,
 ): Set<string> {
-  const started = new Set<string | undefined>();
+  const waiting = new Set(
+    inputs.flatMap((id, index) => (arrived.has(id) ? [partitions?.[index]] : [])),
+  );
   return new Set(
     inputs.filter((id, index) => {
-      if (arrived.has(id)) started.add(partitions?.[index]);
-      return started.has(partitions?.[index]);
+      if (arrived.has(id)) waiting.delete(partitions?.[index]);
+      return !waiting.has(partitions?.[index]);
     }),
   );
 }

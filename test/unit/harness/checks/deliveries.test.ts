@@ -206,6 +206,17 @@ describe("stored-is-not-missing", () => {
     );
   });
 
+  test.for([
+    [{ kind: "rotated" }, ["inconclusive"]],
+    [{ kind: "deleted" }, ["inconclusive"]],
+    [{ kind: "open-transaction", inputs: [1] }, ["failed", "missing 103"]],
+    [{ kind: "old-rows", inputs: [1] }, ["failed", "missing 103"]],
+  ] as const)("the gap %j is a doubt about the absent ids that it covers", async ([gap, lines]) => {
+    const report = await new Script().audit(delivered([0, 3], { sink: { gaps: [gap] } }));
+    expect(resultOf(report)).toEqual(lines);
+    expect(report.doubts.map(({ code }) => code)).toEqual(["sink-incomplete"]);
+  });
+
   test.each([
     [2_000, "inconclusive"],
     [7_000, "failed"],

@@ -131,7 +131,8 @@ describe("a sampled history", () => {
     });
     const { findings, warnings } = await script.audit();
     expect(findings.map(({ kind }) => kind)).toEqual(kinds);
-    expect(warnings.map(({ code }) => code).slice(-3)).toEqual([
+    expect(warnings.map(({ code }) => code)).toEqual([
+      ...(kinds.length === 0 ? ["records-removed"] : []),
       "configs-unreadable",
       "acks-below-all",
       "no-idempotence",

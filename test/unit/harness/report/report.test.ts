@@ -72,7 +72,11 @@ describe("the summary", () => {
       auditReport({ findings: [DUPLICATED] }),
       RUN,
     ],
-    ["FAILED: 24 acknowledged records lost", auditReport({ findings: [LOST, LOST] }), RUN],
+    [
+      "FAILED: 24 acknowledged records lost",
+      auditReport({ findings: [LOST, LOST], doubts: BROKEN.doubts }),
+      RUN,
+    ],
     ["BROKEN: The command never connected", BROKEN, RUN],
     ["INCONCLUSIVE: Data loss is neither shown nor ruled out", INCONCLUSIVE, RUN],
   ])("opens with %s", (verdict, report, run) => {
