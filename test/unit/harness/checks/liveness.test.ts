@@ -483,6 +483,7 @@ describe("at the end, an input that has not arrived", () => {
     const run = withGap(1, { isClusterShared: true });
     run.wait("end");
     expect(run.finish({ hasGaps: true }).stalls).toEqual([]);
+    expect(run.finish().stalls).toMatchObject([{ pending: "inputs" }]);
   });
 
   test("is no stall if the sink cannot be read in the end", () => {
