@@ -104,9 +104,7 @@ async function peakRssMibDuring(cluster: Cluster, auditing: Promise<unknown>): P
 
 /** Returns a number from a process's status file, or 0 if the process has exited. */
 function statusOf(pid: number, field: string): number {
-  return Number(
-    new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(readProc(pid, "status"))?.[1] ?? 10_000_000,
-  );
+  return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(readProc(pid, "status"))?.[1] ?? 0);
 }
 
 function readProc(pid: number, file: string): string {
