@@ -55,8 +55,9 @@ def produce():
 def consume():
     # With group.protocol=consumer, these are configs of the broker.
     timeouts = {} if CONFIG.get("group.protocol") == "consumer" else {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
+    # An auto-commit does not wait for the previous one. If they outpace a busy broker, heartbeats time out behind them.
     consumer = Consumer({
-        "auto.offset.reset": "earliest", "auto.commit.interval.ms": 100, "fetch.wait.max.ms": 100, **timeouts, **CONFIG})
+        "auto.offset.reset": "earliest", "auto.commit.interval.ms": 500, "fetch.wait.max.ms": 100, **timeouts, **CONFIG})
     consumer.subscribe([topic])
     while not has_stdin_closed(0):
         for message in consumer.consume(1000, 0.05):

@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { request } from "../../compat/transactions/requests.ts";
 import { KafkaTools } from "../../support/kafka-tools.ts";
 import { retryUntilSuccess, until } from "../../support/until.ts";
 import {
@@ -22,12 +24,8 @@ describe("a group with group.protocol=consumer", () => {
 
   beforeAll(async () => {
     cluster = await startCluster({
-      config: {
-        "offsets.topic.num.partitions": 1,
-        "group.consumer.heartbeat.interval.ms": 200,
-        "group.consumer.min.heartbeat.interval.ms": 200,
-        "group.consumer.assignment.interval.ms": 0,
-      },
+      // The heartbeat interval keeps its default, because librdkafka also uses it as the request's timeout.
+      config: { "offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0 },
       topics: { [TOPIC]: { partitions: PARTITIONS.length } },
       ...WAIT,
     });
@@ -39,37 +37,66 @@ describe("a group with group.protocol=consumer", () => {
     await cluster.close();
   });
 
-  const committedCount = async (groupId: string): Promise<number> => {
+  /** Returns the committed offset of each partition, or -1. */
+  const committedOffsets = async (groupId: string): Promise<number[]> => {
     const [topic] = await withAdmin(cluster, (admin) =>
       admin.fetchOffsets({ groupId, topics: [TOPIC] }),
     );
-    return topic!.partitions.filter(({ offset }) => Number(offset) > 0).length;
+    return PARTITIONS.map((index) =>
+      Number(topic!.partitions.find(({ partition }) => partition === index)?.offset ?? -1),
+    );
   };
+
+  /** Waits until the group has committed a higher offset in each partition. */
+  const waitForCommits = async (groupId: string): Promise<void> => {
+    const earlier = await committedOffsets(groupId);
+    await until(
+      async () =>
+        (await committedOffsets(groupId)).every((offset, index) => offset > earlier[index]!),
+      `group ${groupId} has committed`,
+    );
+  };
+
+  /**
+   * Removes the group's members, as the end of their sessions would. An injected error would not fence
+   * a member: if that heartbeat times out, the client never reads the error, and the next one succeeds.
+   */
+  const expelMembers = (groupId: string): Promise<void> =>
+    retryUntilSuccess(async () => {
+      const coordinator = await cluster.coordinatorOf({ group: groupId, ...WAIT });
+      const { groups } = await request(coordinator, APIS.consumerGroupDescribe, 1, {
+        groupIds: [groupId],
+        includeAuthorizedOperations: false,
+      });
+      const members = groups[0]!.members.map(({ memberId }) => ({
+        memberId,
+        groupInstanceId: null,
+        reason: null,
+      }));
+      expect(
+        await request(coordinator, APIS.leaveGroup, 4, { groupId, memberId: "", members }),
+      ).toMatchObject({ errorCode: 0, members: [{ errorCode: 0 }] });
+    });
 
   test("survives the group faults without a finding", async () => {
     const group = "billing";
     await using consumer = librdkafkaConsumer(cluster, group, CONSUMER_PROTOCOL);
     await waitForProgress([consumer]);
 
-    const fencing = {
+    const loading = {
       api: "ConsumerGroupHeartbeat",
       action: "error",
-      error: "FENCED_MEMBER_EPOCH",
+      error: "COORDINATOR_LOAD_IN_PROGRESS",
     } as const;
-    await cluster.injectRequestFault({ group: "other", ...fencing });
-    const countOffsetFetches = async (): Promise<number> =>
-      (await cluster.requests({ api: "OffsetFetch", group })).filter(
-        ({ errors }) => errors?.length === 0,
-      ).length;
-    const earlierCount = await countOffsetFetches();
-    const fault = await cluster.injectRequestFault({ group, times: 1, ...fencing });
+    const otherFault = await cluster.injectRequestFault({ group: "other", ...loading });
+    const fault = await cluster.injectRequestFault({ group, times: 1, ...loading });
     await fault.waitForHit(WAIT);
-    // librdkafka does not retry an OffsetFetch that meets the move below: https://github.com/confluentinc/librdkafka/issues/5586
-    await until(
-      async () => (await countOffsetFetches()) > earlierCount,
-      "the consumer has joined again",
-    );
-    await waitForProgress([consumer]);
+    expect(await otherFault.hits()).toBe(0);
+
+    await expelMembers(group);
+    // A commit shows that the consumer has joined again and has its offsets. librdkafka would not retry
+    // an OffsetFetch that met the move below: https://github.com/confluentinc/librdkafka/issues/5586
+    await waitForCommits(group);
     await cluster.moveCoordinator({ group, ...WAIT });
     const storm = await cluster.scenario("rebalance-storm", { group, ...WAIT });
     expect(storm.steps).toEqual(Array(2).fill(`Group "${group}" rebalanced.`));
@@ -78,10 +105,7 @@ describe("a group with group.protocol=consumer", () => {
       metTraffic: true,
     });
     await waitForProgress([consumer]);
-    await until(
-      async () => (await committedCount(group)) === PARTITIONS.length,
-      "the group has committed",
-    );
+    await waitForCommits(group);
     await retryUntilSuccess(async () => {
       const { adminUrl } = await cluster.coordinatorOf({ group, ...WAIT });
       const metrics = await (await fetch(`${adminUrl}/metrics`)).text();
@@ -126,10 +150,7 @@ describe("a group with group.protocol=consumer", () => {
       () => PARTITIONS.every((each) => firstOffsetOf(each) !== undefined),
       "Java has consumed",
     );
-    await until(
-      async () => (await committedCount(group)) === PARTITIONS.length,
-      "the group has committed",
-    );
+    await waitForCommits(group);
 
     expect(java.named("partitions_revoked")).toEqual([]);
     await cluster.rebalance(group, WAIT);
