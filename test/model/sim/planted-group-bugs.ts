@@ -35,7 +35,7 @@ export const PLANTED_GROUP_BUGS: readonly PlantedBug[] = [
   {
     name: "an assignment is not sent again after a lost response",
     file: "server/group/consumer/heartbeat.ts",
-    from: "isFullRequest(request) ||",
+    from: "mayLackAssignment(update, member, request) ||",
     to: "",
   },
   {

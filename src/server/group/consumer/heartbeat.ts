@@ -9,6 +9,7 @@ import {
   type CurrentAssignment,
   JOIN_EPOCH,
   LEAVE_EPOCH,
+  type PartitionEpochs,
   STATIC_LEAVE_EPOCH,
   withEpoch,
 } from "../shard/consumer-group.ts";
@@ -90,7 +91,10 @@ function heartbeat(
   const regexToResolve = needsResolution(update, member.regex) ? member.regex : null;
   const heartbeatIntervalMs = nextIntervalMs(update, memberId, regexToResolve !== null);
   group.nextHeartbeatMs.set(member, context.nowMs + heartbeatIntervalMs);
-  const sendsAssignment = isFullRequest(request) || !isDeepStrictEqual(assigned, before.assigned);
+  if (owned !== null)
+    group.confirmedAssignments.set(member, isSame(owned, assigned) ? assigned : null);
+  const sendsAssignment =
+    mayLackAssignment(update, member, request) || !isDeepStrictEqual(assigned, before.assigned);
   const assignment = sendsAssignment
     ? { topicPartitions: toTopicPartitions(assigned.keys()) }
     : null;
@@ -187,6 +191,25 @@ function merge(old: ConsumerMember, { request, caller }: ConsumerHeartbeatComman
     serverAssignor: request.serverAssignor ?? old.serverAssignor,
     classic: null,
   };
+}
+
+/**
+ * Whether a member may have missed the response with its assignment. Kafka relies on a full request after
+ * that. librdkafka sends none after a timeout, and its timeout is the heartbeat interval, which
+ * `nextIntervalMs` shortens. So Holdfast repeats the assignment until the member confirms it.
+ */
+function mayLackAssignment(
+  { group, mimicsKafka }: GroupUpdate,
+  member: ConsumerMember,
+  request: ConsumerGroupHeartbeatRequest,
+): boolean {
+  if (isFullRequest(request)) return true;
+  const { assigned } = group.currentOf(request.memberId);
+  return !mimicsKafka && !isDeepStrictEqual(group.confirmedAssignments.get(member), assigned);
+}
+
+function isSame(owned: readonly PartitionKey[], assigned: PartitionEpochs): boolean {
+  return new Set(owned).size === assigned.size && owned.every((key) => assigned.has(key));
 }
 
 /** Whether the request has all its fields, as when a client joins or has missed a response. */

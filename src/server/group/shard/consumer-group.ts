@@ -138,6 +138,11 @@ export class ConsumerGroup {
    * in the log nor rolled back.
    */
   readonly nextHeartbeatMs = new WeakMap<ConsumerMember, number>();
+  /**
+   * The assignment that each member last reported as its own, or null if it reported other partitions.
+   * It only saves repeating that assignment, so it is neither in the log nor rolled back.
+   */
+  readonly confirmedAssignments = new WeakMap<ConsumerMember, PartitionEpochs | null>();
 
   constructor(groupId: string, timeline: Timeline) {
     this.groupId = groupId;

@@ -47,6 +47,28 @@ describe("reconciliation", () => {
     expect(await world.list(["classic"])).toEqual([]);
   });
 
+  test.each([
+    ["durable", partitionsOf(0), partitionsOf(1)],
+    ["kafka", undefined, undefined],
+  ] as const)(
+    "repeats an unconfirmed assignment, except in the kafka profile (%s)",
+    async (profile, kept, gained) => {
+      const world = await ConsumerWorld.start({ profile });
+      await world.enter("a");
+      await world.beat("a", 2, owning(0, 1));
+      await world.enter("b");
+      // Each member misses one response. Its epoch has not changed, so nothing fences it.
+      await world.beat("a", 2);
+      expect(await world.beat("a", 2)).toEqual({ epoch: 2, assigned: kept });
+      await world.beat("a", 2, owning(0));
+      await world.beat("b", 3);
+      expect(await world.beat("b", 3)).toEqual({ epoch: 3, assigned: gained });
+      await world.beat("b", 3, owning(1));
+      expect(await world.beat("a", 3)).toEqual({ epoch: 3 });
+      expect(await world.beat("b", 3)).toEqual({ epoch: 3 });
+    },
+  );
+
   test("fences any other epoch than the current one, except after a lost response", async () => {
     const world = await revoking();
     await world.beat("a", 2, owning(0));
@@ -62,7 +84,7 @@ describe("reconciliation", () => {
       const world = await revoking();
       if (failsOver) await world.reload();
       await world.clock.advance(REBALANCE_TIMEOUT_MS - 1_000);
-      expect(await world.beat("a", 2, owning(0, 1))).toEqual({ epoch: 2 });
+      expect((await world.beat("a", 2, owning(0, 1))).epoch).toBe(2);
       await world.clock.advance(2_000);
       expect((await world.beat("a", 2)).error).toBe("UNKNOWN_MEMBER_ID");
       expect((await world.beat("b", 3)).assigned).toEqual(partitionsOf(0, 1));
@@ -73,7 +95,7 @@ describe("reconciliation", () => {
     const world = await ConsumerWorld.start();
     await world.enter("a");
     world.setTopics({ topic: 2, other: 1 });
-    expect(await world.beat("a", 2)).toEqual({ epoch: 2 });
+    expect(await world.beat("a", 2, owning(0, 1))).toEqual({ epoch: 2 });
     world.setTopics({ topic: 3 });
     expect(await world.beat("a", 2)).toEqual({ epoch: 3, assigned: partitionsOf(0, 1, 2) });
     world.setTopics({});
@@ -212,7 +234,7 @@ test("a coordinator whose leader lease has expired confirms no assignment", asyn
   world.log.mayAck = false;
   expect(await world.beat("a", epoch!)).toMatchObject({ error: "NOT_COORDINATOR" });
   world.log.mayAck = true;
-  expect(await world.beat("a", epoch!)).toEqual({ epoch });
+  expect(await world.beat("a", epoch!, owning(0, 1))).toEqual({ epoch });
 });
 
 test("a group does not keep subscribed names that are too long to name a topic", async () => {
