@@ -1,6 +1,16 @@
 import type { RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
+import type { CodedDoubt } from "./doubt.ts";
 import type { Incident, Tally } from "./findings/findings.ts";
+
+/** The exit code has reported the abandoned writes. If nothing has arrived, the check for missing ids still runs. */
+const CODES_OF_EXIT: ReadonlySet<CodedDoubt["code"]> = new Set([
+  "abandoned-writes",
+  "unused-group",
+  "nothing-received",
+  "nothing-arrived",
+  "no-ordered-pair",
+]);
 
 /** The time in which the ids were accepted that an exit at some steps can take with it, and what happened at those steps. */
 interface Period {
@@ -25,10 +35,18 @@ export class FatalExits implements EventReader {
   /** A command has a single period, because its exit code does not tell which fault has caused it. */
   #current = periodFrom(-Infinity);
   readonly #periods = [this.#current];
+  /** The number of points that have begun, and the numbers of those that have hit. */
+  #pointCount = 0;
+  readonly #hitPoints = new Set<number>();
 
   /** Whether the latest steps had a fatal error, and the application has exited with an error. */
   get hasJustExited(): boolean {
     return isFatalExit(this.#current);
+  }
+
+  /** Whether a command has exited at a fatal error. After several points, its exit code may report the harm of another. */
+  get hasEndedCommand(): boolean {
+    return !this.#run.isService && this.#hitPoints.size === 1 && this.hasJustExited;
   }
 
   read(event: RunEvent): void {
@@ -37,9 +55,10 @@ export class FatalExits implements EventReader {
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "wait-begin") [this.#lastWaitMs, this.#startMs] = [timeMs, null];
     else if (event.kind === "step-begin") this.#beginPeriod(timeMs);
-    else if (event.kind === "step-end" && event.outcome === "hit")
+    else if (event.kind === "step-end" && event.outcome === "hit") {
+      this.#hitPoints.add(this.#pointCount);
       period.hasFatalError ||= event.isFatal === true;
-    else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
+    } else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
       period.inputCountAtExit = order.inputCount;
       period.endMs = Infinity;
     } else if (order.newestArrived >= (period.inputCountAtExit ?? Infinity))
@@ -57,7 +76,13 @@ export class FatalExits implements EventReader {
     );
   }
 
+  /** Returns the doubts that remain if a command was right to exit. */
+  unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] {
+    return doubts.filter((doubt) => !this.hasEndedCommand || !followsFromExit(doubt));
+  }
+
   #beginPeriod(timeMs: number): void {
+    this.#pointCount += 1;
     if (!this.#run.isService) return;
     this.#current.endMs = Math.min(this.#current.endMs, timeMs);
     this.#startMs ??= Math.max(this.#lastWaitMs, this.#order.inMemorySinceMs(timeMs));
@@ -93,6 +118,14 @@ class ArrivalOrder {
     const passed = this.#overtakenMs.findLastIndex((each) => each <= nowMs - 2 * this.#maxDelayMs);
     return passed === -1 ? -Infinity : (this.#acceptedMs[passed + 1] ?? nowMs);
   }
+}
+
+/** Whether a doubt says only that a command has failed, or has not got far. Any other may hide harm. */
+function followsFromExit(doubt: CodedDoubt): boolean {
+  if (doubt.code === "no-input") return doubt.error === null;
+  if (doubt.code !== "run-broke") return CODES_OF_EXIT.has(doubt.code);
+  const { cause } = doubt.breakdown;
+  return cause === "application-failed" || cause === "application-idle";
 }
 
 /** A missing id whose write has failed is `abandoned` too. One that a group has committed past was safe in Kafka. */

@@ -44,8 +44,12 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
   const arrivals = deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries);
   const result = check.result(arrivals && finalSinksOf(arrivals));
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
-  if (arrivals !== null) arrivals.isFinal &&= liveness.hasRecoveryEnded;
-  const doubts = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
+  if (arrivals !== null) {
+    arrivals.isFinal &&= liveness.hasRecoveryEnded;
+    // A fatal error may end a command before its first output.
+    arrivals.isFinal ||= fatalExits.hasEndedCommand && arrivals.areAllRead;
+  }
+  const doubts = fatalExits.unanswered([...liveness.doubts, ...obstacles, ...deliveries.doubts()]);
   const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
   return {
     liveness,

@@ -39,6 +39,8 @@ export class Arrivals implements IdSearch {
   readonly newestArrived: number = -1;
   /** Whether an absent input is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
   isFinal: boolean;
+  /** Whether the accepted ids and all sinks were read. */
+  readonly areAllRead: boolean;
   readonly #evidence: Evidence;
   #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
@@ -66,8 +68,8 @@ export class Arrivals implements IdSearch {
     );
     this.foreignOnlyCount = this.#countForeignOnly();
     const areIdsComplete = source?.isFed === true || inputError === null;
-    const areAllRead = this.sinks.length === sinks.length && areIdsComplete;
-    this.isFinal = areAllRead && deliveries.hasComeThrough;
+    this.areAllRead = this.sinks.length === sinks.length && areIdsComplete;
+    this.isFinal = this.areAllRead && deliveries.hasComeThrough;
   }
 
   /** Removes inputs from `absent`. */

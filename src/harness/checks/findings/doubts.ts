@@ -21,6 +21,7 @@ export interface CheckResults {
 /** The results of the earlier checks of a run. */
 interface RunResults {
   readonly liveness: LivenessResult;
+  readonly fatalExits: { unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] };
   readonly doubts: readonly CodedDoubt[];
 }
 
@@ -41,7 +42,7 @@ export function findDoubts(
 ): CodedDoubt[] {
   const { source } = evidence;
   const { arrivals } = results;
-  return [
+  const doubts = [
     ...doubtTraffic(evidence, run, arrivals),
     // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
     ...(run === undefined ? doubtUnresolved(results.unresolvedCount) : []),
@@ -56,6 +57,7 @@ export function findDoubts(
     ...doubtCommits(options, results.uncheckedGroups),
     ...doubtForeignInput(evidence, options, arrivals !== null),
   ];
+  return run === undefined ? doubts : run.fatalExits.unanswered(doubts);
 }
 
 function doubtTraffic(

@@ -17,10 +17,6 @@ export type Share =
   | { readonly state: "failed"; readonly findings: readonly Finding[] };
 
 const FATAL_EXIT_NOTE = "The application exited with an error, which is right for a fatal one.";
-const NEVER_CAUGHT_UP: Doubt = {
-  reason: "Some input took longer than the recovery timeout to arrive.",
-  remedy: "If the application may delay its output for that long, raise --recovery-timeout.",
-};
 /** The number of a service's last points that a doubt concerns, because harm may show only during the next one. */
 const DOUBTED_COUNT = 2;
 /** How often a point is tried before it counts as not reached. */
@@ -50,7 +46,7 @@ export class Attribution {
     if (findings.length > 0) return { state: "failed", findings };
     if (this.#isUnknown(attempt)) return { state: "unknown" };
     const doubt = this.#doubtAbout(attempt);
-    if (doubt !== null) return { state: "inconclusive", doubt };
+    if (doubt !== undefined) return { state: "inconclusive", doubt };
     if (!hasHit(attempt)) return { state: "not-reached" };
     return attempt.hasExited ? { state: "survived", note: FATAL_EXIT_NOTE } : { state: "survived" };
   }
@@ -80,28 +76,17 @@ export class Attribution {
     );
   }
 
-  #doubtAbout(attempt: Attempt): Doubt | null {
-    if (this.#report.run.isInterrupted || this.#errors.length > 0) return null;
-    return this.#isService ? this.#doubtAboutService(attempt) : this.#doubtAboutCommand(attempt);
-  }
-
-  /** An exit code answers a fatal error only if that was the only fault. It never makes up for missing evidence. */
-  #doubtAboutCommand({ hasExited }: Attempt): Doubt | null {
-    const isAnswered = hasExited && this.#injected.length === 1;
-    const { doubts } = this.#report;
-    return doubts.find(({ code }) => !isAnswered || code === "incomplete-evidence") ?? null;
-  }
-
-  /** A doubt that has ended the faults is about the last of them. Any other may be about each. */
-  #doubtAboutService(attempt: Attempt): Doubt | null {
-    const { doubts, findings } = this.#report;
-    const doubt = doubts[0] ?? null;
+  /** A doubt that has ended the faults of a service is about the last of them. Any other may be about each. */
+  #doubtAbout(attempt: Attempt): Doubt | undefined {
+    const { doubts, findings, run } = this.#report;
+    if (run.isInterrupted || this.#errors.length > 0) return undefined;
     // Ids that are missing without an error tell why the sink has not caught up.
-    const isExplained = findings.some(({ kind }) => kind === "missing");
-    if (isExplained || this.#attempts.at(-1)?.recoveredMs !== null) return doubt;
-    return this.#injected.slice(-DOUBTED_COUNT).includes(attempt)
-      ? (doubt ?? NEVER_CAUGHT_UP)
-      : null;
+    const hasEndedFaults =
+      this.#isService &&
+      this.#attempts.at(-1)?.recoveredMs === null &&
+      !findings.some(({ kind }) => kind === "missing");
+    const doubted = hasEndedFaults ? this.#injected.slice(-DOUBTED_COUNT) : this.#injected;
+    return doubted.includes(attempt) ? doubts[0] : undefined;
   }
 
   /** Returns the point that has most likely caused a finding. Shrinking checks it. */

@@ -3,7 +3,7 @@ import { FatalExits } from "../../../../src/harness/checks/fatal-exits.ts";
 import type { Incident } from "../../../../src/harness/checks/findings/findings.ts";
 import type { LastSeen } from "../../../../src/harness/checks/types.ts";
 import type { RunBeginEvent, RunFact } from "../../../../src/harness/timeline/run-events.ts";
-import { delivered } from "./support/delivered.ts";
+import { delivered, type DeliveryChanges } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
 import { ScriptedRun } from "./support/scripted-run.ts";
 
@@ -111,5 +111,34 @@ describe("fatal-exit", () => {
     const facts = [BEGIN, FATAL, WAIT, BEGIN, HIT];
     expect(isExplained(2, [...facts, exit], { isService: false })).toBe(true);
     expect(isExplained(2, [...facts, { ...exit, code: 0 }], { isService: false })).toBe(false);
+  });
+});
+
+describe("a command that exits with an error", () => {
+  function auditOf(facts: RunFact[], arrived: number[], sink: DeliveryChanges["sink"] = {}) {
+    const run = new ScriptedRun({ isService: false, survivesKill: false }, 1_100);
+    for (const fact of facts) run.append(fact);
+    run.append({ kind: "application-exit", status: "", code: 1, hasStarted: true });
+    return new Script().audit(delivered(arrived, { runEvents: run.events, sink }));
+  }
+
+  test("passes at a lone fatal error, and the ids that it had in memory are a warning", async () => {
+    expect(await auditOf([BEGIN, FATAL], [])).toMatchObject({
+      verdict: "passed",
+      findings: [{ kind: "missing", severity: "warning", count: 4 }],
+    });
+  });
+
+  test("has broken if another point has hit too, or if the error was not fatal", async () => {
+    for (const facts of [
+      [BEGIN, HIT, BEGIN, FATAL],
+      [BEGIN, HIT],
+    ])
+      expect((await auditOf(facts, [0, 1, 2, 3])).doubts[0]?.code).toBe("run-broke");
+  });
+
+  test("keeps a doubt that its exit does not explain", async () => {
+    const { doubts } = await auditOf([BEGIN, FATAL], [], { error: "Cannot read file:out." });
+    expect(doubts).toMatchObject([{ code: "sink-unreadable" }]);
   });
 });

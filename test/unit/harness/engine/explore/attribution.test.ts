@@ -58,8 +58,9 @@ describe("a service", () => {
     ]);
   });
 
-  test("is in doubt if its input arrives only when it is stopped", () => {
-    expect(statesOf(SERVICE, [{}, {}, { hasRecovered: false }], {})).toEqual([
+  test("is in doubt at its last points if its input arrives only when it is stopped", () => {
+    const doubts = [{ code: "output-held-back" }];
+    expect(statesOf(SERVICE, [{}, {}, { hasRecovered: false }], { doubts })).toEqual([
       "survived",
       "inconclusive",
       "inconclusive",
@@ -86,21 +87,11 @@ describe("a command", () => {
     expect(statesOf(COMMAND, [{}, {}], { findings: [MISSING] })).toEqual(["failed", "survived"]);
   });
 
-  test.for([{ findings: [] }, { findings: [{ ...MISSING, severity: "warning" }] }])(
-    "that fails after a fatal error clears no earlier point",
-    ({ findings }) => {
-      const fatal = { hasExited: true, hasRecovered: false };
-      expect(statesOf(COMMAND, [{}, fatal], { findings, exitCode: 1 })).toEqual([
-        "inconclusive",
-        "inconclusive",
-      ]);
-      expect(statesOf(COMMAND, [fatal], { findings, exitCode: 1 })).toEqual(["survived"]);
-    },
-  );
-
-  test("that exits at a fatal error has not survived it if the evidence is incomplete", () => {
-    const run = { exitCode: 1, doubts: [{ code: "incomplete-evidence" }] };
-    expect(statesOf(COMMAND, [{ hasExited: true }], run)).toEqual(["inconclusive"]);
+  test("that exits at a fatal error has survived it unless the checks have any doubt", () => {
+    const played = [{ hasExited: true, hasRecovered: false }];
+    expect(statesOf(COMMAND, played, {})).toEqual(["survived"]);
+    const doubts = [{ code: "sink-unreadable" }];
+    expect(statesOf(COMMAND, played, { doubts })).toEqual(["inconclusive"]);
   });
 
   test("that fails at its end, as a test suite does, leaves every point in doubt", () => {
