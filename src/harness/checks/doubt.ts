@@ -1,3 +1,5 @@
+import type { TargetLimit } from "../faults/target-limits.ts";
+import type { TargetInfo } from "../timeline/source.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
@@ -7,6 +9,13 @@ export type CodedDoubt =
   | LivenessDoubt
   | DeliveryDoubt
   | Obstacle
+  | {
+      readonly code: "unsupported-faults";
+      readonly target: TargetInfo;
+      readonly limit: TargetLimit;
+      /** What has named them. `whole-plan` is a plan or a replay that has no other step. */
+      readonly origin: "option" | "plan" | "replay" | "whole-plan";
+    }
   | { readonly code: "fault-missed"; readonly names: readonly string[] }
   | { readonly code: "nothing-to-test"; readonly names: readonly string[] }
   | { readonly code: "no-fault-hit" }

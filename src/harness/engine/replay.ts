@@ -5,12 +5,13 @@ import type { AuditReport } from "../report/types.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { ClusterSpec, Config } from "../control/api/types.ts";
 import type { Reproduction } from "../report/reporter.ts";
+import { describeDroppedOptions, describeLimit } from "../report/target.ts";
 import { shellQuoted } from "../report/text.ts";
 import { errorsIn } from "../report/verdict.ts";
 import type { TargetKind } from "../faults/faults.ts";
 import type { PlanStep } from "../faults/plan.ts";
 import type { Scenarios } from "../faults/selection.ts";
-import { describeUnsupported, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
+import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
 import { type RunConfig, targetOf } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";
@@ -52,8 +53,10 @@ export function retargeted(
   const to = targetOf(spec);
   const dropped = new Set<string>();
   const options = { ...saved, ...spec, ...replacementsFor(to.kind, saved, dropped) };
-  const warning = `These saved options do not apply to ${to.name}, and were left out: ${[...dropped].join(", ")}.`;
-  return { options, warnings: dropped.size === 0 ? [] : [warning] };
+  return {
+    options,
+    warnings: dropped.size === 0 ? [] : [describeDroppedOptions(to, [...dropped])],
+  };
 }
 
 /** Returns the options that differ on a kind of target. Adds the names of those that it lacks to `dropped`. */
@@ -102,13 +105,13 @@ export function withoutUnsupportedSteps(config: RunConfig): {
   if (schedule.kind !== "plan") return { config, obstacles: [] };
   const { steps } = schedule.plan;
   const { kept, leftOut } = splitBySupport(target.kind, steps, scenarios);
-  if (kept.length === 0 || leftOut.length === 0) return { config, obstacles: [] };
-  const error = describeUnsupported(target, leftOut, scenarios) ?? "";
+  const limit = limitOf(target.kind, leftOut, scenarios);
+  if (kept.length === 0 || limit === null) return { config, obstacles: [] };
   const obstacle = {
     code: "steps-left-out",
     count: leftOut.length,
     total: steps.length,
-    error,
+    error: describeLimit(target, limit),
   } as const;
   const plan = { ...schedule.plan, steps: kept };
   return { config: { ...config, schedule: { kind: "plan", plan } }, obstacles: [obstacle] };

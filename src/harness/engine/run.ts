@@ -1,15 +1,19 @@
 import { SystemClock } from "../../base/clock.ts";
+import { processesOf } from "../application/processes/spec.ts";
+import type { CodedDoubt } from "../checks/doubt.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
-import type { RunReport } from "../report/reporter.ts";
-import { configOf, type RunConfig } from "./config.ts";
+import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
+import { unstartedReportOf } from "../report/audit.ts";
+import type { RunDetails, RunReport } from "../report/reporter.ts";
+import { configOf, requestedStepsOf, type RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
 import { RunDirectory } from "./saved-run.ts";
+import { redactorOf } from "./secrets.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { reportersOf, trial } from "./trial.ts";
-import { unstartedReportOf, unsupportedDoubtOf } from "./unsupported.ts";
 
 const clock = new SystemClock();
 
@@ -33,7 +37,11 @@ export async function replayRun(
   if (doubt === null)
     return (await trial(config, { strategy: strategyOf(config), replay, obstacles })).report;
   // Starting the target could take a download and minutes, and would not change this result.
-  const report = unstartedReportOf(config, doubt, clock.wallMs());
+  const cluster = { target: config.target, profile: config.situation.profile };
+  const report = {
+    ...unstartedReportOf(doubt, cluster, clock.wallMs()),
+    run: unstartedDetailsOf(config),
+  };
   if (options.report !== undefined) await RunDirectory.prepare(options.report, config);
   const reporters = reportersOf(options);
   reporters.emit((each) => each.onPhase?.("finished"));
@@ -47,4 +55,31 @@ function strategyOf(config: RunConfig): Strategy {
   return schedule.kind === "plan"
     ? new FixedPlan(schedule.plan.steps, startTimeoutMs)
     : new Rounds(schedule.names, schedule.seed, config);
+}
+
+/** Returns why a run cannot be played on its target, or null if it can. Sets of scenarios adapt to the target. */
+function unsupportedDoubtOf(config: RunConfig, isReplay: boolean): CodedDoubt | null {
+  const { target, scenarios, schedule } = config;
+  const steps = requestedStepsOf(config);
+  const limit = limitOf(target.kind, steps, scenarios);
+  if (limit === null) return null;
+  const doubt = { code: "unsupported-faults", target, limit } as const;
+  if (schedule.kind === "rounds") return { ...doubt, origin: "option" };
+  if (splitBySupport(target.kind, steps, scenarios).kept.length === 0)
+    return { ...doubt, origin: "whole-plan" };
+  return { ...doubt, origin: isReplay ? "replay" : "plan" };
+}
+
+function unstartedDetailsOf(config: RunConfig): RunDetails {
+  const { options, schedule, unsupportedScenarios } = config;
+  return {
+    command: processesOf(options)[0]?.[1].command.map(redactorOf(options, process.env)) ?? [],
+    seed: schedule.kind === "plan" ? null : schedule.seed,
+    faults: [...new Set(requestedStepsOf(config).map(stepNameOf))],
+    unsupportedScenarios,
+    scenarios: [],
+    exitStatus: "was not started",
+    exitCode: 0,
+    isInterrupted: false,
+  };
 }

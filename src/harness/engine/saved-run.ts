@@ -226,14 +226,13 @@ function decodeInfinity([name, value]: [string, unknown]): [string, unknown] {
   return [name, name.endsWith("Ms") && value === "unlimited" ? Infinity : value];
 }
 
-/** Adds the remedy to a validation error. The error about a newer version has its own. */
+/** Adds the remedy to a validation error. */
 function withRemedy<T>(read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    const message = messageOf(cause);
-    if (message.endsWith(".")) throw cause;
-    throw new ClusterError("INVALID_ARGUMENT", `${message}. ${REMEDY}`, { cause });
+    const message = `Cannot read the saved run (${messageOf(cause)}). ${REMEDY}`;
+    throw new ClusterError("INVALID_ARGUMENT", message, { cause });
   }
 }
 

@@ -4,18 +4,11 @@ import type { PlanStep } from "./plan.ts";
 import type { Scenarios } from "./selection.ts";
 import { capabilitiesFor } from "./table.ts";
 
-/** The end of the sentence "Holdfast cannot ... there". */
-const LIMITS: Readonly<Record<Capability, string>> = {
-  requests: "fail requests",
-  processes: "stop or start brokers",
-  power: "discard a broker's unsynced writes",
-  network: "block traffic between brokers",
-  disks: "fail a broker's disk",
-  clocks: "skew a broker's clock",
-  admin: "change leaders, groups, transactions or topics",
-  internals: "make a broker forget its clients",
-  application: "control the application",
-};
+/** The names of faults that a target cannot do, and the capabilities that it lacks for them. */
+export interface TargetLimit {
+  readonly names: readonly string[];
+  readonly missing: readonly Capability[];
+}
 
 /** Returns the capabilities among `needs` that a target lacks. A run always controls its application. */
 export function missingCapabilities(kind: TargetKind, needs: readonly Capability[]): Capability[] {
@@ -36,27 +29,22 @@ export function stepNameOf(step: PlanStep): string {
   return "scenario" in step ? step.scenario : step.fault.kind;
 }
 
-/** Returns the steps that a target cannot do. An unknown scenario is not among them: the player rejects it. */
-export function unsupportedStepsOf(
+/**
+ * Returns the steps that a target cannot do, or null if it can do all. An unknown scenario is not among them: the
+ * player rejects it.
+ */
+export function limitOf(
   kind: TargetKind,
   steps: readonly PlanStep[],
   scenarios: Scenarios,
-): PlanStep[] {
-  return steps.filter((step) => missingCapabilities(kind, needsOf(step, scenarios)).length > 0);
-}
-
-/** Returns a sentence that names the steps which a target cannot do, and the reason. Null if it can do all. */
-export function describeUnsupported(
-  target: { readonly kind: TargetKind; readonly name: string },
-  steps: readonly PlanStep[],
-  scenarios: Scenarios,
-): string | null {
-  const unsupported = unsupportedStepsOf(target.kind, steps, scenarios);
+): TargetLimit | null {
+  const missingFor = (step: PlanStep) => missingCapabilities(kind, needsOf(step, scenarios));
+  const unsupported = steps.filter((step) => missingFor(step).length > 0);
   if (unsupported.length === 0) return null;
-  const names = [...new Set(unsupported.map(stepNameOf))].join(", ");
-  const needs = unsupported.flatMap((step) => needsOf(step, scenarios));
-  const limits = [...new Set(missingCapabilities(target.kind, needs))].map((each) => LIMITS[each]);
-  return `${names} cannot be played on ${target.name}, because Holdfast cannot ${limits.join(", nor ")} there.`;
+  return {
+    names: [...new Set(unsupported.map(stepNameOf))],
+    missing: [...new Set(unsupported.flatMap(missingFor))],
+  };
 }
 
 /**
@@ -71,7 +59,7 @@ export function splitBySupport(
   const kept: PlanStep[] = [];
   const leftOut: PlanStep[] = [];
   for (const group of dependentGroupsOf(steps)) {
-    if (unsupportedStepsOf(kind, group, scenarios).length === 0) {
+    if (limitOf(kind, group, scenarios) === null) {
       kept.push(...group);
       continue;
     }

@@ -2,12 +2,25 @@ import type { CodedDoubt } from "../checks/doubt.ts";
 import type { Doubt } from "./types.ts";
 import { DELIVERY_WORDS } from "./delivery.ts";
 import { LIVENESS_WORDS } from "./liveness.ts";
+import { describeLimit } from "./target.ts";
 import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
+
+/** The beginning of the remedy for unsupported faults, by their origin. */
+const WITHOUT_UNSUPPORTED = {
+  option: "Remove those names from --faults, or use",
+  plan: "Remove those steps from the plan, or use",
+  replay: "Pass --skip-unsupported to replay the other steps, or use",
+  "whole-plan": "No other step is left to play. Use",
+};
 
 /** The reason and the remedy of each doubt. A code without them does not compile. */
 const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   ...LIVENESS_WORDS,
   ...DELIVERY_WORDS,
+  "unsupported-faults": ({ target, limit, origin }) => ({
+    reason: describeLimit(target, limit),
+    remedy: `${WITHOUT_UNSUPPORTED[origin]} --target holdfast, which can do all of them.`,
+  }),
   "steps-left-out": ({ count, total, error }) => ({
     reason: `The replay left out ${count} of the plan's ${total} steps: ${error}`,
     remedy: "To play the whole plan, use --target holdfast.",

@@ -5,8 +5,10 @@ import { list } from "./text.ts";
 import type { AuditReport } from "./types.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
-export const WIDENING =
-  "To check end to end, give holdfast run the application's input with --feed or --accepted, and its output with --expect.";
+/** The advice for a pass that covers only the brokers. */
+export function wideningOf(command: "run" | "explore"): string {
+  return `To check end to end, give holdfast ${command} the application's input with --feed or --accepted, and its output with --expect.`;
+}
 
 /** Returns the line that limits a pass, such as "Broken: Kafka and the process. Not broken: other services, such as a database." */
 export function describeScope(report: AuditReport): string {
@@ -16,7 +18,7 @@ export function describeScope(report: AuditReport): string {
     skipped.length > 0 && `Left out with --skip: ${skipped.join(", ")}.`,
     untested.length > 0 && `Nothing to test: ${untested.join(", ")}.`,
     ...passLimitsOf(report.target),
-    report.scope === "brokers" && WIDENING,
+    report.scope === "brokers" && wideningOf("run"),
   ]
     .filter((sentence) => sentence !== false)
     .join(" ");

@@ -1,8 +1,23 @@
 // Sentences about the target of a run or of an exploration, which all formats share.
 import type { AuditReport } from "./types.ts";
+import type { Capability } from "../faults/faults.ts";
+import { missingCapabilities, type TargetLimit } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Reproduction } from "./reporter.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
+
+/** The end of the sentence "Holdfast cannot ... there". */
+const LIMITS: Readonly<Record<Capability, string>> = {
+  requests: "fail requests",
+  processes: "stop or start brokers",
+  power: "discard a broker's unsynced writes",
+  network: "block traffic between brokers",
+  disks: "fail a broker's disk",
+  clocks: "skew a broker's clock",
+  admin: "change leaders, groups, transactions or topics",
+  internals: "make a broker forget its clients",
+  application: "control the application",
+};
 
 /** The label of the command that replays a failure on Apache Kafka. */
 export const CONFIRMATION_LABEL = "Confirm on Apache Kafka";
@@ -20,6 +35,17 @@ export function passLimitsOf({ kind, name }: TargetInfo): string[] {
       ? "no power loss, disk fault or expiry of a broker's state"
       : "faults only on the application and its own requests, and none on a broker";
   return [`This pass covers the faults that are possible on ${name}: ${faults}.`];
+}
+
+/** Names the faults that a target cannot do, and the reason. */
+export function describeLimit(target: TargetInfo, { names, missing }: TargetLimit): string {
+  const limits = missing.map((each) => LIMITS[each]).join(", nor ");
+  return `${names.join(", ")} cannot be played on ${target.name}, because Holdfast cannot ${limits} there.`;
+}
+
+/** The warning about the options of a saved run that the target of its replay does not have. */
+export function describeDroppedOptions(target: TargetInfo, names: readonly string[]): string {
+  return `These saved options do not apply to ${target.name}, and were left out: ${names.join(", ")}.`;
 }
 
 /** The heading of the list of scenarios that a target cannot do. */

@@ -95,7 +95,7 @@ export interface Advice extends Fix {
 export interface Doubt {
   /**
    * The code of a check's doubt. `run-broke` means that the run could not be carried out: without an error, it then
-   * exits with 1. A doubt about a run that never started, or about an exploration as a whole, has no code.
+   * exits with 1. A doubt about an exploration as a whole has no code.
    */
   readonly code?: CodedDoubt["code"] | undefined;
   /** A sentence. */

@@ -1,5 +1,6 @@
 // Attributes the findings and doubts of a trial to its points. What is an error or a doubt is for the checks to decide.
 import type { Doubt, Finding } from "../../report/types.ts";
+import { describeRemark } from "../../report/exploration/doubts.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
@@ -16,7 +17,6 @@ export type Share =
   | { readonly state: "inconclusive"; readonly doubt: Doubt }
   | { readonly state: "failed"; readonly findings: readonly Finding[] };
 
-const FATAL_EXIT_NOTE = "The application exited with an error, which is right for a fatal one.";
 /** The number of a service's last points that a doubt concerns, because harm may show only during the next one. */
 const DOUBTED_COUNT = 2;
 /** How often a point is tried before it counts as not reached. */
@@ -48,7 +48,9 @@ export class Attribution {
     const doubt = this.#doubtAbout(attempt);
     if (doubt !== undefined) return { state: "inconclusive", doubt };
     if (!hasHit(attempt)) return { state: "not-reached" };
-    return attempt.hasExited ? { state: "survived", note: FATAL_EXIT_NOTE } : { state: "survived" };
+    return attempt.hasExited
+      ? { state: "survived", note: describeRemark({ code: "fatal-exit" }) }
+      : { state: "survived" };
   }
 
   /** A command may have ended before the point's turn. Only as the first of a run has it had its chance. */

@@ -4,13 +4,13 @@ import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { resolve } from "node:path";
 import * as z from "zod";
-import type { Doubt } from "../../report/types.ts";
+import type { CodedDoubt } from "../../checks/doubt.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";
 import type { TargetKind } from "../../faults/faults.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
-import { describeUnsupported } from "../../faults/target-limits.ts";
+import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig, targetOf } from "../config.ts";
 import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
@@ -38,7 +38,7 @@ export interface ExploreConfig {
   readonly settings: Settings;
   readonly fingerprint: Fingerprint;
   /** Why the target cannot do a fault that the option `faults` names, or null. */
-  readonly unsupported: Doubt | null;
+  readonly unsupported: CodedDoubt | null;
   readonly jobs: number;
   readonly budgetMs: number;
   readonly bail: boolean;
@@ -111,19 +111,17 @@ function checkNames(faults: readonly string[], { options, scenarios }: RunConfig
 }
 
 /** An outcome counts only if the target can cause it for no request at all. */
-function unsupportedDoubtOf(names: readonly string[], run: RunConfig): Doubt | null {
+function unsupportedDoubtOf(requested: readonly string[], run: RunConfig): CodedDoubt | null {
   const { target, scenarios } = run;
-  const reasons = names.flatMap((name) => {
-    if (scenarios.has(name))
-      return describeUnsupported(target, [{ scenario: name }], scenarios) ?? [];
-    const all = stepsOfOutcome(name).map((step) => describeUnsupported(target, [step], scenarios));
-    return all.length === 0 || all.includes(null) ? [] : `The outcome ${name}: ${all[0]}`;
+  const limits = requested.flatMap((name) => {
+    const steps = scenarios.has(name) ? [{ scenario: name }] : stepsOfOutcome(name);
+    const all = steps.map((step) => limitOf(target.kind, [step], scenarios));
+    return all[0] && !all.includes(null) ? { name, missing: all[0].missing } : [];
   });
-  if (reasons.length === 0) return null;
-  return {
-    reason: reasons.join(" "),
-    remedy: "Remove those names from --faults, or use --target holdfast, which can do all of them.",
-  };
+  if (limits.length === 0) return null;
+  const names = limits.map(({ name }) => name);
+  const missing = [...new Set(limits.flatMap((each) => each.missing))];
+  return { code: "unsupported-faults", target, limit: { names, missing }, origin: "option" };
 }
 
 /** Returns the number of jobs for which a machine has the cores and the memory. */

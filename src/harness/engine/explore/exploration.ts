@@ -4,6 +4,12 @@ import type {
   ExplorationReporter,
   PointState,
 } from "../../report/exploration/types.ts";
+import { describeDoubt } from "../../report/doubts.ts";
+import {
+  describeExplorationDoubt,
+  describeRemark,
+  type Remark,
+} from "../../report/exploration/doubts.ts";
 import type { Reporter, RunReport } from "../../report/reporter.ts";
 import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
@@ -88,7 +94,8 @@ export class Exploration {
     };
   }
 
-  notify(sentence: string): void {
+  notify(warning: Remark): void {
+    const sentence = describeRemark(warning);
     this.warnings.push(sentence);
     this.#dependencies.reporters.emit((each) => each.onWarning?.(sentence));
   }
@@ -99,7 +106,7 @@ export class Exploration {
     state.end = "interrupted";
     try {
       if (this.#config.unsupported !== null) {
-        [state.end, state.doubts] = ["unsupported", [this.#config.unsupported]];
+        [state.end, state.doubts] = ["unsupported", [describeDoubt(this.#config.unsupported)]];
         return;
       }
       if (state.survey === null) await this.#as(1, "the run without faults", () => this.#survey());
@@ -223,21 +230,13 @@ export class Exploration {
   }
 
   /** The application has passed the same start in the run without faults, so its copies may be in each other's way. */
-  #onFalseStart({ doubts, run }: RunReport): void {
+  #onFalseStart({ doubts: [doubt], run }: RunReport): void {
     if (run.isInterrupted) return;
-    const reason = doubts[0]?.reason ?? "It ended before the first fault.";
     if (this.#jobCount > 1) {
       this.#jobCount = 1;
-      this.notify(
-        `The application did not start beside other copies of it, so the exploration continues with one job. ${reason}`,
-      );
+      this.notify({ code: "one-job", doubt });
     } else if (this.#activities.size === 1 && ++this.#falseStartCount >= MAX_FALSE_STARTS) {
-      this.#state.doubts = [
-        {
-          reason: `The application worked in its first run, but not in later ones. ${reason}`,
-          remedy: "If a run leaves state behind, clear it with --reset.",
-        },
-      ];
+      this.#state.doubts = [describeExplorationDoubt({ code: "later-starts-failed", doubt })];
     }
   }
 

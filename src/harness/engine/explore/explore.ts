@@ -2,7 +2,7 @@ import { SystemClock } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { checkPlatform } from "../../control/client/start-cluster.ts";
 import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
-import { countOf } from "../../report/text.ts";
+import type { Remark } from "../../report/exploration/doubts.ts";
 import { Reporters } from "../reporters.ts";
 import { trial } from "../trial.ts";
 import { type ExploreConfig, exploreConfigOf } from "./config.ts";
@@ -51,7 +51,7 @@ async function openState(
   directory: ExplorationDirectory,
   config: ExploreConfig,
   isFresh: boolean,
-): Promise<{ readonly state: State; readonly warning: string | null }> {
+): Promise<{ readonly state: State; readonly warning: Remark | null }> {
   const { fingerprint, settings } = config;
   const saved =
     !isFresh && (await directory.hasState())
@@ -66,15 +66,14 @@ async function openState(
     const triedCount = Object.values(saved.results).filter(
       ({ state }) => state !== "untried",
     ).length;
-    const warning = `Resuming the exploration in ${directory.path}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`;
+    const warning = { code: "resumed", directory: directory.path, triedCount } as const;
     return { state: { ...saved, settings, doubts: [] }, warning };
   }
   const state = initialState(fingerprint, settings, config.run);
   await directory.reset(state);
   return {
     state,
-    warning:
-      change && `${change}, so the unfinished exploration in ${directory.path} begins again.`,
+    warning: change && { code: "begun-again", directory: directory.path, ...change },
   };
 }
 
@@ -95,12 +94,14 @@ function checkShard(saved: State, { settings }: ExploreConfig, path: string): vo
   );
 }
 
-/** Returns the start of a sentence about what makes the saved results worthless, or null. */
-function changeSince(saved: State, { fingerprint, run }: ExploreConfig): string | null {
-  if (saved.target.kind !== run.target.kind) return "The target has changed";
-  if (saved.fingerprint.options !== fingerprint.options) return "The options have changed";
+/** Returns what makes the saved results worthless: a file, or the options if `path` is null. Null if nothing does. */
+function changeSince(
+  saved: State,
+  { fingerprint }: ExploreConfig,
+): { readonly path: string | null } | null {
+  if (saved.fingerprint.options !== fingerprint.options) return { path: null };
   const path = Object.keys(saved.fingerprint.files).find(
     (each) => saved.fingerprint.files[each] !== fingerprint.files[each],
   );
-  return path === undefined ? null : `${path} has changed`;
+  return path === undefined ? null : { path };
 }

@@ -2,7 +2,7 @@ import type { Finding } from "../../report/types.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
-import { formatList } from "../../report/text.ts";
+import { describeRemark } from "../../report/exploration/doubts.ts";
 import { errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { Scenarios } from "../../faults/selection.ts";
@@ -140,9 +140,11 @@ export class Failures {
     const [ofSuspect, ofCulprit] = [results[suspect.id], results[culprit.id]];
     if (ofSuspect === undefined || ofCulprit === undefined) return;
     results[suspect.id] = { ...ofSuspect, state: "untried", signature: null };
-    const ids = formatList(earlier.toReversed().map(({ id }) => `"${id}"`));
+    const ids = earlier.toReversed().map(({ id }) => id);
     const note =
-      shrinking === "minimal" && earlier.length > 0 ? `It has failed only after ${ids}.` : null;
+      shrinking === "minimal" && earlier.length > 0
+        ? describeRemark({ code: "failed-after", ids })
+        : null;
     results[culprit.id] = { ...ofCulprit, state: "failed", signature, note };
   }
 

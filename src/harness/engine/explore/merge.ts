@@ -4,6 +4,7 @@ import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { ExplorationReport, PointState } from "../../report/exploration/types.ts";
+import { describeRemark } from "../../report/exploration/doubts.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { pointsOf } from "./enumeration.ts";
 import { failurePathOf, reportOf } from "./report.ts";
@@ -61,8 +62,8 @@ export async function mergeExplorations(
       await directory.keepAsFailure(join(path, failurePathOf(failure.number)), number);
     }
   }
-  const warnings = missingShardsOf(shards.map(({ state }) => state)).map(
-    (shard) => `Shard ${shard} is missing.`,
+  const warnings = missingShardsOf(shards.map(({ state }) => state)).map((shard) =>
+    describeRemark({ code: "shard-missing", shard }),
   );
   await directory.save(merged, warnings);
   await directory.release();

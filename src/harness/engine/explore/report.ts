@@ -1,13 +1,17 @@
 // Derives the report of an exploration from its state.
 import { join } from "node:path";
-import type { Doubt } from "../../report/types.ts";
+import { verdictOf } from "../../checks/verdict.ts";
+import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import type {
   DistinctFailure,
   ExplorationReport,
   FaultPoint,
 } from "../../report/exploration/types.ts";
-import { countOf, formatList } from "../../report/text.ts";
+import {
+  describeExplorationDoubt,
+  type ExplorationDoubt,
+} from "../../report/exploration/doubts.ts";
 import { titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
@@ -15,8 +19,6 @@ import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint } from "./point.ts";
 import type { Failure, State } from "./state.ts";
-
-const MAX_LISTED_POINTS = 3;
 
 /** `directory` is that of the exploration. */
 export function reportOf(
@@ -27,8 +29,12 @@ export function reportOf(
   const { scope, command, end, elapsedMs, runCount, settings } = state;
   const points = pointsOf(state).filter((point) => isInShard(point, state));
   const failures = state.failures.map((failure) => distinctFailureOf(failure, state, directory));
-  const doubts = doubtsOf(points, state);
-  const verdict = failures.length > 0 ? "failed" : doubts.length > 0 ? "inconclusive" : "passed";
+  // An application that cannot be explored has no points to doubt.
+  const doubts =
+    state.doubts.length > 0 || end === "failed-without-faults"
+      ? state.doubts
+      : doubtsOf(points, state).map(describeExplorationDoubt);
+  const verdict = verdictOf({ findings: failures.flatMap(({ findings }) => findings), doubts });
   return {
     verdict,
     ok: verdict === "passed",
@@ -96,94 +102,43 @@ export function failurePathOf(number: number): string {
   return `failures/${number}`;
 }
 
-function doubtsOf(points: readonly SearchPoint[], state: State): Doubt[] {
-  const { results, survey, doubts, end, settings } = state;
-  if (doubts.length > 0 || end === "failed-without-faults") return [...doubts];
-  if (survey === null)
-    return [
-      {
-        reason: "The exploration ended during the run without faults.",
-        remedy: "Run the same command again.",
-      },
-    ];
+/** Returns the reasons why the results of the points do not support a pass. */
+function doubtsOf(points: readonly SearchPoint[], state: State): ExplorationDoubt[] {
+  const { results, survey, end, settings } = state;
+  if (survey === null) return [{ code: "survey-unfinished" }];
   const byState = groupBy(points, ({ id }) => results[id]?.state ?? "untried");
+  if (settings.shard === null && [...byState.keys()].every((each) => each === "not-reached"))
+    return [{ code: "no-point-hit" }];
+  const doubts: ExplorationDoubt[] = [];
+  const untried = byState.get("untried");
+  if (untried !== undefined) {
+    const [count, total] = [untried.length, points.length];
+    const areAllPairs = untried.every(({ faultCount }) => faultCount === 2);
+    doubts.push({ code: "points-untried", count, total, end, areAllPairs });
+  }
+  const inconclusive = byState.get("inconclusive") ?? [];
+  for (const group of groupBy(inconclusive, ({ id }) => results[id]?.doubt?.code).values()) {
+    const doubt = must(results[group[0].id]?.doubt, "an inconclusive point has a doubt");
+    doubts.push({ code: "points-inconclusive", ids: group.map(({ id }) => id), doubt });
+  }
   // A note says why a scenario had nothing to test.
-  const missed = (byState.get("not-reached") ?? []).filter(
-    ({ id, isRequired }) => isRequired && results[id]?.note === null,
+  const missed = (byState.get("not-reached") ?? []).flatMap(({ id, isRequired }) =>
+    isRequired && results[id]?.note === null ? id : [],
   );
-  const hasMissedAll =
-    settings.shard === null && [...byState.keys()].every((each) => each === "not-reached");
-  return [
-    ...doubtUntried(byState.get("untried"), points.length, end),
-    ...doubtInconclusive(byState.get("inconclusive"), results),
-    ...doubtMissed(missed, hasMissedAll),
-    ...(byState.has("untried") || hasMissedAll ? [] : doubtUnmatched(points, state)),
-  ];
+  if (missed.length > 0) doubts.push({ code: "points-missed", ids: missed });
+  const names = untried === undefined ? unmatchedNamesOf(points, state) : [];
+  if (names.length > 0) doubts.push({ code: "names-unmatched", names });
+  return doubts;
 }
 
 /** A name in the option `faults` must have hit. One shard cannot tell, because its points may be in another. */
-function doubtUnmatched(
+function unmatchedNamesOf(
   points: readonly SearchPoint[],
   { settings: { names, shard }, results }: State,
-): Doubt[] {
+): string[] {
+  if (names === null || shard !== null) return [];
   const hit = points.filter(({ id }) => results[id]?.state !== "not-reached");
-  const unmatched = (names ?? []).filter(
+  return names.filter(
     (name) => !hit.some(({ outcome, traits }) => name === outcome || name === traits?.api),
-  );
-  if (unmatched.length === 0 || shard !== null) return [];
-  return [
-    {
-      reason: `No point for ${unmatched.join(", ")} hit the application.`,
-      remedy:
-        "Name only the APIs that it uses in --faults, and the outcomes and scenarios that apply to them.",
-    },
-  ];
-}
-
-function doubtUntried(
-  untried: readonly SearchPoint[] | undefined,
-  total: number,
-  end: State["end"],
-): Doubt[] {
-  if (untried === undefined) return [];
-  const reason = `${untried.length} of ${countOf(total, "point")} were not tried${end === "budget" ? " within the budget" : ""}.`;
-  if (end === "bail") return [{ reason, remedy: "Leave out --bail to try them too." }];
-  const alternative = untried.every(({ faultCount }) => faultCount === 2)
-    ? "Only pairs of faults are left, which --depth 1 leaves out."
-    : "A higher --budget, more --jobs or --shard get further in one call.";
-  return [{ reason, remedy: `Run the same command again to continue. ${alternative}` }];
-}
-
-/** Returns one doubt for each distinct reason. */
-function doubtInconclusive(
-  points: readonly SearchPoint[] | undefined,
-  results: State["results"],
-): Doubt[] {
-  return Array.from(
-    groupBy(points ?? [], ({ id }) => results[id]?.doubt?.remedy),
-    ([remedy = "", group]) => ({
-      reason: `Harm is neither shown nor ruled out at ${idsOf(group)}. ${results[group[0].id]?.doubt?.reason ?? ""}`,
-      remedy,
-    }),
-  );
-}
-
-function doubtMissed(missed: readonly SearchPoint[], hasMissedAll: boolean): Doubt[] {
-  if (missed.length === 0 && !hasMissedAll) return [];
-  return [
-    {
-      reason: hasMissedAll
-        ? "No fault hit the application."
-        : `These faults never hit the application: ${idsOf(missed)}.`,
-      remedy:
-        "Supply steady input with --feed, run a short command again and again with --repeat, or choose other points with --faults.",
-    },
-  ];
-}
-
-function idsOf(points: readonly SearchPoint[]): string {
-  return formatList(
-    points.map(({ id }) => `"${id}"`),
-    MAX_LISTED_POINTS,
   );
 }

@@ -4,7 +4,7 @@ import type { Advice } from "../types.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { passLimitsOf } from "../target.ts";
 import { countOf, formatCount, type TimeOrigin } from "../text.ts";
-import { WIDENING } from "../scope.ts";
+import { wideningOf } from "../scope.ts";
 import {
   type DistinctFailure,
   type ExplorationReport,
@@ -69,7 +69,7 @@ export function limitsOf(report: ExplorationReport): string[] {
     notReached > 0 &&
       `${countOf(notReached, "point")} ${notReached === 1 ? "was" : "were"} not reached, because the application did not send the request, or the scenario had nothing to test.`,
     shard !== null && "This is one shard. Combine all of them with holdfast merge.",
-    scope === "brokers" && WIDENING.replace("holdfast run", "holdfast explore"),
+    scope === "brokers" && wideningOf("explore"),
   ].filter((sentence) => sentence !== false);
   if (verdict === "passed") return passing;
   return ending === null ? [] : [`${ending}, so there may be more failures.`];
