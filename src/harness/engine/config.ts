@@ -12,7 +12,8 @@ import { within } from "../../client/wait.ts";
 import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import { controlToken } from "../control/client/control-token.ts";
-import { bootstrapServersOf, externalTargetOf } from "../targets/external/options.ts";
+import { bootstrapServersOf } from "../targets/external/options.ts";
+import { targetOf } from "../targets/target-of.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
@@ -127,14 +128,6 @@ export function configOf(options: RunOptions): RunConfig {
     startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
     commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,
   };
-}
-
-/** Returns the target that the options name. Throws INVALID_ARGUMENT if it is neither a name nor an address. */
-export function targetOf({ target = "holdfast", kafkaVersion }: ClusterSpec): TargetInfo {
-  if (target === "holdfast") return { kind: target, name: "Holdfast" };
-  if (target === "kafka")
-    return { kind: target, name: `Apache Kafka ${kafkaVersion ?? ""}`.trim() };
-  return externalTargetOf(target);
 }
 
 /** Returns the steps that the user has asked for by name, and not through a set. */

@@ -8,14 +8,14 @@ import type { Reproduction } from "../report/reporter.ts";
 import { describeDroppedOptions, describeLimit } from "../report/target.ts";
 import { shellQuoted } from "../report/text.ts";
 import { errorsIn } from "../report/verdict.ts";
-import type { TargetKind } from "../faults/faults.ts";
 import type { PlanStep } from "../faults/plan.ts";
 import type { Scenarios } from "../faults/selection.ts";
 import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
-import { type RunConfig, targetOf } from "./config.ts";
+import { targetOf } from "../targets/target-of.ts";
+import type { RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";
-import { traitsOf } from "../timeline/target-traits.ts";
+import { type TargetTraits, traitsOf } from "../timeline/target-traits.ts";
 
 /** The context of a run that repeats a saved one. */
 export interface Replay {
@@ -52,17 +52,21 @@ export function retargeted(
   const spec = { target, kafkaHome, kafkaVersion, commandConfig: given.commandConfig };
   const to = targetOf(spec);
   const dropped = new Set<string>();
-  const options = { ...saved, ...spec, ...replacementsFor(to.kind, saved, dropped) };
+  const options = { ...saved, ...spec, ...replacementsFor(traitsOf(to), saved, dropped) };
   return {
     options,
     warnings: dropped.size === 0 ? [] : [describeDroppedOptions(to, [...dropped])],
   };
 }
 
-/** Returns the options that differ on a kind of target. Adds the names of those that it lacks to `dropped`. */
-function replacementsFor(kind: TargetKind, saved: ClusterSpec, dropped: Set<string>): ClusterSpec {
-  if (kind === "holdfast") return {};
-  if (kind === "external") {
+/** Returns the options that differ on a target. Adds the names of those that it lacks to `dropped`. */
+function replacementsFor(
+  { hasProfiles, isShared }: TargetTraits,
+  saved: ClusterSpec,
+  dropped: Set<string>,
+): ClusterSpec {
+  if (hasProfiles) return {};
+  if (isShared) {
     const names = ["profile", "config", "nodes", "topics", "security"] as const;
     for (const name of names)
       if (Object.keys(new Object(saved[name])).length > 0) dropped.add(name);
@@ -139,7 +143,8 @@ export function confirmationFlagsOf(
   scenarios: Scenarios,
 ): string | null {
   const { kept, leftOut } = splitBySupport("kafka", steps, scenarios);
-  if (target.kind !== "holdfast" || (kept.length === 0 && leftOut.length > 0)) return null;
+  // A target without profiles behaves like Apache Kafka already.
+  if (!traitsOf(target).hasProfiles || (kept.length === 0 && leftOut.length > 0)) return null;
   const names = leftOut.map(stepNameOf);
   const isPossible = errorsIn({ findings }).some(
     ({ fault }) => fault === null || !names.includes(fault.scenario ?? fault.kind),

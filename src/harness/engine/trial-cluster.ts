@@ -15,8 +15,6 @@ import { checkPorts } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
 
-/** The time limit for the cluster's start. Three JVMs can take minutes on a busy machine. */
-const START_TIMEOUT_MS = { holdfast: 120_000, kafka: 300_000, external: 120_000 };
 /** The time limit for each request of the feed and of the readers. */
 const REQUEST_TIMEOUT_MS = 10_000;
 
@@ -119,7 +117,7 @@ async function startCluster(
   signal?.throwIfAborted();
   signal?.addEventListener("abort", abort);
   try {
-    const timeoutMs = spec.timeoutMs ?? START_TIMEOUT_MS[target.kind];
+    const timeoutMs = spec.timeoutMs ?? traitsOf(target).startTimeoutMs;
     return await startTarget(
       { ...spec, timeoutMs, onProgress, signal: starting.signal },
       directory?.evidence,

@@ -1,6 +1,6 @@
 // Sentences about the target of a run or of an exploration, which all formats share.
 import type { AuditReport } from "./types.ts";
-import type { Capability } from "../faults/faults.ts";
+import { CAPABILITIES, type Capability } from "../faults/faults.ts";
 import { missingCapabilities, type TargetLimit } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Reproduction } from "./reporter.ts";
@@ -27,13 +27,13 @@ export function describeTarget({ target, profile }: AuditReport): string {
   return `on ${target.name}${traitsOf(target).hasProfiles ? `, profile ${profile}` : ""}`;
 }
 
-/** Returns the sentence that limits a pass to the faults of its target, or none for Holdfast. */
+/** Returns the sentence that limits a pass to the faults of its target, or none if that can do all. */
 export function passLimitsOf({ kind, name }: TargetInfo): string[] {
-  if (kind === "holdfast") return [];
-  const faults =
-    kind === "kafka"
-      ? "no power loss, disk fault or expiry of a broker's state"
-      : "faults only on the application and its own requests, and none on a broker";
+  const missing = missingCapabilities(kind, CAPABILITIES);
+  if (missing.length === 0) return [];
+  const faults = missing.includes("processes")
+    ? "faults only on the application and its own requests, and none on a broker"
+    : "no power loss, disk fault or expiry of a broker's state";
   return [`This pass covers the faults that are possible on ${name}: ${faults}.`];
 }
 

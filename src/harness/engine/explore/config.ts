@@ -8,10 +8,11 @@ import type { CodedDoubt } from "../../checks/doubt.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";
-import type { TargetKind } from "../../faults/faults.ts";
+import type { TargetInfo } from "../../faults/target.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { limitOf } from "../../faults/target-limits.ts";
-import { checkOptions, checkSkip, configOf, type RunConfig, targetOf } from "../config.ts";
+import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
+import { targetOf } from "../../targets/target-of.ts";
 import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
@@ -25,10 +26,7 @@ import { isRequestName } from "./selection.ts";
 import type { Fingerprint, Settings } from "./state.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
 
-/** A job mostly waits for the application's timers, and needs about 400 MiB. */
-const DEFAULT_JOBS = { perCore: 2, max: 4 };
-/** With Apache Kafka, a job also has three JVMs. This includes a margin for the rest of the machine. */
-const KAFKA_JOB = { cores: 2, bytes: 4 * 1024 ** 3 };
+const MAX_DEFAULT_JOBS = 4;
 /** A larger file is data rather than a program. */
 const MAX_HASHED_BYTES = 512 * 1024 ** 2;
 
@@ -126,14 +124,12 @@ function unsupportedDoubtOf(requested: readonly string[], run: RunConfig): Coded
 
 /** Returns the number of jobs for which a machine has the cores and the memory. */
 export function defaultJobsOf(
-  kind: TargetKind,
+  target: Pick<TargetInfo, "kind">,
   { cores, bytes }: { readonly cores: number; readonly bytes: number },
 ): number {
-  const count =
-    kind === "kafka"
-      ? Math.floor(Math.min(cores / KAFKA_JOB.cores, bytes / KAFKA_JOB.bytes))
-      : DEFAULT_JOBS.perCore * cores;
-  return Math.max(1, Math.min(count, DEFAULT_JOBS.max));
+  const { footprint } = traitsOf(target);
+  const count = Math.floor(Math.min(cores / footprint.cores, bytes / footprint.bytes));
+  return Math.max(1, Math.min(count, MAX_DEFAULT_JOBS));
 }
 
 function jobsOf(requested: number | undefined, options: RunOptions): number {
@@ -141,9 +137,7 @@ function jobsOf(requested: number | undefined, options: RunOptions): number {
   // The limit of a container is 0 or undefined if there is none.
   const bytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
   if (shared === null)
-    return (
-      requested ?? defaultJobsOf(targetOf(options).kind, { cores: availableParallelism(), bytes })
-    );
+    return requested ?? defaultJobsOf(targetOf(options), { cores: availableParallelism(), bytes });
   if ((requested ?? 1) === 1) return 1;
   throw new ClusterError(
     "INVALID_ARGUMENT",

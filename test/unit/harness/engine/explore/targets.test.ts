@@ -52,9 +52,9 @@ test("each target and each version of Apache Kafka has its own fingerprint", () 
 });
 
 test("jobs on Apache Kafka are limited by memory, and a running cluster gets only one", () => {
-  expect(defaultJobsOf("holdfast", { cores: 8, bytes: 8 * GIB })).toBe(4);
-  expect(defaultJobsOf("kafka", { cores: 8, bytes: 8 * GIB })).toBe(2);
-  expect(defaultJobsOf("kafka", { cores: 1, bytes: 2 * GIB })).toBe(1);
+  expect(defaultJobsOf({ kind: "holdfast" }, { cores: 8, bytes: 8 * GIB })).toBe(4);
+  expect(defaultJobsOf({ kind: "kafka" }, { cores: 8, bytes: 8 * GIB })).toBe(2);
+  expect(defaultJobsOf({ kind: "kafka" }, { cores: 1, bytes: 2 * GIB })).toBe(1);
   expect(exploreConfigOf({ ...OPTIONS, target: "staging:9093" }).jobs).toBe(1);
   expect(() => exploreConfigOf({ ...OPTIONS, target: "staging:9093", jobs: 2 })).toThrow(
     "would share the topics and groups of the cluster at staging:9093",
