@@ -4,7 +4,7 @@ import type { ApplicationExit } from "../application/processes/application.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import type { Capability } from "../faults/faults.ts";
 import { PLAN_VERSION } from "../faults/plan.ts";
-import { fileReporters } from "../report/files.ts";
+import { writeReports } from "../report/files.ts";
 import type { Reporter, RunDetails, RunProgress, RunReport } from "../report/reporter.ts";
 import type { AuditReport } from "../report/types.ts";
 import { withRunWarnings } from "../report/warnings.ts";
@@ -74,8 +74,13 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   return result;
 }
 
-export function reportersOf({ report, reporters = [] }: RunOptions): Reporters<Reporter> {
-  return new Reporters([...(report === undefined ? [] : fileReporters(report)), ...reporters]);
+export function reportersOf({ report: path, reporters = [] }: RunOptions): Reporters<Reporter> {
+  const saving: Reporter = {
+    async onEnd(report) {
+      if (path !== undefined) await writeReports(path, report, report.run);
+    },
+  };
+  return new Reporters([saving, ...reporters]);
 }
 
 /** Takes the application through all phases. Resolves when the cluster is healthy and the application has ended. */

@@ -2,29 +2,26 @@ import { mkdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { AuditReport } from "./types.ts";
 import { renderHtml } from "./html.ts";
-import { renderJson } from "./json.ts";
 import { renderJunit } from "./junit.ts";
 import { renderMarkdown } from "./markdown.ts";
-import type { Reporter, RunDetails } from "./reporter.ts";
+import type { RunDetails } from "./reporter.ts";
 
-/** The file of each format, the function that renders it, and a pattern that only Holdfast's own file matches. */
-const FORMATS = [
-  {
-    file: "report.json",
-    render: renderJson,
-    own: /^ {2}"verdict": "(passed|failed|inconclusive)"/m,
-  },
-  { file: "junit.xml", render: renderJunit, own: /^<testsuites name="holdfast" tests=/m },
-  { file: "report.html", render: renderHtml, own: /^<meta name="generator" content="Holdfast">/m },
-  { file: "report.md", render: renderMarkdown, own: /^<h3>Holdfast / },
-] as const;
+/** The file of each format, and a pattern that only Holdfast's own file matches. */
+const FORMATS = {
+  json: { file: "report.json", own: /^ {2}"verdict": "(passed|failed|inconclusive)"/m },
+  junit: { file: "junit.xml", own: /^<testsuites name="holdfast" tests=/m },
+  html: { file: "report.html", own: /^<meta name="generator" content="Holdfast">/m },
+  markdown: { file: "report.md", own: /^<h3>Holdfast / },
+};
+
+type Format = keyof typeof FORMATS;
 
 /** Keeps the temporary files of concurrent writes apart. */
 let temporaryCount = 0;
 
 /** Returns the paths of the report files in a directory. */
-export function reportPathsOf(directory: string) {
-  const [json, junit, html, markdown] = FORMATS;
+export function reportPathsOf(directory: string): Record<Format, string> {
+  const { json, junit, html, markdown } = FORMATS;
   return {
     json: join(directory, json.file),
     junit: join(directory, junit.file),
@@ -35,7 +32,7 @@ export function reportPathsOf(directory: string) {
 
 /** Rejects if writing the reports to a directory would replace a file of the user's, as with `--report .`. */
 export async function checkReportsAreOwn(directory: string): Promise<void> {
-  for (const { file, own } of FORMATS) {
+  for (const { file, own } of Object.values(FORMATS)) {
     const path = join(directory, file);
     // A run that was killed may have left an empty file.
     const sizeBytes = (await stat(path).catch(() => null))?.size ?? 0;
@@ -44,20 +41,33 @@ export async function checkReportsAreOwn(directory: string): Promise<void> {
   }
 }
 
-/** Returns a reporter for each format, which writes its file to an existing directory. */
-export function fileReporters(directory: string): Reporter[] {
-  return FORMATS.map(({ file, render }) => ({
-    onEnd: (report) => writeFile(join(directory, file), render(report, report.run)),
-  }));
-}
-
-/** Writes the file of each format, and returns their paths. Creates the directory, and replaces only earlier reports. */
+/** Writes the files of an audit or a run, and returns their paths. It replaces only earlier reports. */
 export async function writeReports(directory: string, report: AuditReport, run?: RunDetails) {
   await checkReportsAreOwn(directory);
+  return await writeFormats(
+    directory,
+    { ...report, run },
+    {
+      junit: renderJunit(report, run),
+      html: renderHtml(report, run),
+      markdown: renderMarkdown(report, run),
+    },
+  );
+}
+
+/** Writes a report as JSON and in its other formats, each atomically, and returns their paths. Creates the directory. */
+export async function writeFormats(
+  directory: string,
+  report: object,
+  { junit, html, markdown }: Readonly<Record<Exclude<Format, "json">, string>>,
+): Promise<Record<Format, string>> {
+  const paths = reportPathsOf(directory);
   await createDirectories(directory);
-  for (const { file, render } of FORMATS)
-    await writeFile(join(directory, file), render(report, run));
-  return reportPathsOf(directory);
+  await replaceFile(paths.json, `${JSON.stringify(report, null, 2)}\n`);
+  await replaceFile(paths.junit, junit);
+  await replaceFile(paths.html, html);
+  await replaceFile(paths.markdown, markdown);
+  return paths;
 }
 
 /** Writes a file atomically: it has its old or its new content, even if the process is killed. */

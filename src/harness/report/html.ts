@@ -6,7 +6,7 @@ import { keyOfFix } from "./advice.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { RunDetails } from "./reporter.ts";
-import { CONFIRMATION_LABEL, describeTarget, unsupportedHeadingOf } from "./target.ts";
+import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
   describeFault,
@@ -49,7 +49,7 @@ ${section("About this audit", [card(renderAbout(report, run))])}
 }
 
 function renderVerdict(
-  { verdict, label, headline, reproduction, scope }: Conclusion,
+  conclusion: Conclusion,
   groups: readonly FindingGroup[],
   report: AuditReport,
   run: RunDetails | undefined,
@@ -67,12 +67,20 @@ function renderVerdict(
     );
     return markup`Fix for ${links}: ${prose(sameFix[0].fix.text)}`;
   });
-  const doubts = report.doubts.map(renderDoubt);
+  return renderConclusion(conclusion, context, [...report.doubts.map(renderDoubt), ...fixes]);
+}
+
+/** The header of every page. `context` says what was tested, and `items` are listed below the notes. */
+export function renderConclusion(
+  { verdict, label, headline, notes }: Conclusion,
+  context: Content,
+  items: readonly Content[],
+): Markup {
   return markup`<header class="verdict ${verdict}">
 <span class="badge">${label}</span> <span class="muted">${context}</span>
 <h1>${headline}</h1>
-${[reproduction, scope].map((line) => line !== null && markup`<p>${prose(line)}</p>`)}
-${list([...doubts, ...fixes])}
+${notes.map((note) => markup`<p>${prose(note)}</p>`)}
+${list(items)}
 </header>`;
 }
 
@@ -206,8 +214,7 @@ function renderAbout(report: AuditReport, run: RunDetails | undefined): Markup {
           Command: markup`${codes([run.command.join(" ")])}${run.exitStatus}`,
           Seed: run.seed ?? "none, because the plan was given",
           Faults: formatList(run.faults, Infinity) || "none",
-          Replay: run.replay !== undefined && codes([run.replay]),
-          [CONFIRMATION_LABEL]: run.replayOnKafka !== undefined && codes([run.replayOnKafka]),
+          ...replayFieldsOf(run),
         };
   return fields({
     Started: new Date(report.timeline.startMs).toISOString(),
@@ -218,6 +225,12 @@ function renderAbout(report: AuditReport, run: RunDetails | undefined): Markup {
   });
 }
 
+export function replayFieldsOf(
+  run: Pick<RunDetails, "replay" | "replayOnKafka">,
+): Record<string, Content> {
+  return Object.fromEntries(labeledReplaysOf(run).map(([label, line]) => [label, codes([line])]));
+}
+
 /** A list of names and values, without the values that are false. */
 export function fields(values: Readonly<Record<string, Content>>): Markup {
   const entries = Object.entries(values).map(
@@ -226,7 +239,7 @@ export function fields(values: Readonly<Record<string, Content>>): Markup {
   return markup`<dl class="fields">${entries}</dl>`;
 }
 
-export function codes(texts: readonly string[]): Content {
+function codes(texts: readonly string[]): Content {
   const shown = texts.slice(0, MAX_LISTED_ITEMS).map((text) => markup`<code>${text}</code> `);
   const rest = texts.length - shown.length;
   return texts.length > 0 && [shown, rest > 0 && `and ${formatCount(rest)} more`];

@@ -1,5 +1,5 @@
 import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
-import type { AuditReport } from "./types.ts";
+import type { AuditReport, Doubt } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
@@ -32,10 +32,7 @@ export interface TestSuite {
 export function renderJunit(report: AuditReport, run?: RunDetails): string {
   const cases = [
     ...(run === undefined ? [] : [reasonsCase("the application ran", breakdownsIn(report))]),
-    reasonsCase(
-      "the audit is conclusive",
-      report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
-    ),
+    doubtsCase("audit", report.doubts),
     ...FINDING_KINDS.map((kind) => findingsCase(kind, report)),
   ];
   return renderSuite({
@@ -80,8 +77,13 @@ ${cases.map((each) => renderCase(each, `holdfast.${kind}`)).join("\n")}
 `;
 }
 
+export function doubtsCase(kind: TestSuite["kind"], doubts: readonly Doubt[]): TestCase {
+  const reasons = doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
+  return reasonsCase(`the ${kind} is conclusive`, reasons);
+}
+
 /** A test case that is an error if there is any reason. */
-export function reasonsCase(name: string, reasons: readonly string[]): TestCase {
+function reasonsCase(name: string, reasons: readonly string[]): TestCase {
   return { name, failure: reasons[0] ?? "", element: "error", details: reasons };
 }
 

@@ -1,7 +1,7 @@
 import type { AuditReport } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
-import { CONFIRMATION_LABEL } from "./target.ts";
+import { labeledReplaysOf } from "./target.ts";
 import { escapeMarkup, printable } from "./text.ts";
 
 /** GitHub drops a job summary above 1 MiB, and a character takes up to five bytes once it is escaped. */
@@ -9,10 +9,7 @@ const MAX_SUMMARY_LENGTH = 100_000;
 
 /** Renders a report as the content of report.md, for a CI job's summary or a comment on a pull request. */
 export function renderMarkdown(report: AuditReport, run?: RunDetails): string {
-  const commands = Object.entries({
-    Replay: run?.replay,
-    [CONFIRMATION_LABEL]: run?.replayOnKafka,
-  }).flatMap(([label, line]) => (line === undefined ? [] : `${label}: ${printable(line)}`));
+  const commands = labeledReplaysOf(run).map((pair) => printable(pair.join(": ")));
   return markdownOf([formatSummary(report, { run }), "", ...commands].join("\n").trimEnd());
 }
 

@@ -1,4 +1,4 @@
-import type { AuditReport, Doubt, Finding, Trace, Warning } from "./types.ts";
+import type { Advice, AuditReport, Doubt, Finding, Trace, Warning } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { describeTarget, unsupportedHeadingOf } from "./target.ts";
@@ -13,7 +13,7 @@ import {
   printable,
   type TimeOrigin,
 } from "./text.ts";
-import { type FindingGroup, conclusionOf, groupFindings } from "./verdict.ts";
+import { type Conclusion, type FindingGroup, conclusionOf, groupFindings } from "./verdict.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
@@ -80,8 +80,22 @@ function formatLines(lines: readonly Line[], hasColor: boolean): string {
   return texts.join("\n");
 }
 
+/** The first lines of every summary. */
+export function conclusionLines(
+  { verdict, label, headline, notes }: Conclusion,
+  doubts: readonly Doubt[],
+): Line[] {
+  return [
+    { text: `${label.toUpperCase()}: ${headline}`, style: verdict },
+    ...notes.map((note) => ({ text: `  ${note}` })),
+    ...doubts.flatMap(({ reason, remedy }): Line[] => [
+      bullet(reason),
+      { text: `    Remedy: ${remedy}`, style: "fix" },
+    ]),
+  ];
+}
+
 function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
-  const { verdict, label, headline, reproduction, scope } = conclusionOf(report, run);
   const { totals, timeline } = report;
   const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
     (name) => `${formatCount(totals[name])} ${name}`,
@@ -89,9 +103,7 @@ function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] 
   const duration = formatSeconds(timeline.endMs - timeline.startMs);
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
-    { text: `${label.toUpperCase()}: ${headline}`, style: verdict },
-    ...[reproduction, scope].flatMap((line) => (line === null ? [] : { text: `  ${line}` })),
-    ...report.doubts.flatMap(doubtLines),
+    ...conclusionLines(conclusionOf(report, run), report.doubts),
     ...(totals.accepted === undefined
       ? []
       : [
@@ -115,10 +127,6 @@ export function unsupportedLines(target: TargetInfo, names: readonly string[]): 
   return section(unsupportedHeadingOf(target), lines);
 }
 
-export function doubtLines({ reason, remedy }: Doubt): Line[] {
-  return [bullet(reason), { text: `    Remedy: ${remedy}`, style: "fix" }];
-}
-
 /** `traced` has the records whose trace has been shown, and gains this group's. */
 function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string>): Line[] {
   const { kind, severity, title, findings, fix } = group;
@@ -132,8 +140,12 @@ function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string
     ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
     ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
     ...(isNew ? traceLines(trace, report) : []),
-    { text: `  Fix: ${fix.text}`, style: "fix" },
+    fixLine(fix),
   ];
+}
+
+export function fixLine(fix: Advice): Line {
+  return { text: `  Fix: ${fix.text}`, style: "fix" };
 }
 
 /** The short form of a trace, without the application's output, which is on the terminal already. */

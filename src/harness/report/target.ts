@@ -1,9 +1,9 @@
 // Sentences about the target of a run or of an exploration, which all formats share.
 import type { AuditReport } from "./types.ts";
-import { CAPABILITIES, type Capability } from "../faults/faults.ts";
-import { missingCapabilities, type TargetLimit } from "../faults/target-limits.ts";
+import { type Capability, TARGET_CAPABILITIES } from "../faults/faults.ts";
+import type { TargetLimit } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
-import type { Reproduction } from "./reporter.ts";
+import type { Reproduction, RunDetails } from "./reporter.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
 /** The end of the sentence "Holdfast cannot ... there". */
@@ -19,8 +19,15 @@ const LIMITS: Readonly<Record<Capability, string>> = {
   application: "control the application",
 };
 
-/** The label of the command that replays a failure on Apache Kafka. */
-export const CONFIRMATION_LABEL = "Confirm on Apache Kafka";
+/** Returns the commands that repeat a run or a failure, each after its label. */
+export function labeledReplaysOf({
+  replay,
+  replayOnKafka,
+}: Pick<RunDetails, "replay" | "replayOnKafka"> = {}): (readonly [string, string])[] {
+  return Object.entries({ Replay: replay, "Confirm on Apache Kafka": replayOnKafka }).flatMap(
+    ([label, command]) => (command === undefined ? [] : [[label, command] as const]),
+  );
+}
 
 /** For example "on Holdfast, profile durable" or "on Apache Kafka 4.3.1". Only Holdfast has profiles. */
 export function describeTarget({ target, profile }: AuditReport): string {
@@ -29,11 +36,11 @@ export function describeTarget({ target, profile }: AuditReport): string {
 
 /** Returns the sentence that limits a pass to the faults of its target, or none if that can do all. */
 export function passLimitsOf({ kind, name }: TargetInfo): string[] {
-  const missing = missingCapabilities(kind, CAPABILITIES);
-  if (missing.length === 0) return [];
-  const faults = missing.includes("processes")
-    ? "faults only on the application and its own requests, and none on a broker"
-    : "no power loss, disk fault or expiry of a broker's state";
+  const capabilities = TARGET_CAPABILITIES[kind];
+  if (capabilities.includes("power")) return [];
+  const faults = capabilities.includes("processes")
+    ? "no power loss, disk fault or expiry of a broker's state"
+    : "faults only on the application and its own requests, and none on a broker";
   return [`This pass covers the faults that are possible on ${name}: ${faults}.`];
 }
 

@@ -1,7 +1,7 @@
 import { type Clock, SystemClock } from "../../base/clock.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
-import { CONFIRMATION_LABEL } from "./target.ts";
+import { labeledReplaysOf } from "./target.ts";
 import { formatCount, formatSeconds, printable } from "./text.ts";
 
 /** The output of the terminal reporter. */
@@ -87,11 +87,16 @@ export function terminalReporter(
 function printReport(terminal: Terminal, report: RunReport, htmlPath: string): void {
   const { run } = report;
   const summary = formatSummary(report, { color: terminal.hasColor, run });
-  const pointers = Object.entries({
-    Report: htmlPath,
-    Replay: run.replay,
-    [CONFIRMATION_LABEL]: run.replayOnKafka,
-  }).flatMap(([label, value]) => (value === undefined ? [] : `${label}: ${printable(value)}`));
+  printSummary(terminal, { report, summary, htmlPath }, labeledReplaysOf(run));
+}
+
+/** Prints the result of a run or an exploration. As text, it ends with the path of the HTML report and the `replays`. */
+export function printSummary(
+  terminal: Terminal,
+  { report, summary, htmlPath }: { report: object; summary: string; htmlPath: string },
+  replays: ReturnType<typeof labeledReplaysOf> = [],
+): void {
+  const pointers = [["Report", htmlPath], ...replays].map((pair) => printable(pair.join(": ")));
   terminal.printResult({ json: report, text: `\n${summary}\n\n${pointers.join("\n")}` });
 }
 

@@ -8,17 +8,15 @@ import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
 import { countOf } from "./text.ts";
 
-/** The overall result of an audit and of its run, in words. */
+/** The overall result of an audit, a run or an exploration, in words. */
 export interface Conclusion {
   readonly verdict: Verdict;
   /** The most important fact, such as "12 acknowledged records lost". */
   readonly headline: string;
   /** The word before the headline: the verdict, or `broken` for a run that broke without a finding. */
   readonly label: Verdict | "broken";
-  /** The line that limits a pass to what was broken. Null for the other verdicts. */
-  readonly scope: string | null;
-  /** For a replay, whether it has reproduced the failure. */
-  readonly reproduction: string | null;
+  /** The lines below the headline, such as the one that limits a pass to what was broken. */
+  readonly notes: readonly string[];
 }
 
 /** Findings of one kind and severity that the same change prevents. */
@@ -40,11 +38,14 @@ export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] 
 
 export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {
   const { verdict } = report;
-  const reproduction =
-    run?.reproduction === undefined ? null : describeReproduction(run.reproduction, report);
-  const common = { verdict, label: verdict, reproduction, scope: null };
+  const notes = run?.reproduction ? [describeReproduction(run.reproduction, report)] : [];
+  const common = { verdict, label: verdict, notes };
   if (verdict === "passed")
-    return { ...common, headline: passingHeadline(report), scope: describeScope(report) };
+    return {
+      ...common,
+      headline: passingHeadline(report),
+      notes: [...notes, describeScope(report)],
+    };
   if (verdict === "failed") return { ...common, headline: titlesOf(errorsIn(report)) };
   const [breakdown] = breakdownsIn(report);
   return breakdown === undefined

@@ -1,4 +1,4 @@
-import { createDirectories, replaceFile, reportPathsOf } from "../files.ts";
+import { writeFormats } from "../files.ts";
 import { markdownOf } from "../markdown.ts";
 import { renderExplorationHtml } from "./html.ts";
 import { renderExplorationJunit } from "./junit.ts";
@@ -10,10 +10,9 @@ export async function writeExplorationReports(
   directory: string,
   report: ExplorationReport,
 ): Promise<void> {
-  const { json, junit, html, markdown } = reportPathsOf(directory);
-  await createDirectories(directory);
-  await replaceFile(json, `${JSON.stringify(report, null, 2)}\n`);
-  await replaceFile(junit, renderExplorationJunit(report));
-  await replaceFile(html, renderExplorationHtml(report));
-  await replaceFile(markdown, markdownOf(formatExploration(report)));
+  await writeFormats(directory, report, {
+    junit: renderExplorationJunit(report),
+    html: renderExplorationHtml(report),
+    markdown: markdownOf(formatExploration(report)),
+  });
 }

@@ -1,30 +1,28 @@
 import {
   card,
-  codes,
   fields,
   list,
   prose,
+  renderConclusion,
   renderDoubt,
   renderFindings,
   renderFix,
   renderUnsupported,
+  replayFieldsOf,
   section,
   tiles,
 } from "../html.ts";
 import { type Markup, markup } from "../markup.ts";
 import { renderPage } from "../page.ts";
-import { CONFIRMATION_LABEL } from "../target.ts";
 import { countOf, formatCount, printable } from "../text.ts";
 import { COVERAGE_STYLES, renderCoverage } from "./coverage-map.ts";
 import {
   countIn,
-  describeExtent,
+  describeEffort,
   describeShrinking,
+  explorationConclusionOf,
   fixesOf,
   formatDuration,
-  headlineOf,
-  labelOf,
-  limitsOf,
   originOf,
 } from "./text.ts";
 import type { DistinctFailure, ExplorationReport } from "./types.ts";
@@ -44,7 +42,9 @@ ${COVERAGE_STYLES}`;
 
 /** Renders an exploration as one HTML page that needs no network. It links to the reports of its failures. */
 export function renderExplorationHtml(report: ExplorationReport): string {
-  const { points, failures, warnings } = report;
+  const { command, points, failures, doubts, warnings } = report;
+  const conclusion = explorationConclusionOf(report);
+  const context = markup`Holdfast exploration of <code>${command.join(" ")}</code>, ${describeEffort(report)}`;
   const totals = tiles({
     Survived: formatCount(countIn(points, "survived")),
     Failed: formatCount(countIn(points, "failed")),
@@ -53,9 +53,9 @@ export function renderExplorationHtml(report: ExplorationReport): string {
     Untried: formatCount(countIn(points, "untried")),
   });
   return renderPage({
-    title: `${headlineOf(report)} - Holdfast exploration`,
+    title: `${conclusion.headline} - Holdfast exploration`,
     styles: STYLES,
-    body: markup`${renderVerdict(report)}
+    body: markup`${renderConclusion(conclusion, context, [...failures.map(renderLink), ...doubts.map(renderDoubt)])}
 ${totals}
 ${section("Failures", failures.map(renderFailure))}
 ${section("Warnings", warnings.length === 0 ? [] : [card(list(warnings.map(prose)))])}
@@ -65,18 +65,8 @@ ${renderUnsupported(report.target, report.unsupportedScenarios)}
   });
 }
 
-function renderVerdict(report: ExplorationReport): Markup {
-  const { verdict, command, failures, doubts, runCount, elapsedMs } = report;
-  const links = failures.map(
-    ({ number, title, points: [point] }) =>
-      markup`<a href="#failure-${number}">Failure ${number}</a>: ${title}${point !== undefined && markup` <span class="muted">at ${point}</span>`}`,
-  );
-  return markup`<header class="verdict ${verdict}">
-<span class="badge">${labelOf(report)}</span> <span class="muted">Holdfast exploration of <code>${command.join(" ")}</code>, ${countOf(runCount, "run")} in ${formatDuration(elapsedMs)} on ${report.target.name}, ${describeExtent(report)}</span>
-<h1>${headlineOf(report)}</h1>
-${limitsOf(report).map((sentence) => markup`<p>${prose(sentence)}</p>`)}
-${list([...links, ...doubts.map(renderDoubt)])}
-</header>`;
+function renderLink({ number, title, points: [point] }: DistinctFailure): Markup {
+  return markup`<a href="#failure-${number}">Failure ${number}</a>: ${title}${point !== undefined && markup` <span class="muted">at ${point}</span>`}`;
 }
 
 function renderFailure(failure: DistinctFailure): Markup {
@@ -96,8 +86,7 @@ ${fixesOf(failure).map(renderFix)}
 ${fields({
   Points: points.length > 0 && renderPoints(points),
   "Found after": formatDuration(failure.foundAfterMs),
-  Replay: codes([failure.replay]),
-  [CONFIRMATION_LABEL]: failure.replayOnKafka !== undefined && codes([failure.replayOnKafka]),
+  ...replayFieldsOf(failure),
   "Full report": markup`<a href="${path}/report.html">${directory}/report.html</a>`,
 })}
 </article>`;

@@ -1,4 +1,4 @@
-import { reasonsCase, renderSuite, type TestCase } from "../junit.ts";
+import { doubtsCase, renderSuite, type TestCase } from "../junit.ts";
 import { formatExploration, formatFailure } from "./summary.ts";
 import { describeExtent, STATE_NAMES } from "./text.ts";
 import type { DistinctFailure, ExplorationReport, FaultPoint } from "./types.ts";
@@ -24,10 +24,7 @@ export function renderExplorationJunit(report: ExplorationReport): string {
       unsupported: report.unsupportedScenarios.join(",") || undefined,
     },
     cases: [
-      reasonsCase(
-        "the exploration is conclusive",
-        doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
-      ),
+      doubtsCase("exploration", doubts),
       ...withoutPoint.map((failure) =>
         failedCase(
           failure.plan.steps.length === 0 ? "no harm without faults" : `failure ${failure.number}`,

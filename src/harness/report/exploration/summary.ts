@@ -1,23 +1,21 @@
 import {
   bullet,
-  doubtLines,
+  conclusionLines,
+  fixLine,
   formatParagraphs,
   type Line,
   section,
   traceLines,
   unsupportedLines,
 } from "../summary.ts";
-import { CONFIRMATION_LABEL } from "../target.ts";
-import { countOf, formatList } from "../text.ts";
+import { labeledReplaysOf } from "../target.ts";
+import { formatList } from "../text.ts";
 import {
-  describeExtent,
+  describeEffort,
   describeShrinking,
+  explorationConclusionOf,
   fixesOf,
-  formatDuration,
   formatStates,
-  headlineOf,
-  labelOf,
-  limitsOf,
   originOf,
 } from "./text.ts";
 import type { DistinctFailure, ExplorationReport } from "./types.ts";
@@ -26,15 +24,10 @@ const MAX_LISTED_POINTS = 3;
 
 /** Formats an exploration for a terminal. The first line is the verdict. */
 export function formatExploration(report: ExplorationReport, hasColor = false): string {
-  const { verdict, points, runCount, elapsedMs } = report;
-  const verdictLines: Line[] = [
-    { text: `${labelOf(report).toUpperCase()}: ${headlineOf(report)}`, style: verdict },
-    ...limitsOf(report).map((sentence) => ({ text: `  ${sentence}` })),
-    ...report.doubts.flatMap(doubtLines),
-    { text: `  Points: ${formatStates(points) || "none"}` },
-    {
-      text: `  ${countOf(runCount, "run")} in ${formatDuration(elapsedMs)} on ${report.target.name}, ${describeExtent(report)}`,
-    },
+  const verdictLines = [
+    ...conclusionLines(explorationConclusionOf(report), report.doubts),
+    { text: `  Points: ${formatStates(report.points) || "none"}` },
+    { text: `  ${describeEffort(report)}` },
   ];
   return formatParagraphs(
     [
@@ -53,7 +46,7 @@ export function formatFailure(failure: DistinctFailure): string {
 }
 
 function failureLines(failure: DistinctFailure): Line[] {
-  const { number, title, events, points, findings, replay, replayOnKafka } = failure;
+  const { number, title, events, points, findings } = failure;
   const [finding] = findings;
   return [
     { text: `Failure ${number}: ${title}`, style: "error" },
@@ -65,8 +58,7 @@ function failureLines(failure: DistinctFailure): Line[] {
     ...(finding === undefined
       ? []
       : [{ text: `  Cause: ${finding.cause}` }, ...traceLines(finding.trace, originOf(failure))]),
-    ...fixesOf(failure).map((fix): Line => ({ text: `  Fix: ${fix.text}`, style: "fix" })),
-    { text: `  Replay: ${replay}` },
-    ...(replayOnKafka === undefined ? [] : [{ text: `  ${CONFIRMATION_LABEL}: ${replayOnKafka}` }]),
+    ...fixesOf(failure).map(fixLine),
+    ...labeledReplaysOf(failure).map((pair) => ({ text: `  ${pair.join(": ")}` })),
   ];
 }

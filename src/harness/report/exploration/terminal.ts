@@ -1,5 +1,5 @@
 import { formatParagraphs, section } from "../summary.ts";
-import type { Terminal } from "../terminal.ts";
+import { printSummary, type Terminal } from "../terminal.ts";
 import { countOf, formatCount, formatList, printable } from "../text.ts";
 import { formatExploration } from "./summary.ts";
 import { describeShrinking, formatDuration } from "./text.ts";
@@ -78,7 +78,7 @@ export function printExploration(
   htmlPath: string,
 ): void {
   const summary = formatExploration(report, terminal.hasColor);
-  terminal.printResult({ json: report, text: `\n${summary}\n\nReport: ${htmlPath}` });
+  printSummary(terminal, { report, summary, htmlPath });
 }
 
 /** For example "40 of 212 points, 1 failure, about 6 min left; Produce to orders: lost-response". */

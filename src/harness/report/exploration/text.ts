@@ -4,6 +4,7 @@ import type { Advice } from "../types.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { passLimitsOf } from "../target.ts";
 import { countOf, formatCount, type TimeOrigin } from "../text.ts";
+import type { Conclusion } from "../verdict.ts";
 import { wideningOf } from "../scope.ts";
 import {
   type DistinctFailure,
@@ -31,13 +32,14 @@ const ENDINGS: Readonly<Record<ExplorationReport["end"], string | null>> = {
   unsupported: "The target cannot do the faults that were named",
 };
 
-/** The word before the headline. */
-export function labelOf({ verdict, end }: ExplorationReport): string {
-  return end === "broke" && verdict !== "failed" ? "broken" : verdict;
+export function explorationConclusionOf(report: ExplorationReport): Conclusion {
+  const { verdict, end } = report;
+  const label = end === "broke" && verdict !== "failed" ? "broken" : verdict;
+  return { verdict, label, headline: headlineOf(report), notes: limitsOf(report) };
 }
 
 /** The most important fact, with the scope of a pass. */
-export function headlineOf({ verdict, scope, end, points, failures }: ExplorationReport): string {
+function headlineOf({ verdict, scope, end, points, failures }: ExplorationReport): string {
   const [first] = failures;
   if (end === "failed-without-faults" && first !== undefined)
     return `The application fails without any fault: ${first.title}`;
@@ -59,7 +61,7 @@ export function headlineOf({ verdict, scope, end, points, failures }: Exploratio
 }
 
 /** The sentences that limit the headline. */
-export function limitsOf(report: ExplorationReport): string[] {
+function limitsOf(report: ExplorationReport): string[] {
   const { verdict, scope, end, points, shard, target } = report;
   const notReached = countIn(points, "not-reached");
   const ending = verdict === "failed" && end !== "failed-without-faults" ? ENDINGS[end] : null;
@@ -73,6 +75,12 @@ export function limitsOf(report: ExplorationReport): string[] {
   ].filter((sentence) => sentence !== false);
   if (verdict === "passed") return passing;
   return ending === null ? [] : [`${ending}, so there may be more failures.`];
+}
+
+/** For example "12 runs in 4 min on Holdfast, depth 1 (single faults)". */
+export function describeEffort(report: ExplorationReport): string {
+  const { runCount, elapsedMs, target } = report;
+  return `${countOf(runCount, "run")} in ${formatDuration(elapsedMs)} on ${target.name}, ${describeExtent(report)}`;
 }
 
 /** For example "depth 1 (single faults), shard 2 of 4". */

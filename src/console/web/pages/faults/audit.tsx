@@ -69,13 +69,13 @@ export function AuditCard() {
 }
 
 function Report({ report }: { report: AuditReport }) {
-  const { verdict, headline, scope } = conclusionOf(report);
+  const { verdict, headline, notes } = conclusionOf(report);
   const doubts = report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
   const { totals, findings, warnings } = report;
   return (
     <>
       <Notice tone={TONES[verdict]} title={`${verdict.toUpperCase()}: ${headline}`}>
-        {[...doubts, ...(scope === null ? [] : [scope])].map((text) => (
+        {[...doubts, ...notes].map((text) => (
           <p key={text}>{printable(text)}</p>
         ))}
       </Notice>
