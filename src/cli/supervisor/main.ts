@@ -11,7 +11,7 @@ import type {
   SupervisorEvents,
 } from "../../harness/control/api/ipc.ts";
 import { invoke, type OperationName, parseInput } from "../../harness/control/api/operations.ts";
-import { parseSpec } from "../../harness/control/api/schemas.ts";
+import { parseSpec } from "../../harness/targets/supervisor/target-options.ts";
 import { ClusterLifecycle } from "../../harness/targets/supervisor/lifecycle.ts";
 import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
 

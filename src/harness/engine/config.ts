@@ -13,7 +13,7 @@ import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import { controlToken } from "../control/client/control-token.ts";
 import { bootstrapServersOf } from "../targets/external/options.ts";
-import { targetOf } from "../targets/target-of.ts";
+import { targetOf } from "../targets/supervisor/target-options.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";

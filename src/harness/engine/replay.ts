@@ -11,7 +11,7 @@ import { errorsIn } from "../report/verdict.ts";
 import type { PlanStep } from "../faults/plan.ts";
 import type { Scenarios } from "../faults/selection.ts";
 import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
-import { targetOf } from "../targets/target-of.ts";
+import { targetOf } from "../targets/supervisor/target-options.ts";
 import type { RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";

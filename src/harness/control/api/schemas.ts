@@ -1,6 +1,4 @@
 import * as z from "zod";
-import { ClusterError } from "../../../client/errors.ts";
-import { parse } from "../../../client/validate.ts";
 import { ACTION_NAMES } from "../../../intercept/faults/actions.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { diskRule, requestActionWith } from "../../faults/fault-schemas.ts";
@@ -9,7 +7,6 @@ import { input, oneOf } from "../../../base/schema-builders.ts";
 import { securityInfo, securityOptions } from "./security-schemas.ts";
 import type {
   ClusterInfo,
-  ClusterSpec,
   ClusterStatus,
   FaultInfo,
   LoggedRequest,
@@ -200,35 +197,3 @@ export const loggedRequest: z.ZodType<LoggedRequest> = z.object({
   errors: z.array(z.string()).nullable(),
   fault: z.object({ id: count, action: z.enum(ACTION_NAMES) }).nullable(),
 });
-
-/** Validates the options of a new cluster. Throws ClusterError with the code INVALID_ARGUMENT. */
-export function parseSpec(value: unknown): ClusterSpec {
-  const spec = parse("startCluster", clusterSpec, value);
-  const problem = targetProblemOf(spec);
-  if (problem === null) return spec;
-  throw new ClusterError("INVALID_ARGUMENT", problem);
-}
-
-/** Returns why the options do not fit their target, or null if they do. */
-function targetProblemOf(spec: ClusterSpec): string | null {
-  const { target = "holdfast", kafkaHome, kafkaVersion } = spec;
-  if (target !== "kafka" && (kafkaHome ?? kafkaVersion) !== undefined)
-    return "kafkaHome and kafkaVersion apply only to the target kafka. Remove them, or set that target.";
-  if (["holdfast", "kafka"].includes(target) && spec.commandConfig !== undefined)
-    return "commandConfig applies only to a target HOST:PORT. Remove it, or set such a target.";
-  return target === "kafka" ? kafkaProblemOf(spec) : null;
-}
-
-function kafkaProblemOf(spec: ClusterSpec): string | null {
-  if (spec.kafkaHome !== undefined && spec.kafkaVersion !== undefined)
-    return "kafkaHome and kafkaVersion exclude each other. Give only one of them.";
-  if (spec.profile === "durable")
-    return 'Apache Kafka has no profile "durable". Remove the profile, or use the target holdfast.';
-  if (spec.security !== undefined) {
-    return (
-      "The target kafka starts Apache Kafka without TLS, SASL and ACLs. Remove the security options, " +
-      "or give the HOST:PORT of a secured cluster as the target."
-    );
-  }
-  return null;
-}

@@ -12,7 +12,7 @@ import type { TargetInfo } from "../../faults/target.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
-import { targetOf } from "../../targets/target-of.ts";
+import { targetOf } from "../../targets/supervisor/target-options.ts";
 import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";

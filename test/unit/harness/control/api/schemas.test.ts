@@ -3,7 +3,7 @@ import {
   type OperationName,
   parseInput,
 } from "../../../../../src/harness/control/api/operations.ts";
-import { parseSpec } from "../../../../../src/harness/control/api/schemas.ts";
+import { parseSpec } from "../../../../../src/harness/targets/supervisor/target-options.ts";
 
 const invalid = (text: string): unknown =>
   expect.objectContaining({

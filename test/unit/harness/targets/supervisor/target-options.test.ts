@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseSpec } from "../../../../../src/harness/control/api/schemas.ts";
+import { parseSpec } from "../../../../../src/harness/targets/supervisor/target-options.ts";
 
 test.each([
   [{ kafkaVersion: "3.9.1" }, "apply only to the target kafka"],
