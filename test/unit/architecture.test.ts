@@ -30,7 +30,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
   "src/harness":
-    "timeline < wire, faults < checks < report < control < targets < application < engine",
+    "timeline < faults < wire < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
   "src/harness/checks":
     "deliveries.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",

@@ -1,4 +1,5 @@
 // What scenarios need of the application's processes. src/harness/application/processes implements it.
+import type { DependencyControl } from "./dependency.ts";
 import type { HeldRequest } from "./target.ts";
 
 /** The application, as the target of faults. */
@@ -10,6 +11,8 @@ export interface ApplicationControl {
   instanceAt(clientPort: number | null): Promise<InstanceControl | null>;
   /** Absent unless the run writes the application's input to a topic. */
   readonly feed?: FeedControl | undefined;
+  /** Absent unless the application has dependencies. */
+  readonly dependencies?: DependencyControl | undefined;
   /**
    * While the node that held a request is down, waits until another has served one like it. Resolves with false
    * after the recovery timeout, or when the run is ending.

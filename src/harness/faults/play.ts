@@ -63,6 +63,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     log: (sentence) => log(sentence),
     skip: (sentence) => log(sentence, true),
     feed: context.application?.feed ?? null,
+    dependencies: context.application?.dependencies ?? null,
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
     wait: (durationMs) => delay(clock, durationMs),

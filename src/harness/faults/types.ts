@@ -1,5 +1,6 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { FeedControl } from "./application.ts";
+import type { DependencyControl } from "./dependency.ts";
 import type { Capability } from "./faults.ts";
 import type { HeldCall, HeldRequest, SessionSteps, TriggerApi } from "./target.ts";
 
@@ -68,6 +69,8 @@ export interface Situation {
 export interface ScenarioRun extends SessionSteps {
   /** Null unless the run writes the application's input to a topic. */
   readonly feed: FeedControl | null;
+  /** Null unless the application has dependencies. */
+  readonly dependencies: DependencyControl | null;
   /** How long a long outage lasts, in milliseconds. */
   readonly outageMs: number;
   /** Adds a sentence to the steps that the report shows. A scenario that logs none counts as not injected. */
