@@ -64,7 +64,11 @@ export type {
   RunProgress,
 } from "./harness/report/reporter.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
-export type { ApplicationOptions, ProcessOptions } from "./harness/application/options.ts";
+export type {
+  ApplicationOptions,
+  DependencyOptions,
+  ProcessOptions,
+} from "./harness/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./harness/faults/disk-faults.ts";
 export type { ScenarioName } from "./harness/faults/scenarios/table.ts";
@@ -105,6 +109,7 @@ export type {
   TriggerApi,
 } from "./harness/faults/target.ts";
 export type * from "./harness/faults/types.ts";
+export type { DependencyDescription } from "./harness/timeline/run-events.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,

@@ -22,6 +22,11 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
   readonly repeat?: boolean | undefined;
   /** A shell command that clears outside state before the run. */
   readonly reset?: string | undefined;
+  /**
+   * The servers besides Kafka that the application calls, and that get faults too: `VARIABLE` for a variable with a URL
+   * or `HOST:PORT`, or `NAME=ADDRESS` for `{NAME}` in arguments and `env`. The application gets the address of a relay.
+   */
+  readonly dependencies?: readonly (string | DependencyOptions)[] | undefined;
   /** Variables to add to the command's environment. They are not saved. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**
@@ -38,6 +43,16 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
    * such as `"SIGINT"`, or else SIGTERM. While the cluster is starting, `run` rejects with the reason.
    */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** A server besides Kafka that the application calls. */
+export interface DependencyOptions {
+  /** The variable that has its address or, with `address`, the name of its placeholder. */
+  readonly name: string;
+  /** A URL or `HOST:PORT`. */
+  readonly address?: string | undefined;
+  /** The port of its relay on 127.0.0.1, for an application whose config file has the address. Default: a free port. */
+  readonly listen?: number | undefined;
 }
 
 /** One of the processes of an application. */

@@ -22,6 +22,7 @@ import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
+import { dependencySpecsOf, describeDependency } from "../application/dependencies/spec.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
@@ -173,6 +174,8 @@ function checkComposeOptions(options: RunOptions): void {
   const { compose, command, processes, repeat, advertise, security } = options;
   if (compose === undefined) return;
   const excluded = { "a command": command, processes, repeat, advertise, "TLS and SASL": security };
+  if ((options.dependencies?.length ?? 0) > 0)
+    throw invalid("--compose finds the services that the application calls. Remove --dependency.");
   const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
   if (name !== undefined) throw invalid(`--compose cannot be combined with ${name}. Remove one.`);
   if (traitsOf(targetOf(options)).isShared)
@@ -207,6 +210,7 @@ function situationOf(options: RunOptions): Situation {
     instanceCount: Math.max(...targets.map((each) => each.instances ?? 1)),
     // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.
     survivesKill: feed === null ? targets.length < processes.length : !feed.isPiped,
+    dependencies: dependencySpecsOf(options, process.env).map(describeDependency),
     ...clusterSituationOf(options),
   };
 }

@@ -190,6 +190,7 @@ function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeg
     startTimeoutMs: finite(startTimeoutMs),
     recoveryTimeoutMs: recoveryTimeoutMs === undefined ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
+    dependencies: situation.dependencies,
   };
 }
 

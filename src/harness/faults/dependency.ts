@@ -11,7 +11,10 @@ export interface DependencyCall extends HeldCall {
   readonly protocol: DependencyProtocol;
   /** The method of an HTTP request, the first keyword of an SQL statement, such as `INSERT`, or `call` for TCP. */
   readonly operation: string;
-  /** The numbers of the inputs whose ids it carries. A `COMMIT` carries those of its transaction. */
+  /**
+   * The numbers of the inputs whose ids it carries. A `COMMIT` carries those of its transaction. An input that is not
+   * accepted yet, as when a gateway stores it before it responds, has a negative number until then.
+   */
   readonly inputs: readonly number[];
 }
 

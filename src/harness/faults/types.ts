@@ -1,3 +1,4 @@
+import type { DependencyDescription } from "../timeline/run-events.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { FeedControl } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
@@ -63,6 +64,8 @@ export interface Situation {
   /** Whether the user has chosen the brokers' ports or advertised addresses. */
   readonly hasFixedAddresses: boolean;
   readonly hasSasl: boolean;
+  /** The servers besides Kafka whose calls can get faults. */
+  readonly dependencies: readonly DependencyDescription[];
 }
 
 /** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */

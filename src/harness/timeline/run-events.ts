@@ -55,6 +55,20 @@ export interface RunBeginEvent {
   readonly recoveryTimeoutMs: number | null;
   /** How long a command may run on after the last fault. */
   readonly commandTimeoutMs: number;
+  /** Absent in a timeline from before there were dependencies. */
+  readonly dependencies?: readonly DependencyDescription[] | undefined;
+}
+
+/** A server besides Kafka that the application reaches through a relay of the run. */
+export interface DependencyDescription {
+  readonly name: string;
+  /** Null if only the first bytes of a connection can tell. */
+  readonly protocol: "tcp" | "http" | "postgresql" | null;
+  /**
+   * The user has named it with `--dependency VARIABLE`, `--dependency NAME=ADDRESS` or `--expect webhook:VARIABLE`.
+   * One that `compose` has revealed need not be used.
+   */
+  readonly origin: "variable" | "placeholder" | "webhook" | "compose";
 }
 
 /** The run has entered a phase. */

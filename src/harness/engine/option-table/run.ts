@@ -43,6 +43,12 @@ export const APPLICATION_OPTIONS = {
     help: "Variables to add to the environment of all processes",
     save: save.withheld,
   },
+  dependencies: {
+    type: values.dependencies,
+    flag: "--dependency <server>",
+    help: "Also break a server that the application calls: the VARIABLE with its URL, or NAME=ADDRESS for {NAME}",
+    save: save.withoutLogins,
+  },
   feed: {
     type: values.text,
     flag: "--feed <source>",
@@ -87,7 +93,7 @@ export const APPLICATION_OPTIONS = {
   expect: {
     type: values.texts,
     flag: "--expect <sink>",
-    help: "Where each id must arrive: topic:NAME, file:PATH, stdout:REGEX, exec:COMMAND or an HTTP URL",
+    help: "Where each id must arrive: topic:NAME, file:PATH, stdout:REGEX, exec:COMMAND, webhook:VARIABLE or an HTTP URL",
     save: save.asIs,
   },
   orExpect: {

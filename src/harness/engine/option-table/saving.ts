@@ -1,5 +1,6 @@
 // What a run saves of an option: the values of `RunOptionDefinition.save`.
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
+import { longFormOf } from "../../application/dependencies/option.ts";
 import type { Config } from "../../control/api/types.ts";
 import type { RunOptions } from "../options.ts";
 
@@ -34,6 +35,16 @@ export function withoutEnv(processes: Value<"processes">, withhold: Withhold): V
       return [name, rest];
     }),
   );
+}
+
+/** The userinfo and the parameters of a URL may hold a password. */
+export function withoutLogins(dependencies: Value<"dependencies">, withhold: Withhold) {
+  return dependencies.map((each) => {
+    const { address = "", ...rest } = longFormOf(each);
+    if (!/[@?;]/.test(address)) return each;
+    withhold(` ${rest.name}`);
+    return { ...rest, address: "" };
+  });
 }
 
 /** A credential can have any name, so only templates and the headers that describe the content are saved. */

@@ -5,6 +5,7 @@ import type { core, ZodType } from "zod";
 import { unknownName } from "../../../base/unknown-name.ts";
 import { messageOf } from "../../../client/errors.ts";
 import { SHELL } from "../../application/execution/process-tree.ts";
+import type { DependencyOptions } from "../../application/options.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
 
@@ -40,6 +41,8 @@ const UNITS_BYTES: Readonly<Record<string, number>> = {
 const MAX_INSTANCE_COUNT = 100;
 const DURATION = 'must be a time such as 90s, 5m or 1h, or "unlimited"';
 const SIZE = "must be a size such as 4096, 64KiB or 2GiB";
+const DEPENDENCY =
+  "must be VARIABLE, NAME=ADDRESS, or a map with name, and optionally address and listen (a port)";
 const COMMAND = 'must be a list of a program and its arguments, such as ["node", "app.js"]';
 
 const nonEmpty = ({ z }: SchemaKit) => z.string().min(1, "must not be empty");
@@ -212,6 +215,29 @@ export const instanceCount = {
 export const processes = {
   schema: (kit: SchemaKit) => processesSchema(kit, command.schema(kit), pairs.schema(kit)),
   file: (kit: SchemaKit) => processesSchema(kit, command.file(kit), pairs.file(kit)),
+};
+
+const dependency = (kit: SchemaKit) =>
+  kit.z.union(
+    [
+      nonEmpty(kit),
+      kit.input({
+        name: nonEmpty(kit).describe("The variable with its address, or the NAME of {NAME}"),
+        address: kit.z.string().optional().describe("For {NAME}, a URL or HOST:PORT"),
+        listen: kit.z.int().min(1).max(65_535).optional().describe("The port of its relay"),
+      }),
+    ],
+    DEPENDENCY,
+  );
+
+export const dependencies: ValueType<readonly (string | DependencyOptions)[]> = {
+  schema: (kit) => kit.z.array(dependency(kit)),
+  file: (kit) =>
+    kit.z
+      .union([kit.z.array(dependency(kit)), dependency(kit)], DEPENDENCY)
+      .transform((each) => [each].flat()),
+  parse: (argument, earlier = []) => [...earlier, argument],
+  collects: "list",
 };
 
 /** An object that another module validates, such as a plan. */

@@ -3,6 +3,8 @@ import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 
 /** A parsed `expect` or `orExpect` option. */
 export interface SinkSpec extends Endpoint {
+  /** Set if the run is the server at which the outputs arrive: the variable in which the application gets its URL. */
+  readonly webhook?: string;
   open(context: EndpointContext): Sink;
 }
 

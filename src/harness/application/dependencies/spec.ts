@@ -1,0 +1,81 @@
+// Turns the options of a run into the list of its dependencies.
+import { ClusterError, messageOf } from "../../../client/errors.ts";
+import type { DependencyDescription } from "../../timeline/run-events.ts";
+import { type DeliveryOptions, deliverySpecOf } from "../delivery/spec.ts";
+import type { ApplicationOptions, DependencyOptions } from "../options.ts";
+import { type Environment, processesOf } from "../processes/spec.ts";
+import { type Location, parseLocation } from "./location.ts";
+import { longFormOf } from "./option.ts";
+
+const NAME = /^[A-Za-z_][\w.-]*$/;
+
+/** A dependency that the options name. Its `kind` says how the application learns its address. */
+export type DependencySpec = { readonly name: string; readonly listenPort?: number | undefined } & (
+  | { readonly kind: "variable"; readonly location: Location }
+  | { readonly kind: "placeholder"; readonly location: Location; readonly text: string }
+  /** The run itself is the server, and sets the variable. */
+  | { readonly kind: "webhook" }
+);
+
+/** `inherited` has the variables that every process inherits. Throws INVALID_ARGUMENT. */
+export function dependencySpecsOf(
+  options: ApplicationOptions & DeliveryOptions,
+  inherited: Environment,
+): DependencySpec[] {
+  const specs = [
+    ...(options.dependencies ?? []).map((each) => specOf(longFormOf(each), options, inherited)),
+    ...deliverySpecOf(options).sinks.flatMap(({ webhook: name }) =>
+      name === undefined ? [] : ({ kind: "webhook", name } as const),
+    ),
+  ];
+  const names = specs.map(({ name }) => name);
+  const repeated = names.find((name, index) => names.indexOf(name) < index);
+  if (repeated !== undefined) fail(`The dependency ${repeated} is named twice. Remove one.`);
+  return specs;
+}
+
+export function describeDependency(spec: DependencySpec): DependencyDescription {
+  const protocol = spec.kind === "webhook" ? "http" : spec.location.protocol;
+  return { name: spec.name, protocol, origin: spec.kind };
+}
+
+function specOf(
+  { name, address, listen: listenPort }: DependencyOptions,
+  options: ApplicationOptions,
+  inherited: Environment,
+): DependencySpec {
+  // What stands in the place of the name may be a URL with a password.
+  if (!NAME.test(name))
+    fail("A --dependency has no name. Use VARIABLE or NAME=ADDRESS, as in db=localhost:5432.");
+  if (address === "")
+    fail(`The address of ${name} is empty, or was not saved. Pass --dependency ${name}=ADDRESS.`);
+  if (address !== undefined) {
+    const location = locationOf(`--dependency ${name}`, address);
+    return { kind: "placeholder", name, listenPort, location, text: address };
+  }
+  const [location, ...others] = processesOf(options)
+    .filter(([, { driver }]) => driver !== true)
+    .flatMap(([, { env }]) => env?.[name] ?? options.env?.[name] ?? inherited[name] ?? [])
+    .map((value) => locationOf(`The variable ${name} of --dependency`, value));
+  if (location === undefined) {
+    fail(
+      `The variable ${name} of --dependency is not set. Export it, or pass --dependency ${name}=ADDRESS and use {${name}} in the command.`,
+    );
+  }
+  const { host, port } = location.address;
+  if (others.some((each) => each.address.host !== host || each.address.port !== port))
+    fail(`The processes have different servers in ${name}. Give each server its own variable.`);
+  return { kind: "variable", name, listenPort, location };
+}
+
+function locationOf(subject: string, text: string): Location {
+  try {
+    return parseLocation(text);
+  } catch (error) {
+    return fail(`${subject} ${messageOf(error)}.`);
+  }
+}
+
+function fail(message: string): never {
+  throw new ClusterError("INVALID_ARGUMENT", message);
+}
