@@ -28,6 +28,7 @@ export type RunFact =
   | CrashEvent
   | RequestEvent
   | WriteHeldEvent
+  | DependencyCallEvent
   | TopicConfigEvent
   | GroupLagEvent
   | GroupMembersEvent
@@ -250,6 +251,51 @@ export interface WriteHeldEvent {
   readonly topic: string;
   readonly isAcksAll: boolean;
 }
+
+/**
+ * A call of the application to a dependency has ended: the dependency has responded, or the connection has closed. Of
+ * a flood of calls that differ only in their times and ports, the first few of each second are recorded.
+ */
+export interface DependencyCallEvent {
+  readonly kind: "dependency-call";
+  /** The name of the dependency. */
+  readonly endpoint: string;
+  readonly protocol: "tcp" | "http" | "postgresql";
+  /** Such as `POST`, `INSERT` or `call`. It is `connect` for a connection that a fault has rejected. */
+  readonly operation: string;
+  /** The numbers of the inputs whose ids it carries. A `COMMIT` carries those of its transaction. */
+  readonly inputs: readonly number[];
+  readonly clientPort: number;
+  /** When it reached the relay. */
+  readonly startMs: number;
+  /**
+   * The HTTP status or the SQLSTATE (`00000` for success) that the application got, from the dependency or from a
+   * fault. Null if it got no response, and for TCP.
+   */
+  readonly status: string | null;
+  /** The action of the fault that it got. */
+  readonly fault:
+    | "down"
+    | "drop-request"
+    | "drop-response"
+    | "stall"
+    | "delay-response"
+    | "error"
+    | "error-after-effect"
+    | null;
+  readonly effect: CallEffect;
+}
+
+/** What a call has done in the dependency, whatever the application was told. */
+export type CallEffect =
+  /** The dependency has reported success or, with TCP, has responded. */
+  | "applied"
+  /** It has succeeded in a transaction that is still open. */
+  | "uncommitted"
+  /** It has not reached the dependency, or was rejected. */
+  | "none"
+  /** It has been sent, and got no response or an HTTP status of 500 or more. */
+  | "unknown";
 
 /** The config of a topic to which the application writes has been read. */
 export interface TopicConfigEvent {

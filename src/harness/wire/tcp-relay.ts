@@ -15,12 +15,38 @@ export interface TcpFault {
 
 /** The destination of one relayed connection, and its faults. */
 export interface Route {
-  /** Addresses on this machine. The connection goes to the first that accepts it, and is reset if none does. */
+  /** The connection goes to the first that accepts it, and is reset if none does. */
   readonly upstreams: readonly Address[];
-  /** Called with the relay's connection to the upstream. No other has its local port. */
+  /** Called with the relay's connection to an upstream on this machine. No other has its local port. */
   readonly onConnect?: (upstream: Socket) => void;
   readonly requestFault?: () => TcpFault | undefined;
   readonly responseFault?: () => TcpFault | undefined;
+}
+
+/** What travels in one direction of a connection: bytes, and last a FIN or a reset. */
+export type Segment = Buffer | "end" | "reset";
+
+/** One direction of a relayed connection. */
+export interface Stream {
+  /** Hands the source's segments to `receive` from now on. Only those that it pushes are delivered. */
+  intercept(receive: (segment: Segment) => void): void;
+  push(segment: Segment): void;
+  /** Drops the segments that are held. */
+  discard(): void;
+}
+
+/** A relayed connection, for a route that reads or changes its bytes. */
+export interface RelayedConnection {
+  readonly requests: Stream;
+  readonly responses: Stream;
+  /** Resolves when both of its sockets are closed. */
+  readonly closed: Promise<void>;
+  /** Dials and delivers as far as the current faults allow. */
+  advance(): void;
+  /** Closes the connection to the upstream. The requests that are held go to a new one. */
+  redial(): void;
+  /** Resets the client's connection at once, and delivers nothing that is held. */
+  reset(): void;
 }
 
 /**
@@ -44,14 +70,13 @@ export class TcpRelay {
    */
   async listen(
     { host, port }: Address,
-    routeOf: (client: Socket) => Promise<Route | null>,
+    routeOf: (client: Socket, connection: RelayedConnection) => Promise<Route | null>,
   ): Promise<number> {
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
-      const connection = new Connection(this.#clock, client, () =>
-        this.#connections.delete(connection),
-      );
+      const connection = new Connection(this.#clock, client);
       this.#connections.add(connection);
-      void routeOf(client).then((route) => connection.follow(route));
+      void connection.closed.then(() => this.#connections.delete(connection));
+      void routeOf(client, connection).then((route) => connection.follow(route));
     });
     await once(server.listen(port, host), "listening");
     // A failed accept affects only that connection, which its client opens again.
@@ -74,21 +99,23 @@ export class TcpRelay {
 }
 
 /** A client's connection, and the relay's own to the upstream. */
-class Connection {
-  readonly #clock: Clock;
+class Connection implements RelayedConnection {
+  readonly requests: Direction;
+  readonly responses: Direction;
+  readonly closed: Promise<void>;
   readonly #client: Socket;
-  readonly #onClosed: () => void;
-  readonly #requests: Direction;
-  #responses: Direction | null = null;
+  #onClosed: () => void = ignore;
   #route: Route | null = null;
   /** Null until the relay dials. */
   #upstream: Socket | null = null;
 
-  constructor(clock: Clock, client: Socket, onClosed: () => void) {
-    this.#clock = clock;
+  constructor(clock: Clock, client: Socket) {
     this.#client = client;
-    this.#onClosed = onClosed;
-    this.#requests = new Direction(clock, client, () => this.#route?.requestFault?.());
+    this.closed = new Promise((resolve) => (this.#onClosed = resolve));
+    this.requests = new Direction(clock, () => this.#route?.requestFault?.());
+    this.responses = new Direction(clock, () => this.#route?.responseFault?.());
+    this.requests.readFrom(client);
+    this.responses.writeTo(client);
     client.on("end", () => this.advance()).on("close", () => this.#destroyIfOver());
   }
 
@@ -98,7 +125,6 @@ class Connection {
     else this.advance();
   }
 
-  /** Dials and delivers as far as the current faults allow. */
   advance(): void {
     const route = this.#route;
     if (route !== null && this.#upstream === null && !this.#client.destroyed) {
@@ -107,25 +133,37 @@ class Connection {
       // A connection that the client gave up before it was established never reaches the upstream.
       else if (this.#client.readableEnded) this.destroy();
     }
-    this.#requests.deliver();
-    this.#responses?.deliver();
+    this.requests.deliver();
+    this.responses.deliver();
+  }
+
+  redial(): void {
+    this.requests.writeTo(null);
+    this.#upstream?.destroy();
+    this.#upstream = null;
+    this.advance();
+  }
+
+  reset(): void {
+    reset(this.#client);
+    this.destroy();
   }
 
   destroy(): void {
-    this.#requests.discard();
-    this.#responses?.discard();
+    this.requests.discard();
+    this.responses.discard();
     this.#client.destroy();
     this.#upstream?.destroy();
     this.#onClosed();
   }
 
-  async #dial({ upstreams, onConnect, responseFault }: Route): Promise<void> {
+  async #dial({ upstreams, onConnect }: Route): Promise<void> {
     for (const { host, port } of upstreams) {
       // Without an explicit bind, the system may use one port for connections to different addresses.
       const upstream = connect({
         host,
         port,
-        localAddress: host,
+        ...(onConnect && { localAddress: host }),
         allowHalfOpen: true,
         noDelay: true,
       });
@@ -136,45 +174,52 @@ class Connection {
       });
       if (this.#client.destroyed) break;
       if (isConnected !== true) continue;
-      onConnect?.(upstream.on("close", () => this.#destroyIfOver()));
-      this.#responses = new Direction(this.#clock, upstream, () => responseFault?.());
-      this.#responses.open(this.#client);
-      this.#requests.open(upstream);
+      upstream.on("close", () => this.#destroyIfOver());
+      onConnect?.(upstream);
+      this.responses.readFrom(upstream);
+      this.requests.writeTo(upstream);
       return;
     }
-    reset(this.#client);
-    this.destroy();
+    this.reset();
   }
 
   #destroyIfOver(): void {
-    const isUpstreamOpen = this.#responses !== null && this.#upstream?.destroyed === false;
+    const isUpstreamOpen = this.#upstream?.destroyed === false && !this.#upstream.connecting;
     if (this.#client.destroyed && !isUpstreamOpen) this.destroy();
   }
 }
 
 /** One direction of a connection. It delivers the source's bytes, and then its FIN or reset, in order. */
-class Direction {
+class Direction implements Stream {
   readonly #clock: Clock;
-  readonly #source: Socket;
   readonly #fault: () => TcpFault | undefined;
-  readonly #held: { readonly item: Buffer | "end" | "reset"; readonly receivedMs: number }[] = [];
+  readonly #held: { readonly item: Segment; readonly receivedMs: number }[] = [];
   #heldBytes = 0;
+  #source: Socket | null = null;
   #destination: Socket | null = null;
+  #receive = (segment: Segment): void => this.push(segment);
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, source: Socket, fault: () => TcpFault | undefined) {
+  constructor(clock: Clock, fault: () => TcpFault | undefined) {
     this.#clock = clock;
-    this.#source = source;
     this.#fault = fault;
-    source.on("data", (chunk: Buffer) => this.#push(chunk));
-    source.on("end", () => this.#push("end")).on("error", () => this.#push("reset"));
   }
 
-  /** Begins to deliver. */
-  open(destination: Socket): void {
+  readFrom(source: Socket): void {
+    this.#source = source;
+    source.on("data", (chunk: Buffer) => this.#receive(chunk));
+    source.on("end", () => this.#receive("end")).on("error", () => this.#receive("reset"));
+  }
+
+  /** Begins to deliver or, with null, stops. */
+  writeTo(destination: Socket | null): void {
     this.#destination = destination;
-    destination.on("drain", () => this.deliver()).on("close", () => this.deliver());
+    destination?.on("drain", () => this.deliver()).on("close", () => this.deliver());
     this.deliver();
+  }
+
+  intercept(receive: (segment: Segment) => void): void {
+    this.#receive = receive;
   }
 
   deliver(): void {
@@ -183,9 +228,7 @@ class Direction {
     this.#timer?.cancel();
     const { isBlocked = false, latencyMs = 0 } = this.#fault() ?? {};
     if (destination !== null && !isBlocked) this.#deliverDue(destination, latencyMs);
-    if (this.#heldBytes > MAX_HELD_BYTES || destination?.writableNeedDrain === true)
-      this.#source.pause();
-    else this.#source.resume();
+    this.#applyBackpressure();
   }
 
   discard(): void {
@@ -194,10 +237,16 @@ class Direction {
     this.#heldBytes = 0;
   }
 
-  #push(item: Buffer | "end" | "reset"): void {
+  push(item: Segment): void {
     this.#held.push({ item, receivedMs: this.#clock.nowMs() });
     if (typeof item !== "string") this.#heldBytes += item.length;
     this.deliver();
+  }
+
+  #applyBackpressure(): void {
+    if (this.#heldBytes > MAX_HELD_BYTES || this.#destination?.writableNeedDrain === true)
+      this.#source?.pause();
+    else this.#source?.resume();
   }
 
   #deliverDue(destination: Socket, latencyMs: number): void {

@@ -1,0 +1,136 @@
+import type { Address } from "../../../base/address.ts";
+import { type Clock, SystemClock } from "../../../base/clock.ts";
+import type {
+  ActiveRule,
+  CallRule,
+  DependencyControl,
+  DependencyProtocol,
+} from "../../faults/dependency.ts";
+import type { DependencyCallEvent } from "../../timeline/run-events.ts";
+import type { EventSink } from "../../timeline/writer.ts";
+import { TcpRelay } from "../tcp-relay.ts";
+import type { Protocol } from "./protocol.ts";
+import { Rule } from "./rule.ts";
+import { type Endpoint, Session } from "./session.ts";
+import { TCP } from "./tcp.ts";
+
+/** The protocols that are more than TCP. */
+const PROTOCOLS: readonly Protocol[] = [];
+/** The number of equal calls that are recorded in one second. */
+const MAX_EQUAL_CALLS = 10;
+
+export interface RelayOptions {
+  readonly timeline: EventSink;
+  /** Returns the numbers of the inputs whose ids occur in the bytes. */
+  readonly inputsIn: (bytes: Buffer) => readonly number[];
+  readonly clock?: Clock | undefined;
+}
+
+export interface Dependency {
+  readonly name: string;
+  /** A function is called for each connection. */
+  readonly upstream: Address | (() => Address);
+  /** Default: the first bytes of each connection decide. */
+  readonly protocol?: DependencyProtocol | undefined;
+  /** Default: a free port of 127.0.0.1. */
+  readonly listen?: Address | undefined;
+}
+
+/** The relays in front of the application's dependencies. They record its calls, and give them their faults. */
+export class DependencyRelays implements DependencyControl {
+  readonly #options: RelayOptions;
+  readonly #clock: Clock;
+  readonly #relay: TcpRelay;
+  /** The protocol of each dependency, as far as it is known. */
+  readonly #protocols = new Map<string, Protocol>();
+  /** With the name of its dependency. */
+  readonly #sessions = new Map<Session, string>();
+  #rules: readonly Rule[] = [];
+  #callCount = 0;
+  #recent = { second: 0, counts: new Map<string, number>() };
+
+  constructor(options: RelayOptions) {
+    this.#options = options;
+    this.#clock = options.clock ?? new SystemClock();
+    this.#relay = new TcpRelay(this.#clock);
+  }
+
+  /** Starts a relay, and resolves with its port. A dependency with several ports has a relay for each. */
+  listen(dependency: Dependency): Promise<number> {
+    const { name, upstream, listen = { host: "127.0.0.1", port: 0 } } = dependency;
+    const endpoint = this.#endpointOf(dependency);
+    this.#learn(name, PROTOCOLS.find((each) => each.name === dependency.protocol) ?? TCP);
+    return this.#relay.listen(listen, (client, connection) => {
+      const session = new Session(endpoint, connection, {
+        clientPort: client.remotePort ?? 0,
+        relayPort: client.localPort ?? 0,
+        upstream: typeof upstream === "function" ? upstream() : upstream,
+      });
+      this.#sessions.set(session, name);
+      void connection.closed.then(() => {
+        session.onClosed();
+        return this.#sessions.delete(session);
+      });
+      const rule = this.#rules.find((each) => each.isDown(name));
+      if (rule !== undefined) session.reject(rule, this.#protocols.get(name) ?? TCP);
+      return Promise.resolve(session.route);
+    });
+  }
+
+  list(): { readonly name: string; readonly protocol: DependencyProtocol }[] {
+    return [...this.#protocols].map(([name, protocol]) => ({ name, protocol: protocol.name }));
+  }
+
+  add(definition: CallRule): ActiveRule {
+    const rule: Rule = new Rule(definition, this.#clock, (stalled) => {
+      this.#rules = this.#rules.filter((each) => each !== rule);
+      for (const session of this.#sessions.keys()) session.onRuleEnded(rule, stalled);
+    });
+    this.#rules = [...this.#rules, rule];
+    this.#goDown(rule);
+    return rule;
+  }
+
+  /** Ends all rules, and closes all relays and their connections. Stalled calls never take effect. */
+  async close(): Promise<void> {
+    for (const rule of this.#rules) rule.end("discard");
+    await this.#relay.close();
+  }
+
+  #endpointOf({ name, protocol }: Dependency): Endpoint {
+    const candidates = PROTOCOLS.filter((each) => each.name === (protocol ?? each.name));
+    return {
+      name,
+      clock: this.#clock,
+      inputsIn: (bytes) => this.#options.inputsIn(bytes),
+      protocolOf: (bytes) => {
+        const found = candidates.find((each) => each.recognizes(bytes)) ?? TCP;
+        this.#learn(name, found);
+        return found;
+      },
+      ruleFor: (request) => this.#rules.find((rule) => rule.matches(name, request)),
+      goDown: (rule) => this.#goDown(rule),
+      nextCallId: () => (this.#callCount += 1),
+      record: (event) => this.#record(event),
+    };
+  }
+
+  #learn(name: string, protocol: Protocol): void {
+    if (protocol !== TCP || !this.#protocols.has(name)) this.#protocols.set(name, protocol);
+  }
+
+  #goDown(rule: Rule): void {
+    for (const [session, name] of this.#sessions) if (rule.isDown(name)) session.goDown(rule);
+  }
+
+  #record(event: DependencyCallEvent): void {
+    const second = Math.floor(this.#clock.nowMs() / 1000);
+    if (second !== this.#recent.second) this.#recent = { second, counts: new Map() };
+    const { endpoint, operation, status, fault, effect, inputs } = event;
+    const key = `${endpoint} ${operation} ${status} ${fault} ${effect} ${inputs.join()}`;
+    const count = this.#recent.counts.get(key) ?? 0;
+    if (count >= MAX_EQUAL_CALLS) return;
+    this.#recent.counts.set(key, count + 1);
+    this.#options.timeline.append(event);
+  }
+}

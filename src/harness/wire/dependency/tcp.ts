@@ -1,0 +1,52 @@
+// Any protocol over TCP, encrypted or not: a call is the client's bytes until the server sends.
+import type { Call, Framer, Link, Protocol } from "./protocol.ts";
+
+export const TCP: Protocol = {
+  name: "tcp",
+  isStateless: false,
+  hasGreeting: false,
+  recognizes: () => true,
+  open: (link) => new TcpFramer(link),
+};
+
+class TcpFramer implements Framer {
+  readonly #link: Link;
+  #call: Call | null = null;
+  /** Whether the call has got a fault at its start. */
+  #isFaulted = false;
+
+  constructor(link: Link) {
+    this.#link = link;
+  }
+
+  onRequest(bytes: Buffer): void {
+    const request = { operation: "call", inputs: this.#link.inputsIn(bytes) };
+    const isTargeted = !this.#isFaulted && this.#link.isTargeted(request);
+    // A client that streams to a silent server would never begin another call, and so escape every fault.
+    if (isTargeted) this.#end();
+    if (this.#call === null) {
+      this.#isFaulted = isTargeted;
+      this.#call = this.#link.begin(request, bytes);
+      return;
+    }
+    for (const input of request.inputs) this.#call.inputs.add(input);
+    this.#link.send(bytes);
+  }
+
+  onResponse(bytes: Buffer): void {
+    // What the server sends while the call is stalled belongs to an earlier one.
+    if (this.#call?.isSent !== true) {
+      this.#link.respond(bytes);
+      return;
+    }
+    this.#call.result = { status: null, effect: "applied" };
+    this.#link.respond(bytes, this.#call);
+    this.#end();
+  }
+
+  #end(): void {
+    if (this.#call !== null) this.#link.end(this.#call);
+    this.#call = null;
+    this.#isFaulted = false;
+  }
+}

@@ -1,0 +1,137 @@
+import { createServer } from "node:net";
+import { expect, test } from "vitest";
+import {
+  FIRST_ID,
+  listening,
+  RawClient,
+  startRelay,
+} from "../../../../support/dependency-relay.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
+import { spinUntil } from "../../../../support/until.ts";
+
+const ORDER = `put ${FIRST_ID + 3}`;
+
+/** Starts a relay to a server that greets, and responds with `ok` to all but `quiet`. */
+async function start(host?: string) {
+  const server = { received: "", openCount: 0 };
+  const upstream = await listening(
+    createServer((socket) => {
+      server.openCount += 1;
+      socket.on("close", () => (server.openCount -= 1)).write("hello");
+      socket.on("data", (chunk) => {
+        server.received += chunk.toString();
+        if (chunk.toString() !== "quiet") socket.write("ok");
+      });
+    }),
+    host,
+  );
+  const clock = new ManualClock();
+  const relay = await startRelay(upstream, { clock });
+  const open = async () => {
+    const client = new RawClient(relay.port);
+    await spinUntil(() => client.received === "hello");
+    return client;
+  };
+  return { server, clock, open, client: await open(), ...relay };
+}
+
+test.each(["127.0.0.1", "localhost"])("relays a server on %s that speaks first", async (host) => {
+  const { client, calls, relays } = await start(host);
+  await client.exchange(ORDER, "ok");
+  expect(calls()).toEqual(["call [3] applied"]);
+  expect(relays.list()).toEqual([{ name: "store", protocol: "tcp" }]);
+});
+
+test.each([
+  ["drop-request", "", "none"],
+  ["drop-response", ORDER, "applied"],
+] as const)("%s resets the connection of the call that matches", async (action, sent, effect) => {
+  const { client, server, calls, relays } = await start();
+  const rule = relays.add({ input: 3, times: 1, fault: { action } });
+  await client.exchange("ping", "ok");
+  client.socket.write(ORDER);
+  expect(await client.closed).toBe("reset");
+  await spinUntil(() => server.openCount === 0);
+  expect([server.received, client.received]).toEqual([`ping${sent}`, "hellook"]);
+  expect(calls()).toEqual(["call [] applied", `call [3] ${action} ${effect}`]);
+  expect(rule.hits).toMatchObject([{ endpoint: "store", operation: "call", inputs: [3] }]);
+});
+
+test("a stalled call takes effect when it is released, even if its client has left", async () => {
+  const { client, server, relays } = await start();
+  const rule = relays.add({ fault: { action: "stall" } });
+  client.socket.end(ORDER);
+  expect(await rule.waitForHit(1000)).toMatchObject({ clientPort: client.socket.localPort });
+  expect(server.received).toBe("");
+  rule.end();
+  await spinUntil(() => server.openCount === 0);
+  expect(server.received).toBe(ORDER);
+});
+
+test("a stalled call that is discarded never takes effect", async () => {
+  const { client, server, calls, relays } = await start();
+  const rule = relays.add({ fault: { action: "stall" } });
+  client.socket.write(ORDER);
+  await rule.waitForHit(1000);
+  rule.end("discard");
+  expect(await client.closed).toBe("reset");
+  await spinUntil(() => server.openCount === 0);
+  expect([server.received, calls()]).toEqual(["", ["call [3] stall none"]]);
+});
+
+test("a fault reaches a client that streams to a silent server", async () => {
+  const { client, server, relays } = await start();
+  client.socket.write("quiet");
+  await spinUntil(() => server.received === "quiet");
+  relays.add({ fault: { action: "drop-request" } });
+  client.socket.write("quiet");
+  expect(await client.closed).toBe("reset");
+});
+
+test("a delayed response arrives after its delay", async () => {
+  const { client, clock, calls, relays } = await start();
+  relays.add({ fault: { action: "delay-response", ms: 500 } });
+  client.socket.write(ORDER);
+  await spinUntil(() => calls().length > 0);
+  expect(client.received).toBe("hello");
+  await clock.advance(500);
+  await spinUntil(() => client.received === "hellook");
+});
+
+test("a dependency that is down resets its open and new connections, until the rule ends", async () => {
+  const { client, port, open, calls, relays } = await start();
+  const rule = relays.add({ fault: { action: "down" } });
+  expect([await client.closed, await new RawClient(port).closed]).toEqual(["reset", "reset"]);
+  rule.end();
+  await (await open()).exchange(ORDER, "ok");
+  expect(calls()).toEqual(["connect [] down none", "call [3] applied"]);
+});
+
+test("with a filter, the dependency goes down at the first call that matches", async () => {
+  const { client, open, relays } = await start();
+  const rule = relays.add({ input: "any", fault: { action: "down" } });
+  const other = await open();
+  await other.exchange("ping", "ok");
+  client.socket.write(ORDER);
+  expect([await client.closed, await other.closed]).toEqual(["reset", "reset"]);
+  expect(rule.hits).toMatchObject([{ inputs: [3] }]);
+});
+
+test("rules for an error or for another dependency do not match", async () => {
+  const { client, clock, relays } = await start();
+  const rule = relays.add({ fault: { action: "error", error: "503" } });
+  relays.add({ endpoint: "other", fault: { action: "down" } });
+  const hit = rule.waitForHit(100);
+  await client.exchange(ORDER, "ok");
+  await clock.advance(100);
+  expect(await hit).toBeNull();
+});
+
+test("records ten equal calls a second, and every call that differs", async () => {
+  const { client, clock, calls } = await start();
+  for (let count = 0; count < 30; count += 1) await client.exchange("ping", "ok");
+  await client.exchange(ORDER, "ok");
+  await clock.advance(1000);
+  await client.exchange("ping", "ok");
+  expect(calls().slice(9)).toEqual(["call [] applied", "call [3] applied", "call [] applied"]);
+});
