@@ -62,7 +62,7 @@ export function addRunFlags(command: Command, { report, ...own }: OptionTable): 
 
 /** Builds `holdfast replay`. */
 export function replayCommand(): Command {
-  const { report, target, scenarios, config, security, headers } = RUN_OPTIONS;
+  const { report, target, scenarios, config, security, headers, dependencies } = RUN_OPTIONS;
   const command = new Command("replay")
     .summary("Run a saved run's command again, under the same faults")
     .description(
@@ -79,6 +79,7 @@ export function replayCommand(): Command {
     config,
     security,
     headers,
+    dependencies,
   })
     .option(
       "--skip-unsupported",
@@ -116,9 +117,12 @@ async function replay(
   { file, json, skipUnsupported }: CliFlags & { readonly skipUnsupported?: true },
   replayer: Command,
 ): Promise<void> {
-  const { env, processes, headers } = await flagsInFile(file);
+  const { env, processes, headers, dependencies } = await flagsInFile(file);
   const { replayInTerminal } = await import("./execute.ts");
-  const given = mergeFlags({ env, processes, headers }, givenFlags(replayer, RUN_FLAGS));
+  const given = mergeFlags(
+    { env, processes, headers, dependencies },
+    givenFlags(replayer, RUN_FLAGS),
+  );
   await replayInTerminal(directory, optionsOf(given), {
     isJson: json === true,
     skipsUnsupported: skipUnsupported === true,

@@ -13,6 +13,7 @@ import { type Terminal, terminalReporter } from "../../harness/report/terminal.t
 import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
+import { longFormOf } from "../../harness/application/dependencies/option.ts";
 import { readJsonFile } from "../../harness/engine/config.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
@@ -121,6 +122,12 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     expect,
     "or-expect": orExpect,
     ready: checks,
+    // The address may have a login.
+    dependency: options.dependencies
+      ?.map(longFormOf)
+      .map(({ name, address }) =>
+        address === undefined ? name : `${name}=${address.replace(/(?<=\/\/).*@|[?;].*/g, "")}`,
+      ),
   }))
     for (const value of [values].flat())
       if (value !== undefined) lines.push(`With ${name}: ${value}`);
@@ -181,9 +188,16 @@ function rejectExploration(directory: string): void {
   );
 }
 
-/** Returns the variables and headers that a run does not save, from the flags and holdfast.yaml. */
-function restoredSecrets({ processes, headers }: RunOptions, given: RunOptions): RunOptions {
+/** Returns the variables, headers and addresses that a run does not save, from the flags and holdfast.yaml. */
+function restoredSecrets(
+  { processes, headers, dependencies }: RunOptions,
+  given: RunOptions,
+): RunOptions {
+  const givenDependencies = given.dependencies?.map(longFormOf) ?? [];
   return {
+    dependencies: dependencies
+      ?.map(longFormOf)
+      .map((saved) => ({ ...saved, ...givenDependencies.find(({ name }) => name === saved.name) })),
     env: given.env,
     headers: headers && { ...given.headers, ...headers },
     processes:

@@ -58,7 +58,7 @@ export async function runChecks(
     ok: verdict === "passed",
     scope: arrivals === null ? ("brokers" as const) : ("end-to-end" as const),
     doubts,
-    ...(run && { coverage: run.coverage.result }),
+    ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
     warnings: findWarnings(
       evidence,
@@ -80,6 +80,10 @@ export async function runChecks(
     arrivals,
     output,
   };
+}
+
+function dependencyScopeOf({ dependencies: { scope } }: CheckedRun) {
+  return scope && { dependencies: scope };
 }
 
 function idTotalsOf(

@@ -19,6 +19,11 @@ export type CodedDoubt =
   | { readonly code: "fault-missed"; readonly names: readonly string[] }
   | { readonly code: "nothing-to-test"; readonly names: readonly string[] }
   | { readonly code: "no-fault-hit" }
+  | {
+      readonly code: "dependency-unused";
+      readonly name: string;
+      readonly origin: "variable" | "placeholder";
+    }
   | { readonly code: "incomplete-evidence"; readonly problem: string }
   | {
       readonly code: "abandoned-writes" | "unresolved-writes" | "foreign-output";

@@ -1,6 +1,7 @@
 import type { Obstacle, OutputLine } from "../timeline/run-events.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
+import { DependencyUse } from "./dependency-use.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
@@ -17,6 +18,7 @@ const UNFINISHED = { stalls: [], hasRecoveryEnded: false, hasCommandSucceeded: f
 export interface CheckedRun {
   readonly liveness: LivenessResult;
   readonly coverage: Coverage;
+  readonly dependencies: DependencyUse;
   readonly fatalExits: FatalExits;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
@@ -31,11 +33,13 @@ export interface CheckedRun {
 export function readRun(evidence: Evidence): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
   const [check, coverage, fatalExits] = [new Liveness(), new Coverage(), new FatalExits()];
+  const dependencies = new DependencyUse();
   const output: OutputLine[] = [];
   const obstacles: Obstacle[] = [];
   for (const event of evidence.source.runEvents()) {
     check.read(event);
     coverage.read(event);
+    dependencies.read(event);
     fatalExits.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "output") keepRecent(output, event);
@@ -54,10 +58,16 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
   return {
     liveness,
     coverage,
+    dependencies,
     fatalExits,
     arrivals,
     output,
-    doubts: [...doubts, ...coverage.doubts({ hasEndedEarly }), ...doubtUnchecked(deliveries)],
+    doubts: [
+      ...doubts,
+      ...dependencies.doubts({ hasEndedEarly }),
+      ...coverage.doubts({ hasEndedEarly }),
+      ...doubtUnchecked(deliveries),
+    ],
   };
 }
 

@@ -22,7 +22,11 @@ import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
-import { dependencySpecsOf, describeDependency } from "../application/dependencies/spec.ts";
+import {
+  type DependencySpec,
+  dependencySpecsOf,
+  describeDependency,
+} from "../application/dependencies/spec.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
@@ -53,6 +57,7 @@ export interface RunConfig {
   /** The value of `Plan.catchUp`: whether each pause lasts until all input has reached the sink. False without a plan. */
   readonly catchUp: boolean;
   readonly situation: Situation;
+  readonly dependencies: readonly DependencySpec[];
   readonly durationMs: number;
   readonly startTimeoutMs: number;
   readonly commandTimeoutMs: number;
@@ -125,6 +130,7 @@ export function configOf(options: RunOptions): RunConfig {
     catchUp: schedule.kind === "plan" && schedule.plan.catchUp === true,
     isService: isService(options),
     situation: situationOf(options),
+    dependencies: dependencySpecsOf(options, process.env),
     durationMs,
     startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
     commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,

@@ -4,6 +4,8 @@ import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
+import { passwordsIn } from "../application/dependencies/location.ts";
+import { longFormOf } from "../application/dependencies/option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
 const HIDDEN = "[hidden]";
@@ -40,7 +42,8 @@ export function redactorOf(options: RunOptions, inherited: Environment): Redact 
       SECRET_NAME.test(name) && value.length >= MIN_SECRET_LENGTH ? value : [],
     );
   const commands = processesOf(options).flatMap(([, { command }]) => secretArgumentsOf(command));
-  const hide = hiderOf([...secrets, ...commands, ...commandConfigSecretsOf(options)]);
+  const logins = dependencyPasswordsOf(options, [inherited, options.env, ...ofProcesses]);
+  const hide = hiderOf([...secrets, ...commands, ...logins, ...commandConfigSecretsOf(options)]);
   return (text) => {
     let result = hide(text);
     for (const pattern of INLINE_SECRETS)
@@ -96,6 +99,17 @@ function secretArgumentsOf(command: readonly string[]): string[] {
   return command.filter(
     (each, index) => /^[^-]/.test(each) && option.test(command[index - 1] ?? ""),
   );
+}
+
+function dependencyPasswordsOf(
+  { dependencies = [] }: RunOptions,
+  environments: readonly (Environment | undefined)[],
+): string[] {
+  return dependencies
+    .map(longFormOf)
+    .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []))
+    .flatMap(passwordsIn)
+    .filter(({ length }) => length >= MIN_SECRET_LENGTH);
 }
 
 function commandConfigSecretsOf({ commandConfig }: RunOptions): readonly string[] {

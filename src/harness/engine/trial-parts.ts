@@ -1,11 +1,13 @@
 // Connects the parts of a trial to its cluster and its timeline. `trial.ts` drives them.
+import { parseAddress } from "../../base/address.ts";
 import { SystemClock } from "../../base/clock.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
+import { Dependencies } from "../application/dependencies/dependencies.ts";
 import { Application } from "../application/processes/application.ts";
-import { processesOf } from "../application/processes/spec.ts";
+import { processesOf, type Routes } from "../application/processes/spec.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Reporter, RunPhase } from "../report/reporter.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
@@ -60,6 +62,7 @@ export interface TrialOutputs {
 
 export interface TrialParts extends TrialOutputs {
   readonly application: Application;
+  readonly dependencies: Dependencies;
   readonly tracker: DeliveryTracker;
   readonly monitor: Monitor;
   readonly faults: FaultPhase;
@@ -76,15 +79,13 @@ export function partsOf(
 ): TrialParts {
   const { config, owned } = cluster;
   const { timeline, announcer } = outputs;
-  const application: Application = applicationOf(cluster, outputs, (line) =>
-    tracker.onOutput(line),
-  );
-  const tracker = trackerOf(cluster, timeline, application);
+  const { application, dependencies, tracker } = applicationPartsOf(cluster, outputs);
   const shared = sharedClusterOf(cluster, tracker);
   const state = new Monitor({
     timeline,
     requestLogPaths: () =>
       owned.cluster.nodes.map(({ id }) => requestLogPathOf(owned.cluster.dataDir, id)),
+    ownPorts: () => [...clusterPortsOf(cluster), ...dependencies.relayPorts],
     shared,
     application,
     tracker,
@@ -99,7 +100,10 @@ export function partsOf(
       recovery,
       strategy,
       target: aimedAt(application, owned.target),
-      application: withDraining(application.control, tracker),
+      application: {
+        ...withDraining(application.control, tracker),
+        dependencies: dependencies.control,
+      },
       onNext: (names) => announcer.reporters.emit((each) => each.onNextSteps?.(names)),
       onResult: (result) => announcer.reporters.emit((each) => each.onStepEnd?.(result)),
     },
@@ -118,12 +122,33 @@ export function partsOf(
     },
     config,
   );
-  return { ...outputs, application, tracker, monitor: state, faults, phases, shared };
+  return { ...outputs, application, dependencies, tracker, monitor: state, faults, phases, shared };
+}
+
+/** Creates the application, and what surrounds it: its input, its output and its dependencies. */
+function applicationPartsOf(cluster: TrialCluster, outputs: TrialOutputs) {
+  const { timeline } = outputs;
+  const dependencies: Dependencies = new Dependencies(cluster.config.dependencies, {
+    timeline,
+    inputs: () => tracker,
+  });
+  const application: Application = applicationOf(cluster, outputs, dependencies, (line) =>
+    tracker.onOutput(line),
+  );
+  const tracker = trackerOf(cluster, timeline, application, dependencies);
+  return { application, dependencies, tracker };
+}
+
+function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
+  return [...cluster.brokers, cluster.controlUrl].flatMap(
+    (address) => parseAddress(address)?.port ?? [],
+  );
 }
 
 function applicationOf(
   { config, owned, clientEnvironment, stack }: TrialCluster,
   { timeline, announcer, redact }: TrialOutputs,
+  routes: Routes,
   onLine: (line: OutputLine) => void,
 ): Application {
   const { bootstrapServers, controlUrl } = owned.cluster;
@@ -133,6 +158,7 @@ function applicationOf(
     options: config.options,
     bootstrapServers,
     deployment: stack,
+    routes,
     env: { ...clientEnvironment, HOLDFAST_CONTROL_URL: controlUrl },
     onLine: (line) => {
       onLine(line);
@@ -149,6 +175,7 @@ function trackerOf(
   cluster: TrialCluster,
   timeline: TrialOutputs["timeline"],
   application: Application,
+  dependencies: Dependencies,
 ): DeliveryTracker {
   const { options, catchUp } = cluster.config;
   const processes = processesOf(options).map(([, each]) => each);
@@ -157,11 +184,12 @@ function trackerOf(
     clock,
     timeline,
     catchUp,
-    env: options.env ?? {},
+    env: dependencies.direct({ command: [], env: options.env ?? {} }).env,
     mayCreateTopics: !cluster.isShared,
     instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
     hasDriver: targets.length < processes.length,
     connect: (clientId) => clientOf(cluster, clientId),
+    requestsTo: (variable) => dependencies.requestsTo(variable),
     writeStdin: (line) => application.writeStdin(line),
   });
 }

@@ -109,6 +109,7 @@ async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Endin
     announcer.enter("stopping");
     await tracker.stopFeed();
     await application.stop();
+    await parts.dependencies.close();
     await parts.monitor.stop();
     interrupted.removeEventListener("abort", onInterruption);
     faults.recordPlan();
@@ -123,11 +124,12 @@ async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Endin
 
 async function prepare(
   { config, owned, stack }: TrialCluster,
-  { faults, application, shared, tracker, announcer }: TrialParts,
+  { faults, application, dependencies, shared, tracker, announcer }: TrialParts,
 ): Promise<void> {
   await faults.check();
   await application.reset();
-  // A reset may have recreated topics.
+  // A reset may have started the dependencies, and recreated topics.
+  await dependencies.open();
   shared?.begin(await owned.startOffsets({ relists: config.options.reset !== undefined }));
   await tracker.prepare();
   const { bootstrapServers } = owned.cluster;

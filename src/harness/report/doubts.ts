@@ -48,6 +48,10 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     remedy:
       "Supply input with --feed, run a short command again and again with --repeat, or choose other scenarios with --faults.",
   }),
+  "dependency-unused": ({ name, origin }) => ({
+    reason: `The application never called the dependency ${name} through its relay, so no fault could reach it.`,
+    remedy: `Make the application take that address from ${origin === "variable" ? `the variable ${name}` : `{${name}} in its arguments or env`}, or remove --dependency ${name}.`,
+  }),
   "incomplete-evidence": ({ problem }) => ({
     reason: problem,
     remedy: "Remove that cause and audit again: incomplete evidence cannot rule out data loss.",

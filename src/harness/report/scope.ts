@@ -1,16 +1,22 @@
 // Rule `stated-scope`: a pass says in one line what was broken and what was not.
+import { parseAddress } from "../../base/address.ts";
+import type { DependencyScope } from "../checks/dependency-use.ts";
 import type { FaultEvent } from "../checks/types.ts";
 import { passLimitsOf } from "./target.ts";
-import { list } from "./text.ts";
+import { formatList, list } from "./text.ts";
 import type { AuditReport } from "./types.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
+
+/** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
+const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 9042, 9200, 27_017]);
+const NO_DEPENDENCIES: DependencyScope = { broken: [], spared: [], unused: [], undescribed: [] };
 
 /** The advice for a pass that covers only the brokers. */
 export function wideningOf(command: "run" | "explore"): string {
   return `To check end to end, give holdfast ${command} the application's input with --feed or --accepted, and its output with --expect.`;
 }
 
-/** Returns the line that limits a pass, such as "Broken: Kafka and the process. Not broken: other services, such as a database." */
+/** Returns the line that limits a pass, such as "Broken: Kafka and the process. Not broken: the database at :5432 (add --dependency)." */
 export function describeScope(report: AuditReport): string {
   const { skipped = [], untested = [] } = report.coverage ?? {};
   return [
@@ -24,16 +30,40 @@ export function describeScope(report: AuditReport): string {
     .join(" ");
 }
 
-function describeBroken({ coverage, timeline: { faults }, target }: AuditReport): string {
+function describeBroken(report: AuditReport): string {
+  const {
+    coverage,
+    timeline: { faults },
+    target,
+    dependencies = NO_DEPENDENCIES,
+  } = report;
   if (coverage?.hit.length === 0 && coverage.skipped.length === 0)
     return "Nothing was broken: no fault was asked for.";
-  if (faults.length === 0) return "Nothing was broken: no fault was injected.";
+  if (faults.length + dependencies.broken.length === 0)
+    return "Nothing was broken: no fault was injected.";
   const kafka = traitsOf(target).isShared ? "the requests to Kafka" : "Kafka";
   const broken: string[] = [];
   const spared: string[] = [];
   (faults.some(isOnKafka) ? broken : spared).push(kafka);
   (faults.some(({ kind }) => isOnProcess(kind)) ? broken : spared).push("the process");
-  return `Broken: ${list(broken)}. Not broken: ${list([...spared, "other services, such as a database"])}.`;
+  broken.push(...dependencies.broken);
+  spared.push(...sparedServersOf(dependencies));
+  return `Broken: ${list(broken)}.${spared.length === 0 ? "" : ` Not broken: ${list(spared)}.`}`;
+}
+
+function sparedServersOf({ broken, spared, unused, undescribed }: DependencyScope): string[] {
+  const servers = [...spared, ...unused.map((name) => `${name} (never called)`)];
+  if (undescribed.length > 0)
+    servers.push(`${formatList(undescribed.map(describeServer))} (add --dependency)`);
+  // A run does not see every connection, so an application without known servers may have some.
+  return servers.length + broken.length === 0 ? ["other services, such as a database"] : servers;
+}
+
+/** Such as "the database at :5432" or "the server at 10.0.0.5:8080". */
+function describeServer(address: string): string {
+  const isDatabase = DATABASE_PORTS.has(parseAddress(address)?.port ?? 0);
+  const shortened = address.replace(/^(127\.0\.0\.1|\[::1\])(?=:)/, "");
+  return `the ${isDatabase ? "database" : "server"} at ${shortened}`;
 }
 
 /** A request that a scenario fails only to prepare the end of the process does not count. */

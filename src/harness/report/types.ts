@@ -2,6 +2,7 @@ import type { Cause, Fix } from "../checks/cause.ts";
 import type { AuditTotals, Timeline, Verdict } from "../checks/types.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
+import type { DependencyScope } from "../checks/dependency-use.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
@@ -21,6 +22,8 @@ export interface AuditReport {
   readonly doubts: readonly Doubt[];
   /** The faults that have hit, and those that have not. Only the audit of a run has it. */
   readonly coverage?: FaultCoverage | undefined;
+  /** The servers besides Kafka that were and were not broken. Absent if the run knows of none. */
+  readonly dependencies?: DependencyScope | undefined;
   /** Errors first. */
   readonly findings: readonly Finding[];
   /** Whatever else is worth knowing. Warnings do not change the verdict. */

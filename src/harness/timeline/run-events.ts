@@ -29,6 +29,7 @@ export type RunFact =
   | RequestEvent
   | WriteHeldEvent
   | DependencyCallEvent
+  | OtherServerEvent
   | TopicConfigEvent
   | GroupLagEvent
   | GroupMembersEvent
@@ -284,6 +285,13 @@ export interface DependencyCallEvent {
     | "error-after-effect"
     | null;
   readonly effect: CallEffect;
+}
+
+/** The application has been seen, for the first time, connected to a server that is neither a broker nor a relay. */
+export interface OtherServerEvent {
+  readonly kind: "other-server";
+  /** `HOST:PORT`, with an IP address. */
+  readonly address: string;
 }
 
 /** What a call has done in the dependency, whatever the application was told. */

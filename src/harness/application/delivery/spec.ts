@@ -15,10 +15,11 @@ import { HTTP_SINK } from "./sinks/http.ts";
 import type { SinkSpec } from "./sinks/sink.ts";
 import { STDOUT_SINK } from "./sinks/stdout.ts";
 import { TOPIC_SINK } from "./sinks/topic.ts";
+import { WEBHOOK_SINK } from "./sinks/webhook.ts";
 
 const FEEDS = [TOPIC_FEED, HTTP_FEED, FILE_FEED, STDIN_FEED, TCP_FEED];
 const ACCEPTED = [ACCEPTED_IN_STDOUT, ACCEPTED_IN_FILE];
-const SINKS = [TOPIC_SINK, FILE_SINK, STDOUT_SINK, EXEC_SINK, HTTP_SINK];
+const SINKS = [TOPIC_SINK, FILE_SINK, STDOUT_SINK, EXEC_SINK, WEBHOOK_SINK, HTTP_SINK];
 
 /** The options that describe an application's input and output. */
 export interface DeliveryOptions {
@@ -35,8 +36,8 @@ export interface DeliveryOptions {
   /** Instead of `feed`, the ids for which the application has taken responsibility: `stdout:REGEX` or `file:PATH`. */
   readonly accepted?: string | undefined;
   /**
-   * The sinks in all of which each accepted id must arrive: `topic:NAME`, `file:PATH`, `stdout:REGEX`, `exec:COMMAND`
-   * or an HTTP URL.
+   * The sinks in all of which each accepted id must arrive: `topic:NAME`, `file:PATH`, `stdout:REGEX`, `exec:COMMAND`,
+   * `webhook:VARIABLE` or an HTTP URL.
    */
   readonly expect?: readonly string[] | undefined;
   /** The sinks in any of which an id may arrive instead, such as a dead letter topic. */

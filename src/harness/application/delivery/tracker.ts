@@ -112,6 +112,25 @@ export class DeliveryTracker {
     for (const { sink } of this.#sinks) sink.onOutput?.(line);
   }
 
+  /**
+   * Returns the numbers of the inputs whose ids are in a text. The application may pass an input on before the feed has
+   * its response. Such an input has no number yet, and gets the complement of its position in the feed, which is negative.
+   */
+  inputsIn(text: string): readonly number[] {
+    if (this.#feeder === null) return this.#matcher.find(text);
+    return this.#feeder.positionsIn(text).map((position) => this.#numberOf(~position));
+  }
+
+  /** Resolves when each of these results of `inputsIn` has been accepted or has failed. */
+  async whenDecided(inputs: readonly number[]): Promise<void> {
+    await this.#feeder?.whenSettled(inputs.filter((input) => input < 0).map((input) => ~input));
+  }
+
+  /** Returns the final numbers of those results of `inputsIn` that have been accepted by now. */
+  acceptedOf(inputs: readonly number[]): number[] {
+    return [...new Set(inputs.map((input) => this.#numberOf(input)))].filter((input) => input >= 0);
+  }
+
   /** Starts the feed, if there is one. An input that fails is just not accepted. */
   startFeed(): void {
     this.#adaptFeed();
@@ -192,6 +211,11 @@ export class DeliveryTracker {
   #accept(id: string, receipt: Receipt): void {
     if (this.#matcher.add(id))
       this.#dependencies.timeline.append({ kind: "input", id, ...receipt });
+  }
+
+  #numberOf(input: number): number {
+    if (input >= 0 || this.#feeder === null) return input;
+    return this.#matcher.indexOf(this.#feeder.idAt(~input)) ?? input;
   }
 
   #noteInputError(error: string | null): void {

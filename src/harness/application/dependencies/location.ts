@@ -53,10 +53,11 @@ export function parseLocation(text: string): Location {
   };
 }
 
-/** Returns the password before the host of a URL, as it is written and decoded. */
+/** Returns the passwords in the userinfo and the parameters of a URL, as they are written and decoded. */
 export function passwordsIn(text: string): string[] {
-  const [, password] = /\/\/[^/:@]*:([^/?#]+)@/.exec(text) ?? [];
-  return password === undefined ? [] : [password, unescape(password)];
+  return [/\/\/[^/:@;]*:([^/?#]+)@/, /[?&;]password=([^&;]+)/i]
+    .flatMap((pattern) => pattern.exec(text)?.[1] ?? [])
+    .flatMap((password) => [password, unescape(password)]);
 }
 
 function addressIn(authority: string, defaultPort: number): Address {

@@ -1,6 +1,9 @@
 // Turns the options of a run into the list of its dependencies.
+import type { Address } from "../../../base/address.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../timeline/run-events.ts";
+import type { Dependency } from "../../wire/dependency/relays.ts";
 import { type DeliveryOptions, deliverySpecOf } from "../delivery/spec.ts";
 import type { ApplicationOptions, DependencyOptions } from "../options.ts";
 import { type Environment, processesOf } from "../processes/spec.ts";
@@ -9,12 +12,17 @@ import { longFormOf } from "./option.ts";
 
 const NAME = /^[A-Za-z_][\w.-]*$/;
 
-/** A dependency that the options name. Its `kind` says how the application learns its address. */
-export type DependencySpec = { readonly name: string; readonly listenPort?: number | undefined } & (
+/** A server besides Kafka that the application calls. Its `kind` says how the application learns its address. */
+export type DependencySpec = { readonly name: string; readonly listen?: Address | undefined } & (
   | { readonly kind: "variable"; readonly location: Location }
   | { readonly kind: "placeholder"; readonly location: Location; readonly text: string }
   /** The run itself is the server, and sets the variable. */
   | { readonly kind: "webhook" }
+  /** Its host names resolve to the relay, which listens on each of its ports. */
+  | {
+      readonly kind: "compose";
+      readonly routes: readonly Pick<Dependency, "listen" | "upstream">[];
+    }
 );
 
 /** `inherited` has the variables that every process inherits. Throws INVALID_ARGUMENT. */
@@ -35,8 +43,9 @@ export function dependencySpecsOf(
 }
 
 export function describeDependency(spec: DependencySpec): DependencyDescription {
-  const protocol = spec.kind === "webhook" ? "http" : spec.location.protocol;
-  return { name: spec.name, protocol, origin: spec.kind };
+  const { name, kind: origin } = spec;
+  if (spec.kind === "compose") return { name, origin, protocol: null };
+  return { name, origin, protocol: spec.kind === "webhook" ? "http" : spec.location.protocol };
 }
 
 function specOf(
@@ -49,10 +58,19 @@ function specOf(
     fail("A --dependency has no name. Use VARIABLE or NAME=ADDRESS, as in db=localhost:5432.");
   if (address === "")
     fail(`The address of ${name} is empty, or was not saved. Pass --dependency ${name}=ADDRESS.`);
+  const listen = listenPort === undefined ? undefined : { host: LOOPBACK, port: listenPort };
   if (address !== undefined) {
     const location = locationOf(`--dependency ${name}`, address);
-    return { kind: "placeholder", name, listenPort, location, text: address };
+    return { kind: "placeholder", name, listen, location, text: address };
   }
+  return { kind: "variable", name, listen, location: locationInVariable(name, options, inherited) };
+}
+
+function locationInVariable(
+  name: string,
+  options: ApplicationOptions,
+  inherited: Environment,
+): Location {
   const [location, ...others] = processesOf(options)
     .filter(([, { driver }]) => driver !== true)
     .flatMap(([, { env }]) => env?.[name] ?? options.env?.[name] ?? inherited[name] ?? [])
@@ -65,7 +83,7 @@ function specOf(
   const { host, port } = location.address;
   if (others.some((each) => each.address.host !== host || each.address.port !== port))
     fail(`The processes have different servers in ${name}. Give each server its own variable.`);
-  return { kind: "variable", name, listenPort, location };
+  return location;
 }
 
 function locationOf(subject: string, text: string): Location {

@@ -6,7 +6,7 @@ import { within } from "../../../client/wait.ts";
 import type { Execution, ExecutionOptions } from "./execution.ts";
 import type { Outcome } from "./exit.ts";
 import { LineSplitter } from "./lines.ts";
-import { localPortsOf } from "./process-table.ts";
+import { socketsOf, type TcpSocket } from "./process-table.ts";
 import { ProcessTree } from "./process-tree.ts";
 
 const POLL_MS = 50;
@@ -85,9 +85,14 @@ export class ProcessExecution implements Execution {
   }
 
   async localPorts(): Promise<readonly number[]> {
-    const ports = await localPortsOf(this.#tree.search().map(({ pid }) => pid));
+    const sockets = await this.sockets();
+    const ports = sockets.flatMap(({ localPort, remote }) => (remote === null ? [] : localPort));
     for (const port of ports) this.seenPorts.add(port);
     return ports;
+  }
+
+  sockets(): Promise<readonly TcpSocket[]> {
+    return socketsOf(this.#tree.search().map(({ pid }) => pid));
   }
 
   #spawn(): Promise<Outcome> {

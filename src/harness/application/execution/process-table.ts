@@ -1,6 +1,9 @@
 // What the operating system knows about processes: from /proc on Linux, and from ps and lsof elsewhere.
 import { execFile, execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
+import { SocketAddress } from "node:net";
+import { endianness } from "node:os";
+import { type Address, parseAddress } from "../../../base/address.ts";
 
 const HAS_PROC = existsSync("/proc/self/stat");
 /** macOS always has these programs, but a short PATH lacks their directories. */
@@ -43,10 +46,16 @@ export function parsePs(output: string): ProcessEntry[] {
   }));
 }
 
-/** Returns the local ports of the TCP connections of processes, or none if they cannot be found out. */
-export function localPortsOf(pids: readonly number[]): Promise<number[]> {
+export interface TcpSocket {
+  readonly localPort: number;
+  /** Null if it is not connected, as a listener is. */
+  readonly remote: Address | null;
+}
+
+/** Returns the TCP sockets of processes, or none if they cannot be found out. */
+export function socketsOf(pids: readonly number[]): Promise<TcpSocket[]> {
   if (pids.length === 0) return Promise.resolve([]);
-  if (HAS_PROC) return Promise.resolve(portsFromProc(pids));
+  if (HAS_PROC) return Promise.resolve(socketsFromProc(pids));
   const args = ["-nP", "-a", "-p", pids.join(","), "-iTCP", "-Fn"];
   return new Promise((resolve) => {
     // lsof also fails if it finds nothing.
@@ -54,12 +63,28 @@ export function localPortsOf(pids: readonly number[]): Promise<number[]> {
   });
 }
 
-/** Returns the local ports in the output of `lsof -Fn`, which has lines such as `n[::1]:50123->[::1]:9092`. */
-export function parseLsof(output: string): number[] {
-  return Array.from(output.matchAll(/^n.*:(\d+)->/gm), ([, port]) => Number(port));
+/** Parses the output of `lsof -Fn`, which has lines such as `n[::1]:50123->[::1]:9092` and `n*:8080`. */
+export function parseLsof(output: string): TcpSocket[] {
+  return Array.from(output.matchAll(/^n[^>\n]*:(\d+)(?:->(.*))?$/gm), ([, port, remote = ""]) => ({
+    localPort: Number(port),
+    remote: parseAddress(remote),
+  }));
 }
 
-function portsFromProc(pids: readonly number[]): number[] {
+/** Parses an address of /proc/net/tcp or tcp6, such as `0100007F:1538`. Each word of the host has the machine's byte order. */
+export function parseProcAddress(text: string): Address {
+  const [words = "", port = ""] = text.split(":");
+  const bytes = Buffer.from(words, "hex");
+  if (endianness() === "LE") bytes.swap32();
+  const hex = bytes.toString("hex");
+  const isIpv4 = /^(0{20}ffff)?.{8}$/.test(hex);
+  const host = isIpv4
+    ? bytes.subarray(-4).join(".")
+    : new SocketAddress({ family: "ipv6", address: hex.replaceAll(/.{4}(?!$)/g, "$&:") }).address;
+  return { host, port: Number.parseInt(port, 16) };
+}
+
+function socketsFromProc(pids: readonly number[]): TcpSocket[] {
   const files = new Set(
     pids.flatMap((pid) =>
       orElse(() => readdirSync(`/proc/${pid}/fd`), []).map((fd) =>
@@ -71,8 +96,11 @@ function portsFromProc(pids: readonly number[]): number[] {
   const rows = ["tcp", "tcp6"].flatMap((table) => textOf(`/proc/net/${table}`).split("\n"));
   return rows.flatMap((row) => {
     const { 1: local = "", 2: remote = "", 9: inode } = row.trim().split(/\s+/);
-    if (!files.has(`socket:[${inode}]`) || remote.endsWith(":0000")) return [];
-    return Number.parseInt(local.slice(local.indexOf(":") + 1), 16);
+    if (!files.has(`socket:[${inode}]`)) return [];
+    return {
+      localPort: parseProcAddress(local).port,
+      remote: remote.endsWith(":0000") ? null : parseProcAddress(remote),
+    };
   });
 }
 

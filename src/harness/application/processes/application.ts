@@ -1,5 +1,6 @@
 import type { OutputLine } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
+import type { Address } from "../../../base/address.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
@@ -18,6 +19,7 @@ import {
   type InstanceSpec,
   instancesOf,
   isService,
+  type Routes,
   sharedEnvironmentOf,
   withBrokers,
 } from "./spec.ts";
@@ -40,6 +42,7 @@ export interface ApplicationDependencies {
   readonly env: Environment;
   /** Supplies the instances instead of the options. */
   readonly deployment?: Deployment | undefined;
+  readonly routes?: Routes | undefined;
   /** Receives every complete line. */
   readonly onLine: (line: OutputLine) => void;
   /** Receives the output, before `options.stdio` has it printed. */
@@ -81,10 +84,11 @@ export class Application {
 
   /** Starts nothing. Call `stop` in the end, even if the application has exited. */
   constructor(dependencies: ApplicationDependencies) {
-    const { options, bootstrapServers, env, deployment } = dependencies;
+    const { options, bootstrapServers, env, deployment, routes } = dependencies;
     this.#dependencies = dependencies;
     this.#env = sharedEnvironmentOf(options, bootstrapServers, env);
-    const specs = deployment?.instances ?? instancesOf(options, bootstrapServers, this.#env);
+    const specs =
+      deployment?.instances ?? instancesOf(options, bootstrapServers, this.#env, routes);
     this.#instances = specs.map((spec) => this.#instanceOf(spec, specs.length === 1));
     this.#targets = this.#instances.filter(({ spec }) => !spec.isDriver);
     this.#drivers = this.#instances.filter(({ spec }) => spec.isDriver);
@@ -108,11 +112,13 @@ export class Application {
 
   /** Runs the option `reset`. Rejects with START_FAILED if it fails. */
   async reset(): Promise<void> {
-    const { options, bootstrapServers } = this.#dependencies;
+    const { options, bootstrapServers, routes } = this.#dependencies;
     if (options.reset === undefined) return;
     const signal = AbortSignal.any([this.#stopped.signal, options.signal ?? []].flat());
-    const { failure } = await runShell(withBrokers(options.reset, bootstrapServers), {
-      env: this.#env,
+    const program = { command: [withBrokers(options.reset, bootstrapServers)], env: this.#env };
+    const { command, env } = routes?.direct(program) ?? program;
+    const { failure } = await runShell(command.join(" "), {
+      env,
       timeoutMs: this.#startTimeoutMs(),
       signal,
     });
@@ -149,6 +155,21 @@ export class Application {
     const instance = await this.#ownerOf(clientPort);
     instance?.addPort(clientPort);
     return instance && { name: instance.spec.name, isDriver: instance.spec.isDriver };
+  }
+
+  /** Resolves with the servers to which the instances are connected, other than the application's own. */
+  async servers(): Promise<Address[]> {
+    const socketsOf = async (instances: readonly Instance[]) =>
+      (await Promise.all(instances.map((each) => each.sockets()))).flat();
+    const [ofTargets, ofDrivers] = [await socketsOf(this.#targets), await socketsOf(this.#drivers)];
+    const ownPorts = new Set(
+      [...ofTargets, ...ofDrivers].flatMap(({ localPort, remote }) =>
+        remote === null ? localPort : [],
+      ),
+    );
+    return ofTargets.flatMap(({ localPort, remote }) =>
+      remote === null || ownPorts.has(localPort) || ownPorts.has(remote.port) ? [] : remote,
+    );
   }
 
   /** Writes a line to the stdin of the running instances in rotation. Resolves with whether it was written. */

@@ -3,6 +3,7 @@ import { sleep } from "../../../client/wait.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
+import type { TcpSocket } from "../execution/process-table.ts";
 import { probeHttp, probeTcp } from "./readiness.ts";
 import { runShell } from "../execution/shell.ts";
 import type { InstanceSpec } from "./spec.ts";
@@ -84,6 +85,10 @@ export class Instance {
 
   localPorts(): Promise<readonly number[]> {
     return this.#execution?.localPorts() ?? Promise.resolve([]);
+  }
+
+  sockets(): Promise<readonly TcpSocket[]> {
+    return this.#execution?.sockets?.() ?? Promise.resolve([]);
   }
 
   /** Notes a connection of the current process, which may close too soon for a sample to find it. */

@@ -21,6 +21,20 @@ const BROKER_VARIABLES = [
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+/** A command and the variables that it gets besides the inherited ones. */
+export interface Program {
+  readonly command: readonly string[];
+  readonly env: Environment;
+}
+
+/** Gives a program the addresses of the application's dependencies. */
+export interface Routes {
+  /** With the real addresses, for a program that must get no faults. */
+  direct(program: Program): Program;
+  /** With the addresses of the relays, once those are open. */
+  relayed(program: Program): Program;
+}
+
 /** One copy of one of the application's processes. */
 export interface InstanceSpec {
   /** Such as "application" or, if its process has several instances, "worker#2". */
@@ -84,6 +98,7 @@ export function instancesOf(
   options: ApplicationOptions,
   brokers: string,
   shared: Environment,
+  routes?: Routes,
 ): InstanceSpec[] {
   return processesOf(options).flatMap(([name, { command, env, instances = 1, ready, driver }]) =>
     Array.from({ length: instances }, (_, index): InstanceSpec => {
@@ -95,10 +110,13 @@ export function instancesOf(
           HOLDFAST_INSTANCE: String(index + 1),
         },
       };
+      const direct = (): Program => routes?.direct(program) ?? program;
+      const routed = (): Program =>
+        driver === true ? direct() : (routes?.relayed(program) ?? program);
       return {
         name: instanceNameOf(name, index, instances),
-        launch: (streams) => new ProcessExecution({ ...program, ...streams, ownsDaemons: true }),
-        env: program.env,
+        launch: (streams) => new ProcessExecution({ ...routed(), ...streams, ownsDaemons: true }),
+        env: direct().env,
         ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
         isDriver: driver === true,
       };

@@ -103,6 +103,9 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     )
     .describe("Why the audit cannot pass even without an error"),
   coverage: z.object({ hit: texts, missed: texts, untested: texts, skipped: texts }).optional(),
+  dependencies: z
+    .object({ broken: texts, spared: texts, unused: texts, undescribed: texts })
+    .optional(),
   findings: z.array(finding),
   warnings: z.array(warning).describe("What else is worth knowing. It does not change the verdict"),
   target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),

@@ -1,4 +1,5 @@
 import { FEED_CLIENT_ID, type RunFact } from "../../timeline/run-events.ts";
+import { addressText } from "../../../base/address.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import type { ClusterClient } from "../../../client/cluster-client.ts";
 import { groupLag } from "../../../client/group-lag.ts";
@@ -16,6 +17,9 @@ const DELIVERY_POLL_MS = 200;
 const LAG_POLL_MS = 500;
 const TOPIC_POLL_MS = 250;
 const MEMBER_POLL_MS = 1_000;
+const SERVER_POLL_MS = 1_000;
+/** A crawler connects to any number of servers. */
+const MAX_SERVER_COUNT = 100;
 
 const clock = new SystemClock();
 
@@ -23,7 +27,9 @@ export interface MonitorDependencies {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   /** Returns the path of each node's request log. A later call may add paths at the end. */
   readonly requestLogPaths: () => readonly string[];
-  readonly application: Pick<Application, "instanceAt" | "names">;
+  readonly application: Pick<Application, "instanceAt" | "names" | "servers">;
+  /** Returns the ports at which the run serves the application now: those of the brokers, the relays and the control API. */
+  readonly ownPorts: () => readonly number[];
   readonly tracker: Pick<DeliveryTracker, "poll">;
   /** A client whose requests get no faults. The monitor closes it. */
   readonly client: ClusterClient;
@@ -48,6 +54,8 @@ export class Monitor implements LiveState {
   deliveryPollMs = 0;
   readonly #dependencies: MonitorDependencies;
   readonly #tails: RequestLogTail[] = [];
+  readonly #ownPorts = new Set<number>();
+  readonly #servers = new Set<string>();
   readonly #stopped = new AbortController();
   readonly #loops: Promise<unknown>;
   /** Older log entries belong to an earlier cluster in the same directory. */
@@ -64,6 +72,7 @@ export class Monitor implements LiveState {
       this.#every(LAG_POLL_MS, () => this.#readLags()),
       this.#every(TOPIC_POLL_MS, () => this.#readTopicConfigs()),
       this.#every(MEMBER_POLL_MS, () => this.#readMembers()),
+      this.#every(SERVER_POLL_MS, () => this.#readServers()),
     ]);
   }
 
@@ -149,6 +158,19 @@ export class Monitor implements LiveState {
       const startMs = this.nowMs;
       const lag = await groupLag(client, group, [...topics], shared?.lagScope(this.traffic));
       if (lag !== null) this.append({ kind: "group-lag", group, startMs, ...lag });
+    }
+  }
+
+  async #readServers(): Promise<void> {
+    const { application, ownPorts } = this.#dependencies;
+    const servers = await application.servers();
+    // A scenario may give a broker another port, and a connection to the old one may linger.
+    for (const port of ownPorts()) this.#ownPorts.add(port);
+    for (const server of servers.filter(({ port }) => !this.#ownPorts.has(port))) {
+      const address = addressText(server);
+      if (this.#servers.has(address) || this.#servers.size >= MAX_SERVER_COUNT) continue;
+      this.#servers.add(address);
+      this.append({ kind: "other-server", address });
     }
   }
 

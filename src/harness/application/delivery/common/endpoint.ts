@@ -32,9 +32,11 @@ export interface EndpointContext {
   readonly connect: (clientId: string) => ClusterClient;
   readonly mayCreateTopics: boolean;
   /** The variables that the run adds to the environment of a command. */
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: Readonly<Record<string, string | undefined>>;
   /** The number of instances of the application, without its drivers. */
   readonly instanceCount: number;
+  /** Returns the growing list of the requests that have taken effect at the webhook in a variable. */
+  readonly requestsTo: (variable: string) => readonly string[];
   /** Writes a line, given without a line break, to the stdin of a running instance. Resolves with whether it was written. */
   readonly writeStdin: (line: string) => Promise<boolean>;
 }

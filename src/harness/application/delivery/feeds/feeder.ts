@@ -1,5 +1,6 @@
 import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts";
 import { within } from "../../../../client/wait.ts";
+import { IdMatcher } from "../../../checks/evidence/id-matcher.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Feed, Receipt } from "./feed.ts";
 
@@ -33,7 +34,10 @@ export class Feeder {
   /** While true, the application counts as behind, whatever has arrived. */
   isSlowed = false;
   readonly #options: FeederOptions;
-  readonly #inFlight = new Set<Promise<void>>();
+  /** The sends in flight, by their position in the feed. */
+  readonly #inFlight = new Map<number, Promise<void>>();
+  /** Its index of an id is the position of that id in the feed. */
+  readonly #sent = new IdMatcher("fed");
   #sentCount = 0;
   #acceptedCount = 0;
   #state: "new" | "running" | "stopping" | "stopped" = "new";
@@ -55,6 +59,20 @@ export class Feeder {
   /** Whether no input is in flight. */
   get isIdle(): boolean {
     return this.#inFlight.size === 0;
+  }
+
+  idAt(position: number): string {
+    return String(this.#options.firstId + position);
+  }
+
+  /** Returns the positions in the feed of the ids in a text, whether they have been accepted or not. */
+  positionsIn(text: string): readonly number[] {
+    return this.#sent.find(text);
+  }
+
+  /** Resolves when the inputs at these positions have been accepted or have failed. */
+  async whenSettled(positions: readonly number[]): Promise<void> {
+    for (const position of positions) await this.#inFlight.get(position);
   }
 
   start(): void {
@@ -80,7 +98,7 @@ export class Feeder {
   async #stop(): Promise<void> {
     this.#state = "stopping";
     this.#timer?.cancel();
-    await within(STOP_TIMEOUT_MS, Promise.all(this.#inFlight), this.#options.clock);
+    await within(STOP_TIMEOUT_MS, Promise.all(this.#inFlight.values()), this.#options.clock);
     this.#state = "stopped";
     this.#options.feed.close?.();
   }
@@ -134,13 +152,15 @@ export class Feeder {
   }
 
   #send(): void {
-    const id = String(this.#options.firstId + this.#sentCount);
+    const position = this.#sentCount;
+    const id = this.idAt(position);
     this.#sentCount += 1;
+    this.#sent.add(id);
     const sending = this.#deliver(id).finally(() => {
-      this.#inFlight.delete(sending);
+      this.#inFlight.delete(position);
       this.#onSettled?.();
     });
-    this.#inFlight.add(sending);
+    this.#inFlight.set(position, sending);
   }
 
   async #deliver(id: string): Promise<void> {

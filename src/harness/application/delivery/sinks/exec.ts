@@ -1,6 +1,6 @@
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import { runShell } from "../../execution/shell.ts";
-import type { EndpointKind } from "../common/endpoint.ts";
+import type { EndpointContext, EndpointKind } from "../common/endpoint.ts";
 import { QUERY_TIMEOUT_MS, type Sink, type SinkSpec, type Visit, visitLines } from "./sink.ts";
 
 export const EXEC_SINK: EndpointKind<SinkSpec> = {
@@ -13,15 +13,11 @@ export const EXEC_SINK: EndpointKind<SinkSpec> = {
 export class ExecSink implements Sink {
   oldLines: readonly string[] = [];
   readonly #command: string;
-  readonly #env: Readonly<Record<string, string>>;
+  readonly #env: EndpointContext["env"];
   readonly #timeoutMs: number;
   readonly #closed = new AbortController();
 
-  constructor(
-    command: string,
-    env: Readonly<Record<string, string>>,
-    timeoutMs = QUERY_TIMEOUT_MS,
-  ) {
+  constructor(command: string, env: EndpointContext["env"], timeoutMs = QUERY_TIMEOUT_MS) {
     this.#command = command;
     this.#env = env;
     this.#timeoutMs = timeoutMs;

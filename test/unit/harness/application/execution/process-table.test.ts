@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import {
   parseLsof,
+  parseProcAddress,
   parsePs,
 } from "../../../../../src/harness/application/execution/process-table.ts";
 
@@ -13,11 +14,23 @@ test("the output of ps gives the processes other than zombies", () => {
   expect([first!.commandLine(), others]).toEqual(["node app.js HOME=/", []]);
 });
 
-test("the output of lsof gives the local ports of connections", () => {
+test("the output of lsof gives listeners and connections", () => {
   const output =
     "p7\nf3\nn*:8080\nf4\nn127.0.0.1:50001->127.0.0.1:9092\nn[::1]:50002->[::1]:9092\n";
-  expect(parseLsof(output)).toEqual([50_001, 50_002]);
+  expect(parseLsof(output)).toEqual([
+    { localPort: 8080, remote: null },
+    { localPort: 50_001, remote: { host: "127.0.0.1", port: 9092 } },
+    { localPort: 50_002, remote: { host: "::1", port: 9092 } },
+  ]);
   // An unconnected socket has no arrow.
   const ofSeveral = "p811\nf21\nn*:*\np812\nf9\nn[::127.0.0.1]:49731->[::127.0.0.1]:9092\n";
-  expect(parseLsof(ofSeveral)).toEqual([49_731]);
+  expect(parseLsof(ofSeveral)).toMatchObject([{ localPort: 49_731 }]);
+});
+
+test.for([
+  ["0100007F:1538", "127.0.0.1"],
+  ["0000000000000000FFFF00000500000A:1538", "10.0.0.5"],
+  ["00000000000000000000000001000000:1538", "::1"],
+] as const)("the address %s of /proc is port 5432 of %s", ([text, host]) => {
+  expect(parseProcAddress(text)).toEqual({ host, port: 5432 });
 });
