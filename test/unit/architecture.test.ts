@@ -32,6 +32,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness":
     "timeline < faults < wire < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
+  "src/harness/wire": ". < dependency, kafka",
   "src/harness/checks":
     "deliveries.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
@@ -116,7 +117,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {
     module: /^(node:)?zlib$/,
-    files: /^src\/(protocol\/records\/compression|server\/process\/offload)/,
+    files: /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/application\/)/,
   },
   {
     module: /^(node:)?child_process$/,

@@ -99,6 +99,7 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
       const report = reportIn(join(folder, "holdfast-report"));
       const missing = report.findings.filter(({ kind }) => kind === "missing");
       expect(witness.accepted.length).toBeGreaterThan(100);
+      expect(report.dependencies?.broken).toEqual(["db"]);
       expect(lost.length > 0).toBe(isLossy);
       expect(missing.reduce((sum, { count }) => sum + count, 0)).toBe(lost.length);
       expect(await remainsOf(run, folder)).toEqual([]);

@@ -13,7 +13,11 @@ const PROGRESS_LINE = /^(Container|Network|Volume) \S+ +Creat(ing|ed)$/;
 
 const container = z.object({
   Id: z.string(),
-  Config: z.object({ Labels: z.record(z.string(), z.string()), StopSignal: z.string().optional() }),
+  Config: z.object({
+    Labels: z.record(z.string(), z.string()),
+    StopSignal: z.string().optional(),
+    ExposedPorts: z.record(z.string(), z.unknown()).nullish(),
+  }),
   State: z.object({
     Status: z.string(),
     ExitCode: z.number(),

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import { ClusterError } from "../../../client/errors.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
-import { commandLineOf, type Project, repositoryOf, type Service } from "./model.ts";
+import { commandLineOf, hostNamesOf, type Project, repositoryOf, type Service } from "./model.ts";
 
 const DEFAULT_PORT = 9092;
 const KAFKA_IMAGE =
@@ -72,7 +72,7 @@ export function findKafka(project: Project, file: string): KafkaServices {
   const brokers = brokersOf(all);
   const services = brokers.map(([name]) => name);
   checkIsOneCluster(brokers, file);
-  const ownNames = [...brokers.flatMap(namesOf), ...linkAliasesOf(project, services)];
+  const ownNames = services.flatMap((name) => hostNamesOf(project, name));
   const listeners = brokers.flatMap(([, service]) => listenersOf(service));
   const uses = all
     .filter(([name]) => !services.includes(name))
@@ -157,17 +157,6 @@ function plaintextPortsOf(
   }
   const ports = unique([...plain, ...uses].map(({ port }) => port));
   return ports.length === 0 ? [DEFAULT_PORT] : ports;
-}
-
-function namesOf([name, { hostname, container_name, networks = {} }]: [string, Service]): string[] {
-  const aliases = Object.values(networks).flatMap((network) => network?.aliases ?? []);
-  return [name, hostname ?? [], container_name ?? [], aliases].flat();
-}
-
-function linkAliasesOf(project: Project, brokers: readonly string[]): string[] {
-  return Object.values(project.services)
-    .flatMap(({ links = [] }) => links.map((link) => link.split(":")))
-    .flatMap(([service = "", alias]) => (brokers.includes(service) ? (alias ?? []) : []));
 }
 
 /** Returns the advertised listeners that are meant for containers, rather than for the host or for controllers. */

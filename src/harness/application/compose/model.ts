@@ -81,6 +81,28 @@ export function dependenciesOf({ depends_on = {} }: Service): string[] {
   return Object.keys(depends_on);
 }
 
+/** Returns the host names under which the other containers reach a service. */
+export function hostNamesOf({ services }: Project, name: string): string[] {
+  const { hostname, container_name, networks = {} } = services[name] ?? {};
+  const aliases = Object.values(networks).flatMap((network) => network?.aliases ?? []);
+  const linkAliases = Object.values(services)
+    .flatMap(({ links = [] }) => links.map((link) => link.split(":")))
+    .flatMap(([target, alias]) => (target === name ? (alias ?? []) : []));
+  return [name, hostname ?? [], container_name ?? [], aliases, linkAliases].flat();
+}
+
+/** Returns the `extra_hosts` of a service with which these host names resolve to `address`. */
+export function extraHostsOf(
+  { extra_hosts = [] }: Service,
+  hosts: readonly string[],
+  address: string,
+): string[] {
+  return [
+    ...extra_hosts.filter((each) => !hosts.includes(each.replace(/[=:].*/, ""))),
+    ...hosts.map((host) => `${host}:${address}`),
+  ];
+}
+
 /** Returns the number of containers that a service has. */
 export function replicasOf({ scale, deploy }: Service): number {
   return scale ?? deploy?.replicas ?? 1;

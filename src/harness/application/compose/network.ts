@@ -72,7 +72,7 @@ export class KafkaNetwork {
     return new KafkaNetwork(name, isLocal ? route : DESKTOP_ROUTE);
   }
 
-  /** Whether a connection's source address tells its container. */
+  /** Whether this machine sees the containers' own addresses, so that it can tell them apart and connect to them. */
   get showsClients(): boolean {
     return this.route !== DESKTOP_ROUTE;
   }
@@ -82,17 +82,17 @@ export class KafkaNetwork {
     if (address === this.route.listenHost) return null;
     const known = (await this.#containers)?.get(address);
     if (known !== undefined) return known;
-    this.#containers = describe(this.name).then(
-      ({ Containers }) =>
-        new Map(
-          Object.entries(Containers).map(([id, each]) => [
-            each.IPv4Address.replace(/\/.*/, ""),
-            id,
-          ]),
-        ),
+    this.#containers = this.addresses().then(
+      (addresses) => new Map([...addresses].map(([id, each]) => [each, id])),
       () => new Map(),
     );
     return (await this.#containers).get(address) ?? null;
+  }
+
+  /** Resolves with the IP addresses of the running containers, by id. */
+  async addresses(): Promise<Map<string, string>> {
+    const containers = Object.entries((await describe(this.name)).Containers);
+    return new Map(containers.map(([id, each]) => [id, each.IPv4Address.replace(/\/.*/, "")]));
   }
 
   /** Call it when a container starts or exits: the engine gives a free address to the next container. */

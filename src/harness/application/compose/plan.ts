@@ -1,7 +1,15 @@
 // Derives the project that a run starts from the user's: without Kafka, and sharing no state with the user's stack.
 import { ClusterError } from "../../../client/errors.ts";
 import { findKafka, type KafkaServices } from "./kafka.ts";
-import { commandLineOf, fixedPortsOf, type Project, replicasOf, type Service } from "./model.ts";
+import {
+  commandLineOf,
+  dependenciesOf,
+  extraHostsOf,
+  fixedPortsOf,
+  type Project,
+  replicasOf,
+  type Service,
+} from "./model.ts";
 import { type Role, rolesOf } from "./roles.ts";
 
 /** The key of the network on which the containers reach the brokers. */
@@ -86,6 +94,17 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   return { kafka, roles, project, warnings };
 }
 
+/** Whether a service is a part of the application, or can start only after one. */
+export function needsApplication(
+  plan: Pick<ComposePlan, "project" | "roles">,
+  name: string,
+): boolean {
+  return (
+    plan.roles.get(name) === "application" ||
+    dependenciesOf(plan.project.services[name] ?? {}).some((each) => needsApplication(plan, each))
+  );
+}
+
 /** Attaches the services to the network `networkName`, and resolves Kafka's host names to `address`. */
 export function withKafkaAt(
   project: Project,
@@ -95,10 +114,7 @@ export function withKafkaAt(
   const connected = (service: Service): Service => ({
     ...service,
     networks: { ...service.networks, [KAFKA_NETWORK]: null },
-    extra_hosts: [
-      ...(service.extra_hosts ?? []).filter((each) => !hosts.includes(each.replace(/[=:].*/, ""))),
-      ...hosts.map((host) => `${host}:${address}`),
-    ],
+    extra_hosts: extraHostsOf(service, hosts, address),
   });
   const services = Object.entries(project.services).map(
     ([name, each]) => [name, each.network_mode === undefined ? connected(each) : each] as const,

@@ -14,6 +14,7 @@ import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
+import { type DependencySpec, describeDependency } from "../dependencies/spec.ts";
 import type { ApplicationOptions } from "../options.ts";
 import {
   type Deployment,
@@ -22,11 +23,13 @@ import {
   type InstanceSpec,
 } from "../processes/spec.ts";
 import { ContainerExecution } from "./container.ts";
-import { docker, inspect, scheduleRemoval } from "./docker.ts";
+import { type Detours, detoursOf } from "./detours.ts";
+import { type ContainerInfo, docker, inspect, scheduleRemoval } from "./docker.ts";
 import { fixedPortsOf, type Project, projectSchema, replicasOf } from "./model.ts";
 import { KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
 import { Relay } from "./relay.ts";
+import { serversOf, withDetour } from "./servers.ts";
 import { Startup } from "./startup.ts";
 
 const MAX_REPLICATION_FACTOR = 3;
@@ -37,6 +40,7 @@ interface StackConfig {
   readonly options: ApplicationOptions;
   readonly spec: ClusterSpec;
   readonly situation: Situation;
+  readonly dependencies: readonly DependencySpec[];
   readonly startTimeoutMs: number;
 }
 
@@ -60,6 +64,9 @@ export class ComposeStack implements Deployment {
   #containers: readonly Container[] = [];
   /** The contents of the project's `secrets`. */
   #secrets: readonly string[] = [];
+  #detours: Detours | null = null;
+  /** The IP addresses of the containers that the application needs, by id, once they run. */
+  #addresses: ReadonlyMap<string, string> = new Map();
   #network: KafkaNetwork | null = null;
   #startup: Startup | null = null;
   #cluster: Cluster | null = null;
@@ -97,7 +104,18 @@ export class ComposeStack implements Deployment {
   }
 
   get warnings(): readonly string[] {
-    return this.#plan.warnings;
+    const { servers = [], blocked = [] } = this.#detours ?? {};
+    const relayed = servers.map(({ service, ports }) => `${service} (port ${ports.join(", ")})`);
+    return [
+      ...this.#plan.warnings,
+      ...(relayed.length > 0
+        ? [`The application reaches ${relayed.join(", ")} through a relay.`]
+        : []),
+      ...blocked.map(
+        ({ service, port }) =>
+          `${service} gets no faults, because its relay cannot have port ${port}: another service or a program of this machine has it, or it needs root.`,
+      ),
+    ];
   }
 
   /** The variables of all services and the project's `secrets`, so that secret values can be kept out of the report. */
@@ -134,8 +152,11 @@ export class ComposeStack implements Deployment {
     const route = { networkName: network.name, address: network.route.address };
     const complete = await withFiles(project, directory, { ...process.env, ...options.env });
     this.#secrets = await secretsOf(complete);
-    await writeFile(file, JSON.stringify(withKafkaAt(complete, kafka.hosts, route)));
-    await this.#createContainers(file, network);
+    const { dependencies } = await this.#createContainers(
+      withKafkaAt(complete, kafka.hosts, route),
+      file,
+      network,
+    );
     const replicas = Object.entries(project.services)
       .filter(([name]) => roles.get(name) === "application")
       .map(([, service]) => replicasOf(service));
@@ -152,7 +173,12 @@ export class ComposeStack implements Deployment {
         config: { ...kafka.config, ...spec.config },
         topics: { ...kafka.topics, ...spec.topics },
       },
-      situation: { ...situation, instanceCount: Math.max(...replicas) },
+      situation: {
+        ...situation,
+        instanceCount: Math.max(...replicas),
+        dependencies: dependencies.map(describeDependency),
+      },
+      dependencies,
     };
   }
 
@@ -164,6 +190,7 @@ export class ComposeStack implements Deployment {
     const startup = must(this.#startup, "the containers have been created");
     await startup.startIndependent(AbortSignal.any([this.#closed.signal, signal ?? []].flat()));
     signal?.throwIfAborted();
+    this.#addresses = await must(this.#network, "the containers have a network").addresses();
   }
 
   clientAt(clientPort: number): string | null {
@@ -219,22 +246,48 @@ export class ComposeStack implements Deployment {
     return advertise;
   }
 
-  async #createContainers(file: string, network: KafkaNetwork): Promise<void> {
-    const { options, startTimeoutMs } = this.#config;
+  /** Only a container tells the ports that its image exposes, so those of the application are created twice. */
+  async #createContainers(project: Project, file: string, network: KafkaNetwork): Promise<Detours> {
+    const created = await this.#compose(project, file);
+    const exposedPortsOf = (service: string): string[] =>
+      Object.keys(created.get(service)?.[0]?.Config.ExposedPorts ?? {});
+    const detours = (this.#detours = await detoursOf({
+      route: network.route,
+      servers: network.showsClients ? serversOf(this.#plan, exposedPortsOf) : [],
+      webhooks: this.#config.dependencies,
+      addressOf: (service) =>
+        this.#addresses.get(this.#containers.find((each) => each.service === service)?.id ?? ""),
+    }));
+    const byService =
+      detours.dependencies.length === 0
+        ? created
+        : await this.#compose(withDetour(project, this.#plan.roles, detours), file, "--no-build");
+    this.#adopt(byService, network);
+    return detours;
+  }
+
+  /** Creates the containers that are missing or have changed. Resolves with all of them, by service. */
+  async #compose(
+    project: Project,
+    file: string,
+    ...flags: string[]
+  ): Promise<Map<string, ContainerInfo[]>> {
+    const { signal } = this.#config.options;
     const compose = (...args: string[]): Promise<string> =>
-      docker(["compose", "-p", this.#name, "-f", file, ...args], { signal: options.signal });
+      docker(["compose", "-p", this.#name, "-f", file, ...args], { signal });
+    await writeFile(file, JSON.stringify(project));
     await explaining(
-      compose("create"),
+      compose("create", ...flags),
       (reason) =>
         `Cannot create the containers (${reason}). Check that "docker compose create --build" works.`,
     );
     const all = await inspect(
       (await compose("ps", "--all", "--quiet")).split("\n").filter(Boolean),
     );
-    const byService = groupBy(
-      all,
-      ({ Config }) => Config.Labels["com.docker.compose.service"] ?? "",
-    );
+    return groupBy(all, ({ Config }) => Config.Labels["com.docker.compose.service"] ?? "");
+  }
+
+  #adopt(byService: ReadonlyMap<string, readonly ContainerInfo[]>, network: KafkaNetwork): void {
     const ids = new Map([...byService].map(([name, each]) => [name, each.map(({ Id }) => Id)]));
     this.#containers = [...ids].flatMap(([service, each]) =>
       each.map((id, index) => ({ id, service, name: instanceNameOf(service, index, each.length) })),
@@ -242,7 +295,7 @@ export class ComposeStack implements Deployment {
     const startup = (this.#startup = new Startup({
       plan: this.#plan,
       containers: ids,
-      timeoutMs: startTimeoutMs,
+      timeoutMs: this.#config.startTimeoutMs,
       onStart: () => network.forgetAddresses(),
     }));
     this.instances = this.#containers

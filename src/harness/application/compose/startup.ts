@@ -3,8 +3,7 @@ import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { sleep } from "../../../client/wait.ts";
 import { HEALTH_POLL_MS } from "./container.ts";
 import { type ContainerInfo, docker, inspect, lastLinesOf } from "./docker.ts";
-import { dependenciesOf } from "./model.ts";
-import type { ComposePlan } from "./plan.ts";
+import { type ComposePlan, needsApplication } from "./plan.ts";
 
 const COMPLETED = "service_completed_successfully";
 const HEALTHY = "service_healthy";
@@ -38,7 +37,7 @@ export class Startup {
   async startIndependent(signal: AbortSignal): Promise<void> {
     const { project, roles } = this.#dependencies.plan;
     const services = Object.entries(project.services);
-    const independent = services.filter(([name]) => !this.#needsApplication(name));
+    const independent = services.filter(([name]) => !needsApplication({ project, roles }, name));
     await Promise.all(
       independent.map(async ([name]) => {
         const conditions = services.flatMap(([, each]) => each.depends_on?.[name]?.condition ?? []);
@@ -63,14 +62,6 @@ export class Startup {
         await this.#start(dependency, signal);
         await this.#waitFor(dependency, condition, signal);
       }),
-    );
-  }
-
-  #needsApplication(name: string): boolean {
-    const { project, roles } = this.#dependencies.plan;
-    const dependencies = dependenciesOf(project.services[name] ?? {});
-    return (
-      roles.get(name) === "application" || dependencies.some((each) => this.#needsApplication(each))
     );
   }
 

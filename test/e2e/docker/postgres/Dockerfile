@@ -7,5 +7,6 @@ ENV PATH=/usr/lib/postgresql/15/bin:$PATH PGDATA=/var/lib/postgresql/data
 COPY entrypoint.sh /
 VOLUME /var/lib/postgresql/data
 USER postgres
+EXPOSE 5432
 STOPSIGNAL SIGINT
 ENTRYPOINT ["sh", "/entrypoint.sh"]

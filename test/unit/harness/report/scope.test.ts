@@ -1,6 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { FaultCoverage } from "../../../../src/harness/checks/coverage.ts";
+import type { DependencyScope } from "../../../../src/harness/checks/dependency-use.ts";
 import type { FaultEvent } from "../../../../src/harness/checks/types.ts";
+import { describeScope } from "../../../../src/harness/report/scope.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { auditReport, KILL, LOST } from "../../../support/audit-reports.ts";
 
@@ -32,6 +34,28 @@ describe("stated-scope", () => {
     expect(scopeOf([KILL], { skipped: ["throttling"], untested: ["leader-move"] })).toMatch(
       /\. Left out with --skip: throttling\. Nothing to test: leader-move\.$/,
     );
+  });
+
+  test.for<[FaultEvent[], Partial<DependencyScope>, string]>([
+    [[KILL, ...CRASH], { broken: ["db"] }, "Broken: Kafka, the process and db."],
+    [[], { broken: ["db"] }, "Broken: db. Not broken: Kafka and the process."],
+    [
+      [KILL, ...CRASH],
+      { spared: ["db"], unused: ["cache"] },
+      "Broken: Kafka and the process. Not broken: db and cache (never called).",
+    ],
+    [
+      [KILL, ...CRASH],
+      { undescribed: ["127.0.0.1:5432", "10.0.0.5:8080"] },
+      "Broken: Kafka and the process. Not broken: the database at :5432, the server at 10.0.0.5:8080 (add --dependency).",
+    ],
+  ])("a pass names the other servers: %#", ([faults, scope, line]) => {
+    const report = auditReport({
+      scope: "end-to-end",
+      dependencies: { broken: [], spared: [], unused: [], undescribed: [], ...scope },
+      timeline: { ...auditReport().timeline, faults },
+    });
+    expect(describeScope(report)).toBe(line);
   });
 
   test("a pass says that no fault was asked for", () => {

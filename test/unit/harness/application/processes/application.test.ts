@@ -34,6 +34,19 @@ function setUp(options: RunOptions) {
   return { application, expired, lines, warnings, start, untilLines };
 }
 
+test("the servers of an application are neither its clients nor its own listeners", async () => {
+  const server = createServer((socket) => socket.on("error", () => null)).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const script = `const own = net.createServer(() => net.connect(${port}, "127.0.0.1", () => console.log("connected")));
+    own.listen(0, "127.0.0.1", () => net.connect(own.address().port, "127.0.0.1"));`;
+  const { application, start, untilLines } = setUp({ command: [process.execPath, "-e", script] });
+  await start();
+  await untilLines(1);
+  expect(await application.servers()).toEqual([{ host: "127.0.0.1", port }]);
+});
+
 describe("a command", () => {
   test("gets the brokers, and ends with all its output and its exit code", async () => {
     const command = sh("echo {brokers} $SPRING_KAFKA_BOOTSTRAP_SERVERS; printf last; exit 7");

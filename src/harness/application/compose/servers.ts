@@ -1,0 +1,114 @@
+// Finds the services of a project that the application may call, and leads its calls to the run's relays.
+import { type Address, parseAddress } from "../../../base/address.ts";
+import { parseLocation } from "../dependencies/location.ts";
+import {
+  commandLineOf,
+  extraHostsOf,
+  hostNamesOf,
+  type Project,
+  replicasOf,
+  type Service,
+} from "./model.ts";
+import { type ComposePlan, needsApplication } from "./plan.ts";
+
+/** A service whose host names can resolve to a relay. */
+export interface Server {
+  readonly service: string;
+  readonly hosts: readonly string[];
+  /** The TCP ports that it exposes, and those at which the application's variables and commands name it. */
+  readonly ports: readonly number[];
+}
+
+/** How the application's containers reach the relays. */
+export interface Detour {
+  readonly servers: readonly Server[];
+  /** The address to which their host names resolve. */
+  readonly address: string;
+  /** The URL of each webhook, by its variable. */
+  readonly variables: Readonly<Record<string, string>>;
+}
+
+/**
+ * Returns the services for which a relay can stand in, first those that the application names. `exposedPortsOf` returns
+ * the ports of a service's container as the engine lists them, such as `5432/tcp`.
+ */
+export function serversOf(
+  { project, roles }: Pick<ComposePlan, "project" | "roles">,
+  exposedPortsOf: (service: string) => readonly string[],
+): Server[] {
+  const all = Object.entries(project.services);
+  const named = all.flatMap(([name, each]) =>
+    roles.get(name) === "application" ? addressesIn(each) : [],
+  );
+  const servers = all.flatMap(([service, each]) => {
+    if (roles.get(service) === "job" || needsApplication({ project, roles }, service)) return [];
+    const exposed = exposedPortsOf(service);
+    // A relay has one upstream, and cannot forward UDP.
+    if (replicasOf(each) !== 1 || each.network_mode !== undefined) return [];
+    if (exposed.some((port) => !port.endsWith("/tcp"))) return [];
+    const hosts = hostNamesOf(project, service);
+    const namedPorts = named.filter(({ host }) => hosts.includes(host)).map(({ port }) => port);
+    const ports = [
+      ...new Set([...namedPorts, ...exposed.map((port) => Number.parseInt(port, 10))]),
+    ];
+    return ports.length === 0
+      ? []
+      : { server: { service, hosts, ports }, rank: namedPorts.length > 0 ? 0 : 1 };
+  });
+  return servers.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
+}
+
+/** Changes only the application's view of the servers. Jobs, health checks and `docker compose exec` stay direct. */
+export function withDetour(
+  project: Project,
+  roles: ComposePlan["roles"],
+  { servers, address, variables }: Detour,
+): Project {
+  const [hosts, relayPorts] = [
+    servers.flatMap((each) => each.hosts),
+    servers.flatMap((each) => each.ports),
+  ];
+  const services = Object.entries(project.services).map(([name, service]): [string, Service] => [
+    name,
+    {
+      ...service,
+      // A port that is published on all addresses of this machine would take the relay's too.
+      ports: service.ports?.map((each) =>
+        relayPorts.includes(Number(each.published)) && (each.host_ip ?? "0.0.0.0") === "0.0.0.0"
+          ? { ...each, host_ip: "127.0.0.1" }
+          : each,
+      ),
+      ...(roles.get(name) === "application" &&
+        service.network_mode === undefined && {
+          extra_hosts: extraHostsOf(service, hosts, address),
+          environment: { ...service.environment, ...variables },
+        }),
+    },
+  ]);
+  return { ...project, services: Object.fromEntries(services) };
+}
+
+/** Finds URLs, `HOST:PORT`, and pairs of variables such as `PGHOST` and `PGPORT`. */
+function addressesIn(service: Service): Address[] {
+  const { environment = {} } = service;
+  const pairs = Object.entries(environment).flatMap(
+    ([name, host]) =>
+      parseAddress(`${host}:${environment[name.replace(/HOST(NAME)?$/, "PORT")]}`) ?? [],
+  );
+  const text = [commandLineOf(service), ...Object.values(environment)].join(" ");
+  const locations = Array.from(
+    text.matchAll(/[\w+:]+:\/\/[^\s"',]+|[\w.-]+:\d+/g),
+    ([each]) => each,
+  );
+  return [
+    ...pairs,
+    ...locations.flatMap((location) => {
+      try {
+        return parseLocation(location).address;
+      } catch {
+        // Not every URL names a server.
+        return [];
+      }
+    }),
+  ];
+}

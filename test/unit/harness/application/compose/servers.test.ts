@@ -1,0 +1,86 @@
+import { expect, test } from "vitest";
+import { detoursOf } from "../../../../../src/harness/application/compose/detours.ts";
+import type { Project } from "../../../../../src/harness/application/compose/model.ts";
+import { planOf } from "../../../../../src/harness/application/compose/plan.ts";
+import { serversOf, withDetour } from "../../../../../src/harness/application/compose/servers.ts";
+import { freePorts } from "../../../../support/ports.ts";
+
+const services: Project["services"] = {
+  kafka: { image: "apache/kafka:4.1.0" },
+  app: {
+    image: "shop",
+    environment: {
+      BROKERS: "kafka:9092",
+      DB: "postgres://a:b@shop-db/x",
+      API_HOST: "api",
+      API_PORT: "81",
+    },
+    depends_on: { migrate: { condition: "service_completed_successfully" } },
+  },
+  cache: { image: "redis" },
+  db: {
+    image: "postgres",
+    container_name: "shop-db",
+    networks: { default: null },
+    ports: [{ published: "5432" }, { published: "1" }],
+  },
+  api: { image: "api" },
+  migrate: { image: "flyway" },
+  statsd: { image: "statsd" },
+  pool: { image: "pool", scale: 2 },
+  silent: { image: "busybox" },
+  proxy: { image: "nginx", depends_on: { app: { condition: "service_started" } } },
+};
+const EXPOSED: Record<string, string[]> = {
+  cache: ["6379/tcp"],
+  api: ["80/tcp"],
+  migrate: ["80/tcp"],
+  statsd: ["8125/udp", "8126/tcp"],
+  pool: ["80/tcp"],
+  proxy: ["80/tcp"],
+  app: ["80/tcp"],
+};
+const plan = planOf(
+  { services },
+  { name: "run", file: "compose.yaml", instances: undefined, replicationFactor: 3 },
+);
+const servers = serversOf(plan, (service) => EXPOSED[service] ?? []);
+
+test("the servers are the services with known TCP ports, first those that the application names", () => {
+  expect(servers).toEqual([
+    { service: "db", hosts: ["db", "shop-db"], ports: [5432] },
+    { service: "api", hosts: ["api"], ports: [81, 80] },
+    { service: "cache", hosts: ["cache"], ports: [6379] },
+  ]);
+});
+
+test("only the application takes the detour, and a published port leaves the gateway to the relay", () => {
+  const detour = {
+    servers: servers.slice(0, 1),
+    address: "172.20.0.1",
+    variables: { PAY: "http://x" },
+  };
+  const { app, db, migrate } = withDetour(plan.project, plan.roles, detour).services;
+  expect(app).toMatchObject({
+    extra_hosts: ["db:172.20.0.1", "shop-db:172.20.0.1"],
+    environment: { PAY: "http://x", API_PORT: "81" },
+  });
+  expect(migrate).toEqual(plan.project.services["migrate"]);
+  expect(db?.ports).toEqual([{ published: "5432", host_ip: "127.0.0.1" }, { published: "1" }]);
+});
+
+test("a server that cannot have all of its ports gets no relay", async () => {
+  const [port = 0, other = 0] = await freePorts(2);
+  const first = { service: "a", hosts: ["a"], ports: [port] };
+  const detours = await detoursOf({
+    route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
+    servers: [first, { service: "b", hosts: ["b"], ports: [other, port] }],
+    webhooks: [],
+    addressOf: () => undefined,
+  });
+  expect(detours).toMatchObject({
+    servers: [first],
+    dependencies: [{ name: "a" }],
+    blocked: [{ service: "b", port }],
+  });
+});

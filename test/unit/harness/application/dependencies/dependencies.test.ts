@@ -1,0 +1,112 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { gzipSync } from "node:zlib";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { Dependencies } from "../../../../../src/harness/application/dependencies/dependencies.ts";
+import { dependencySpecsOf } from "../../../../../src/harness/application/dependencies/spec.ts";
+import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
+import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { until } from "../../../../support/until.ts";
+import { finish, trackerOf } from "../delivery/support.ts";
+
+async function setUp(options: RunOptions, writeStdin = (_line: string) => Promise.resolve(true)) {
+  const facts: RunFact[] = [];
+  const dependencies: Dependencies = new Dependencies(dependencySpecsOf(options, {}), {
+    timeline: { append: (fact) => facts.push(fact), nowMs: () => 0 },
+    inputs: () => tracker,
+  });
+  const tracker = trackerOf(options, {
+    writeStdin,
+    requestsTo: (name) => dependencies.requestsTo(name),
+  });
+  onTestFinished(() => dependencies.close());
+  await dependencies.open();
+  await tracker.prepare();
+  return { dependencies, tracker, facts };
+}
+
+async function startServer(): Promise<number> {
+  const server = createServer((socket) => socket.end()).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+describe("the addresses", () => {
+  test("are the relays' for the application, and the real ones for other programs", async () => {
+    const real = `127.0.0.1:${await startServer()}`;
+    const env = { DB: `postgres://app:secret@${real}/shop`, INDEX: "{search}/orders" };
+    const { dependencies } = await setUp({ env, dependencies: ["DB", `search=http://${real}`] });
+    const program = { command: ["app", "--url={search}", "${search} {DB}"], env };
+    const at = (db: string, search: string) => ({
+      command: ["app", `--url=http://${search}`, "${search} {DB}"],
+      env: { DB: `postgres://app:secret@${db}/shop`, INDEX: `http://${search}/orders` },
+    });
+    const [db, search] = dependencies.relayPorts.map((port) => `127.0.0.1:${port}`);
+    expect(dependencies.relayed(program)).toEqual(at(db!, search!));
+    expect(dependencies.direct(program)).toEqual(at(real, real));
+  });
+
+  test("must be reachable", async () => {
+    await expect(setUp({ dependencies: ["db=postgres://app:secret@127.0.0.1:1"] })).rejects.toThrow(
+      "Cannot reach the dependency db at 127.0.0.1:1 (ECONNREFUSED). Start it",
+    );
+  });
+
+  test("of a relay must be free", async () => {
+    const port = await startServer();
+    const dependencies = [{ name: "db", address: `127.0.0.1:${port}`, listen: port }];
+    await expect(setUp({ dependencies })).rejects.toThrow(
+      /relay of the dependency db .*EADDRINUSE/,
+    );
+  });
+});
+
+describe("a webhook", () => {
+  const options = { feed: "stdin", expect: ["webhook:URL"] };
+  const urlOf = (dependencies: Dependencies) =>
+    dependencies.relayed({ command: [], env: {} }).env["URL"]!;
+
+  test("has each request that has taken effect, and those with one Idempotency-Key once", async () => {
+    const { dependencies } = await setUp(options);
+    const post = (path: string, body: string | Buffer, headers = {}) =>
+      fetch(urlOf(dependencies) + path, { method: "POST", body, headers }).then(
+        ({ status }) => status,
+      );
+    const key = { "Idempotency-Key": "k" };
+    expect([
+      await post("/a", "plain"),
+      await post("/a", "plain"),
+      await post("/a", "first", key),
+      await post("/a", "again", key),
+      await post("/b", "other", key),
+      await post("/a", gzipSync("small"), { "Content-Encoding": "gzip" }),
+      await post("/a", "corrupt", { "Content-Encoding": "gzip" }),
+    ]).toEqual([200, 200, 200, 200, 200, 200, 400]);
+    expect(dependencies.requestsTo("URL").map((text) => text.replace("\uFFFF", " "))).toEqual([
+      "/a plain",
+      "/a plain",
+      "/a first",
+      "/b other",
+      "/a small",
+    ]);
+  });
+
+  test("is called with an id before the feed has its response, and the event names that input if it is accepted", async () => {
+    let callCount = 0;
+    const gateway = async (line: string): Promise<boolean> => {
+      await fetch(urlOf(dependencies), { method: "POST", body: line }).then((each) => each.text());
+      callCount += 1;
+      // The first input is passed on and then rejected, so the second gets the number 0.
+      return callCount > 1;
+    };
+    const { dependencies, tracker, facts } = await setUp(options, gateway);
+    tracker.startFeed();
+    await until(() => tracker.deliveries.ids.length >= 2, "two inputs are accepted");
+    const deliveries = await finish(tracker);
+    await dependencies.close();
+    const inputs = facts.flatMap((fact) => (fact.kind === "dependency-call" ? fact.inputs : []));
+    expect(inputs.sort((a, b) => a - b)).toEqual(deliveries.ids.map((_, input) => input));
+    expect(deliveries.arrivedCount).toBe(deliveries.ids.length);
+  });
+});

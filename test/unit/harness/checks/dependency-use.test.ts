@@ -1,0 +1,72 @@
+import { expect, test } from "vitest";
+import { DependencyUse } from "../../../../src/harness/checks/dependency-use.ts";
+import type {
+  DependencyCallEvent,
+  DependencyDescription,
+  RunFact,
+} from "../../../../src/harness/timeline/run-events.ts";
+
+function useOf(origins: Record<string, DependencyDescription["origin"]>, ...facts: RunFact[]) {
+  const use = new DependencyUse();
+  use.read({
+    kind: "run-begin",
+    timeMs: 0,
+    isService: true,
+    survivesKill: true,
+    isClusterShared: false,
+    securityProtocol: "PLAINTEXT",
+    containerAddress: null,
+    startTimeoutMs: 1,
+    recoveryTimeoutMs: null,
+    commandTimeoutMs: 1,
+    dependencies: Object.entries(origins).map(([name, origin]) => ({
+      name,
+      origin,
+      protocol: null,
+    })),
+  });
+  for (const fact of facts) use.read({ ...fact, timeMs: 1 });
+  return use;
+}
+
+function call(endpoint: string, fault: DependencyCallEvent["fault"] = null): DependencyCallEvent {
+  return {
+    kind: "dependency-call",
+    endpoint,
+    protocol: "tcp",
+    operation: "call",
+    inputs: [],
+    clientPort: 1,
+    startMs: 0,
+    status: null,
+    fault,
+    effect: "applied",
+  };
+}
+
+test("a named dependency without a call is a doubt, unless the run has ended early", () => {
+  const use = useOf(
+    { DB: "variable", search: "placeholder", cache: "compose", DLQ: "webhook" },
+    call("search"),
+  );
+  expect(use.doubts()).toEqual([{ code: "dependency-unused", name: "DB", origin: "variable" }]);
+  expect(use.doubts({ hasEndedEarly: true })).toEqual([]);
+});
+
+test("the scope tells the broken servers from the others", () => {
+  const other = { kind: "other-server", address: "127.0.0.1:5432" } as const;
+  const use = useOf(
+    { a: "compose", b: "compose", c: "compose" },
+    call("a", "stall"),
+    call("a"),
+    call("b"),
+    other,
+  );
+  expect(use.scope).toEqual({
+    broken: ["a"],
+    spared: ["b"],
+    unused: ["c"],
+    undescribed: [other.address],
+  });
+  expect(useOf({}).scope).toBeUndefined();
+});
