@@ -52,6 +52,7 @@ export type Cause =
       "unsent-at-interruption": object;
       "unsent-during-fault": object;
       "rejected-after-acceptance": Failure;
+      "dropped-too-large": object;
       "log-not-found": object;
       "transaction-not-repeated": object;
       "started-at-end": object;
@@ -133,6 +134,7 @@ export type GeneralChange =
   | "read-trace"
   | "replace-producer"
   | "wait-for-ack"
+  | "keep-rejected"
   | "keep-until-ack"
   | "wait-for-transaction"
   | "no-commit-past-failure"

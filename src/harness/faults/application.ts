@@ -36,6 +36,8 @@ export interface FeedControl {
 /** One instance of the application. */
 export interface InstanceControl {
   readonly name: string;
+  /** Whether the process has exited that it had when `instanceAt` returned it. */
+  hasExited(): boolean;
   /** Returns the local ports of its open connections. */
   clientPorts(): Promise<readonly number[]>;
   /** Sends a signal, and resolves when the instance has exited or is frozen. It stays so until `resume`. */

@@ -169,6 +169,7 @@ const scenarios = z.record(
     isExplored: condition.optional(),
     isDefault: condition.optional(),
     isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
+    isLast: z.boolean().optional(),
     appliesTo: predicate.optional(),
     play: functionOf<Scenario["play"]>(),
   }),

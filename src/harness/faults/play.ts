@@ -7,6 +7,8 @@ import {
   restartApplication,
   scaleApplication,
 } from "./application-faults.ts";
+import type { ExpiryFaultKind } from "./faults.ts";
+import { restartIfStopped } from "./restart-if-stopped.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldRequest, SessionSteps } from "./target.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
@@ -24,6 +26,8 @@ const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
   moveLeaders: true,
   lagMetadata: false,
   release: false,
+  revertConfigs: false,
+  waitForRequest: false,
   absenceMs: false,
   isCancelled: false,
   nodeIds: false,
@@ -77,7 +81,10 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
       await session.releaseAll(null);
       await session.waitForDiskFault();
     },
-    timeOutTransaction: (request) => timeOutTransaction(context, request),
+    timeOutTransaction: (request) => expire(context, "expire-transaction", request),
+    timeOutSession: (request) => expire(context, "expire-member", request),
+    restartIfStopped: (request, inject) =>
+      restartIfStopped(context, request, inject, aim.timeoutMs ?? DEFAULT_TIMEOUT_MS),
     crashApplication: (request, action) => crashApplication(context, request, action),
     restartApplication: (request) => restartApplication(context, request),
     scaleApplication: (request) => scaleApplication(context, request),
@@ -101,11 +108,15 @@ function sessionStepsOf({ session, beforePhase }: StepContext): SessionSteps {
   return Object.fromEntries(steps) as SessionSteps;
 }
 
-async function timeOutTransaction(context: StepContext, request: HeldRequest): Promise<boolean> {
-  const isAborted = await context.session.expire("expire-transaction", request);
+async function expire(
+  context: StepContext,
+  kind: ExpiryFaultKind,
+  request: HeldRequest,
+): Promise<boolean> {
+  const hasExpired = await context.session.expire(kind, request);
   // The request is still held, so its sender has not begun to recover.
-  if (isAborted) await context.beforePhase?.("recovery");
-  return isAborted;
+  if (hasExpired) await context.beforePhase?.("recovery");
+  return hasExpired;
 }
 
 /** Resolves with whether the partition has got another leader. */

@@ -127,6 +127,11 @@ export function forServices({ isService }: Situation): boolean {
   return isService;
 }
 
+/** Limits a scenario to services that may exit at any moment, because their source can deliver its input again. */
+export function isKillable({ isService, survivesKill }: Situation): boolean {
+  return isService && survivesKill;
+}
+
 /** Returns whether the request's partition can get another leader, and logs it if not. */
 export function canMove(run: ScenarioRun, request: HeldRequest): boolean {
   if (request.replicas.length > 1) return true;

@@ -194,6 +194,13 @@ export interface SessionSteps {
   failRequest(request: HeldRequest, action: RequestAction, options?: FailureOptions): Promise<void>;
   /** Resolves when the fault is in force. It lasts until the scenario ends. A rebalance lets all requests proceed. */
   inject(fault: ClusterFault): Promise<void>;
+  /** Undoes now, and not when the scenario ends, what `inject` has changed in topics. Held requests stay held. */
+  revertConfigs(): Promise<void>;
+  /**
+   * Resolves with true when the broker has finished a released request, or when its connection has closed.
+   * Resolves with false after 320 seconds or a cancellation.
+   */
+  waitForRequest(request: HeldCall, event: "response" | "disconnect"): Promise<boolean>;
   /** Lets all requests proceed, with these faults for `durationMs` or until the run is ending. */
   failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void>;
   /** Returns the partitions of all topics that are not internal. */
@@ -223,11 +230,6 @@ export interface TargetSession extends SessionSteps {
   next(query: RequestQuery): Promise<HeldRequest | null>;
   /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
   releaseAll(request: HeldCall | null): Promise<void>;
-  /**
-   * Resolves with true when the broker has finished a released request, or when its connection has closed.
-   * Resolves with false after 320 seconds or a cancellation.
-   */
-  waitForRequest(request: HeldCall, event: "response" | "disconnect"): Promise<boolean>;
   /** Resolves when the last disk fault has hit, or when it is clear that no call will meet it. */
   waitForDiskFault(): Promise<void>;
   /** Resolves with the next leader of the request's partition, or with null once it is clear that it will get none. */

@@ -26,6 +26,8 @@ export interface Scenario {
   readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
   /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
   readonly isDefaultForTopic?: TopicFilter | undefined;
+  /** Whether it changes the cluster for good. As a member of a set, it is played once, after the last round. */
+  readonly isLast?: boolean | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
   readonly appliesTo?: ((situation: Situation) => boolean) | undefined;
   /**
@@ -100,6 +102,13 @@ export interface ScenarioRun extends SessionSteps {
   allowTrafficUntilDiskFails(): Promise<void>;
   /** Aborts the open transaction of a held request as its timeout would. Resolves with false if there is none. */
   timeOutTransaction(request: HeldRequest): Promise<boolean>;
+  /** Removes the sender of a held request from its group, as its session timeout would. Resolves with false if it is no member. */
+  timeOutSession(request: HeldRequest): Promise<boolean>;
+  /**
+   * Calls `inject`, which gives a held request an error at which an application may stop on purpose, and lets all
+   * requests proceed. If the sender then neither exits nor sends another such request, restarts it as an operator would.
+   */
+  restartIfStopped(request: HeldRequest, inject: () => Promise<void>): Promise<void>;
   /**
    * Kills the instance that has sent the request, or else any instance, and starts it again. The request, which
    * must then still be held, gets `action` first. Like the next two steps, this lets all requests proceed,

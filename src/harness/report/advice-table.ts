@@ -256,6 +256,9 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "wait-for-ack":
     "Accept an input, or commit its offset, only after the broker has acknowledged its record. Check the " +
     "result of every send, and retry a failed one or report it to the caller.",
+  "keep-rejected":
+    "If no record may be dropped, check the result of every send. When one fails, stop before the input is " +
+    "committed, or keep the record in a dead letter topic (--or-expect).",
   "keep-until-ack":
     "To survive a crash too, accept an input only after the broker has acknowledged its record, or keep it on disk until then.",
   "wait-for-transaction":

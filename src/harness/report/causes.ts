@@ -79,6 +79,9 @@ const WORDS: WordsByCode<Cause, string> = {
     "The application or its client discarded them, for example after a failed connection, a timeout or a full queue.",
   "rejected-after-acceptance": (cause) =>
     `The last request with these records ${failed(cause)}. The application had accepted them, and did not send them again.`,
+  "dropped-too-large": () =>
+    "The broker rejected these records as too large while the topic's max.message.bytes was low, and the " +
+    "application did not send them again. That may be on purpose, because such a record never fits.",
   "log-not-found": () =>
     "The broker acknowledged these records, but the audit found no log with them. The cause is not known.",
   "transaction-not-repeated": () =>

@@ -93,6 +93,8 @@ ScenarioName = Literal[
     "expired-transactional-id",
     "transaction-timeout",
     "expired-sasl-sessions",
+    "aborted-transaction",
+    "record-too-large",
     "application-restart",
     "application-crash",
     "application-crash-before-commit",

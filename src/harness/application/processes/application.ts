@@ -332,8 +332,10 @@ export class Application {
     // Behind a proxy or in a container, no instance owns the connection.
     const instance = owner ?? this.#anyRunningClient();
     if (instance === undefined || instance.spec.isDriver || !instance.isRunning) return null;
+    const { exitCount } = instance;
     return {
       name: instance.spec.name,
+      hasExited: () => instance.exitCount > exitCount,
       clientPorts: () => instance.localPorts(),
       interrupt: (signal) => instance.interrupt(signal),
       resume: () => {

@@ -33,6 +33,8 @@ export interface InstanceDependencies extends ExecutionOptions {
 /** One instance of the application, across restarts. */
 export class Instance {
   readonly spec: InstanceSpec;
+  /** The number of its processes that have exited. */
+  exitCount = 0;
   readonly #dependencies: InstanceDependencies;
   readonly #stopped = new AbortController();
   #execution: Execution | null = null;
@@ -138,6 +140,7 @@ export class Instance {
     const execution = this.#spawn();
     void this.#samplePorts(execution);
     const outcome = await execution.exited;
+    this.exitCount += 1;
     timeline.append({ kind: "process-exit", process });
     const exit = exitOf(outcome, execution.stopSignal);
     const fault = this.#fault;

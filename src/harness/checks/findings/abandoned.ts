@@ -1,5 +1,10 @@
 import type { Evidence } from "../evidence/evidence.ts";
-import { faultBehindFailure, isRetriable, wasNeverStored } from "./failure-cause.ts";
+import {
+  explainTooLarge,
+  faultBehindFailure,
+  isRetriable,
+  wasNeverStored,
+} from "./failure-cause.ts";
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
@@ -111,7 +116,9 @@ function assess(
 ): Pick<Incident, "severity" | "explanation"> {
   if (isImplicitlyAcknowledged(evidence, last))
     return { severity: "error", explanation: explainFirstBatch(evidence, last) };
-  const explanation = explain(evidence, last, sends, maxAttempts.get(last.clientId) ?? 0);
+  const explanation =
+    explainTooLarge(evidence, last) ??
+    explain(evidence, last, sends, maxAttempts.get(last.clientId) ?? 0);
   return { severity: "warning", explanation };
 }
 

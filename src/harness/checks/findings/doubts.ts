@@ -111,6 +111,7 @@ function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts
 function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {
   const count = findings
     .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
+    .filter(({ cause }) => cause.code !== "dropped-too-large")
     .reduce((sum, finding) => sum + finding.count, 0);
   return count === 0 ? [] : [{ code: "abandoned-writes", count }];
 }

@@ -3,6 +3,8 @@ import { ERRORS } from "../../../protocol/errors/table.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
+import type { Explanation } from "./findings.ts";
+import { generalFix } from "./fix.ts";
 
 /** Returns the fault that made a send fail, or that may have kept its response from the client. */
 export function faultBehindFailure(
@@ -24,6 +26,18 @@ export function faultBehindFailure(
   if (send.error === "INVALID_PRODUCER_EPOCH")
     return cluster.lastFault(["expire-transaction"], -Infinity, send.resultMs);
   return isRetriable(send) ? cluster.faultBehind(send.nodeId, send.resultMs) : null;
+}
+
+/**
+ * Rule `too-large-may-be-dropped`: explains the loss of a record whose last send was rejected for its size between a
+ * change of a topic's configs and its undo. Returns null for any other send.
+ */
+export function explainTooLarge({ cluster }: Evidence, send: Send): Explanation | null {
+  if (send.error !== "MESSAGE_TOO_LARGE") return null;
+  const fault = cluster.lastFault(["configure-topic"], -Infinity, send.resultMs);
+  if (fault === null || cluster.lastFault(["configure-topic"], send.resultMs, Infinity) === null)
+    return null;
+  return { fault, cause: { code: "dropped-too-large" }, fix: generalFix("keep-rejected") };
 }
 
 /** Whether a producer is expected to retry after the way in which a send ended. */

@@ -11,6 +11,7 @@ import {
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { RunEvidence } from "./check.ts";
+import { explainTooLarge } from "./failure-cause.ts";
 import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
 import { type Sighting, Sightings } from "./last-seen.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
@@ -180,22 +181,25 @@ class MissingRecords {
     const { log, clientId, group, offset, timeMs, known, unnamedTopic } = place;
     const { ids } = this.#arrivals.deliveries;
     const lacking = this.#arrivals.sinksLacking(index);
+    const explanation = known?.incident.explanation ?? place.explain();
+    const mayBeDropped = explanation.cause.code === "dropped-too-large";
     const tally = this.#findings.tally({
       kind: "missing",
-      severity: "error",
+      severity: mayBeDropped ? "warning" : "error",
       isEndToEnd: true,
       lastSeen,
       sameRecordsAs: known?.incident.kind,
       log,
       clientId,
       group,
-      explanation: known?.incident.explanation ?? place.explain(),
+      explanation,
       owedTo: lacking.map(({ name }) => name),
       isPartial: lacking.some((sink) => sink.finalCount(index) > 0),
       unnamedTopic,
     });
     tally.addId(ids[index], offset, timeMs);
-    if (known?.incident.kind !== "abandoned" || failOn.includes("abandoned")) return;
+    if (mayBeDropped || known?.incident.kind !== "abandoned" || failOn.includes("abandoned"))
+      return;
     this.#findings
       .tally({ ...known.incident, severity: "error", isEndToEnd: true })
       .addId(ids[index], null, timeMs);
@@ -219,6 +223,11 @@ class MissingRecords {
       const known = isMissing ? this.#sentBy("lost", log, clientId, timeMs) : undefined;
       const explain = () => explainUnreadable(evidence, send);
       return { log, clientId, group: null, offset, timeMs, known, explain };
+    }
+    const tooLarge = explainTooLarge(evidence, send);
+    if (tooLarge !== null) {
+      const explain = () => tooLarge;
+      return { log, clientId, group: null, offset: null, timeMs, known: undefined, explain };
     }
     // Under acks=0, a record that the broker has rejected counts as lost.
     const known = this.#sentBy(send.acks === 0 ? "lost" : "abandoned", log, clientId, timeMs);

@@ -185,6 +185,7 @@ export class FaultPhase {
       await this.#releaseFirstWrite();
       if (playing === null) {
         if (await this.#waitForMore(signal)) continue;
+        if (this.#rounds?.beginLast() === true) continue;
         return;
       }
       await playing;
@@ -287,9 +288,9 @@ export class FaultPhase {
     return true;
   }
 
-  /** Only the first round is played to its end after the duration. */
+  /** Only the first round, and the scenarios that follow the last, are played to their end after the duration. */
   #isOverdue(): boolean {
-    return (this.#rounds?.count ?? 0) > 0 && !this.#hasTimeLeft();
+    return this.#rounds?.isOver === false && this.#rounds.count > 0 && !this.#hasTimeLeft();
   }
 
   #hasTimeLeft(): boolean {

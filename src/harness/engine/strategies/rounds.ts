@@ -26,10 +26,14 @@ export class Rounds implements Strategy {
   readonly fromSets: readonly string[];
   /** The number of rounds before the current one. */
   count = 0;
+  /** Whether only the scenarios after the last round are left. */
+  isOver = false;
   readonly #config: RunConfig;
-  readonly #selected: readonly Selected[];
+  readonly #selected: Selected[];
   readonly #random: SeededRandom;
   readonly #traffic = new Traffic();
+  /** The scenarios of a set that change the cluster for good, until `beginLast`. */
+  readonly #last: Selected[];
   #order: readonly Selected[];
   /** The ids of the points that this round has begun. */
   readonly #begun = new Set<string>();
@@ -45,8 +49,11 @@ export class Rounds implements Strategy {
     this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
     this.fromSets = selected.flatMap(({ name, isNamed }) => (isNamed ? [] : name));
     this.#config = config;
-    this.#selected = selected;
-    this.#order = selected;
+    this.#last = selected.filter(
+      ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).isLast === true,
+    );
+    this.#selected = selected.filter((each) => !this.#last.includes(each));
+    this.#order = this.#selected;
     this.#random = new SeededRandom(seed);
   }
 
@@ -106,6 +113,15 @@ export class Rounds implements Strategy {
     this.count += 1;
     this.#begun.clear();
     this.#order = shuffled(this.#random, this.#selected);
+  }
+
+  /** Ends the rounds, and begins the scenarios that must come after them. Returns whether there are any. */
+  beginLast(): boolean {
+    if (this.#last.length === 0) return false;
+    this.#order = this.#last.splice(0);
+    this.#selected.push(...this.#order);
+    this.isOver = true;
+    return true;
   }
 
   #open(): ScenarioPoint[] {

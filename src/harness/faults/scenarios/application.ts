@@ -6,6 +6,7 @@ import {
   FETCHES,
   forServices,
   HEARTBEATS,
+  isKillable,
   partitionOf,
   RETRY_WAIT_MS,
   WITHHOLD,
@@ -13,7 +14,7 @@ import {
   WRITES,
 } from "../steps.ts";
 import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun, Situation } from "../types.ts";
+import type { Scenario, ScenarioRun } from "../types.ts";
 
 /** How long to wait for a commit. Clients commit automatically every 5 seconds. */
 const COMMIT_WAIT_MS = 6_000;
@@ -101,10 +102,6 @@ export const APPLICATION_SCALE: Scenario = {
     await run.scaleApplication(request);
   },
 };
-
-function isKillable({ isService, survivesKill }: Situation): boolean {
-  return isService && survivesKill;
-}
 
 /**
  * Returns a held commit, or else a held write, or null if the application sends neither. A crash exposes the most

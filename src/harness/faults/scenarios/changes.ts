@@ -46,9 +46,15 @@ export const ADDED_INPUT_PARTITION: Scenario = {
   estimatedMs: 6_000,
   apis: FETCHES,
   needs: ["requests", "admin"],
+  isDefault: ({ isService, hasTopicFeed }) => isService && hasTopicFeed,
+  isLast: true,
   async play(run, first) {
     const { topic } = (await fetchOfInput(run, first)) ?? first;
     const overview = await run.overview();
+    if (overview.groups.length === 0) {
+      run.skip(`Topic ${topic} got no partition, because no consumer group subscribes to it.`);
+      return;
+    }
     const partition = await addPartition(run, overview, topic);
     if (partition === null) return;
     await disconnectConsumers(run, topic);

@@ -2,6 +2,7 @@ import type { Scenario } from "../types.ts";
 import * as application from "./application.ts";
 import * as brokers from "./brokers.ts";
 import * as changes from "./changes.ts";
+import * as errors from "./errors.ts";
 import * as expiry from "./expiry.ts";
 import * as groups from "./groups.ts";
 import * as leaders from "./leaders.ts";
@@ -48,6 +49,8 @@ export const SCENARIOS = {
   "expired-transactional-id": expiry.EXPIRED_TRANSACTIONAL_ID,
   "transaction-timeout": expiry.TRANSACTION_TIMEOUT,
   "expired-sasl-sessions": expiry.EXPIRED_SASL_SESSIONS,
+  "aborted-transaction": errors.ABORTED_TRANSACTION,
+  "record-too-large": errors.RECORD_TOO_LARGE,
   "application-restart": application.APPLICATION_RESTART,
   "application-crash": application.APPLICATION_CRASH,
   "application-crash-before-commit": application.APPLICATION_CRASH_BEFORE_COMMIT,

@@ -83,7 +83,7 @@ export class ClusterSession implements TargetSession {
   /** The request faults and disk faults that may still be in force, oldest first. */
   readonly #faultIds: number[] = [];
   /** The faults that revert the session's, newest first. */
-  readonly #undos: ClusterFault[] = [];
+  #undos: ClusterFault[] = [];
   /** The brokers that report stale metadata. */
   readonly #lagging = new Set<SupervisedNode>();
   #diskFaultId: number | null = null;
@@ -149,6 +149,16 @@ export class ClusterSession implements TargetSession {
     }
     const undo = undoOf(kind, fault, await this.#apply(fault));
     if (undo !== undefined) this.#undos.unshift(undo);
+  }
+
+  revertConfigs(): Promise<void> {
+    return this.#undo((fault) => !disturbsNodes(fault));
+  }
+
+  async #undo(isDue: (undo: ClusterFault) => boolean): Promise<void> {
+    const due = this.#undos.filter(isDue);
+    this.#undos = this.#undos.filter((undo) => !isDue(undo));
+    for (const undo of due) await this.#apply(undo);
   }
 
   #apply({ kind, ...input }: ClusterFault): Promise<object> {
@@ -317,11 +327,10 @@ export class ClusterSession implements TargetSession {
     try {
       for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });
       await this.lagMetadata([]);
-      const undos = this.#undos.splice(0);
-      for (const undo of undos.filter(disturbsNodes)) await this.#apply(undo);
+      await this.#undo(disturbsNodes);
       if (this.#needsRecovery) await this.#restoreCluster();
       // The others are Kafka requests, which need a healthy cluster.
-      for (const undo of undos.filter((each) => !disturbsNodes(each))) await this.#apply(undo);
+      await this.revertConfigs();
     } finally {
       this.#onClosed();
     }

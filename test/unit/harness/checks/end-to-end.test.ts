@@ -24,6 +24,38 @@ function pipeline(): Script {
   return script;
 }
 
+describe("too-large-may-be-dropped", () => {
+  /** The write of 102 fails, during or after the time in which a topic's configs are changed. */
+  function rejected(result: "MESSAGE_TOO_LARGE" | "INVALID_RECORD", isDuring: boolean): Script {
+    const script = new Script();
+    script.send(["101"]);
+    script.fault("configure-topic");
+    if (isDuring) script.send(["102"], { result });
+    script.fault("configure-topic");
+    if (!isDuring) script.send(["102"], { result });
+    script.send(["103", "104"]);
+    return script;
+  }
+
+  test("makes the loss a warning, with or without a sink", async () => {
+    const report = await rejected("MESSAGE_TOO_LARGE", true).audit(delivered([0, 2, 3]));
+    expect([report.verdict, ...linesOf(report)]).toEqual([
+      "passed",
+      "warning missing rejected 1 102",
+    ]);
+    expect((await rejected("MESSAGE_TOO_LARGE", true).audit()).verdict).toBe("passed");
+  });
+
+  test.for([
+    ["a record that was not rejected", "MESSAGE_TOO_LARGE", true, [0, 2]],
+    ["a record that is too large for the real limit", "MESSAGE_TOO_LARGE", false, [0, 2, 3]],
+    ["another error", "INVALID_RECORD", true, [0, 2, 3]],
+  ] as const)("does not excuse %s", async ([, error, isDuring, arrived]) => {
+    const report = await rejected(error, isDuring).audit(delivered([...arrived]));
+    expect(report.verdict).toBe("failed");
+  });
+});
+
 describe("missing", () => {
   test("passes if every id has arrived, and leaves the feed out of totals and warnings", async () => {
     const report = await pipeline().audit(delivered([0, 1, 2, 3]));

@@ -58,3 +58,9 @@ test.for<Partial<TopicOverview>[]>([
   const target = withTopics(new FakeTarget(["Produce"]), ...topics);
   expect(await play("added-output-partition", target)).not.toContain("add-partitions");
 });
+
+test("no input partition is added unless a group subscribes", async () => {
+  const target = new FakeTarget(["Fetch"]);
+  target.overview = { ...target.overview, groups: [] };
+  expect(await play("added-input-partition", target)).not.toContain("add-partitions");
+});

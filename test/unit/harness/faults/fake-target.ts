@@ -15,6 +15,7 @@ export class FakeTarget implements Target {
   readonly calls: string[] = [];
   available: readonly Capability[] = CAPABILITIES;
   absenceMs = 0;
+  hasExited = false;
   /** The error with which every `inject` rejects. */
   injectError: Error | null = null;
   overview: ClusterOverview = {
@@ -30,6 +31,7 @@ export class FakeTarget implements Target {
     instanceAt: (port) =>
       Promise.resolve({
         name: port === null ? "worker#1" : "worker#2",
+        hasExited: () => this.hasExited,
         clientPorts: () => Promise.resolve([port ?? 0]),
         interrupt: (signal) => Promise.resolve(void this.calls.push(signal)),
         resume: () => Promise.resolve(this.calls.push("resume")).then(() => null),
@@ -91,6 +93,7 @@ export class FakeTarget implements Target {
       waitForRequest: ({ id }, event) => log(`wait for the ${event} of ${id}`).then(() => true),
       inject: (fault) =>
         this.injectError === null ? log(JSON.stringify(fault)) : Promise.reject(this.injectError),
+      revertConfigs: () => log("revert"),
       failRequestsFor: (durationMs, faults) =>
         log(`${JSON.stringify(faults)} for ${durationMs} ms`),
       partitions: () => Promise.resolve(this.partitions),

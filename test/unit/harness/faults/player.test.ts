@@ -285,6 +285,8 @@ test.for(Object.entries(SCENARIOS))(
                   : "requests",
               ),
             timeOutTransaction: () => use("admin").then(() => true),
+            timeOutSession: () => use("admin").then(() => true),
+            restartIfStopped: (_, inject) => hit().then(inject),
             allowTrafficUntilDiskFails: () => use("disks"),
             failRequestsFor: async (_, faults) => (faults.length > 0 ? use("requests") : undefined),
             lagMetadata: () => use("requests"),

@@ -48,6 +48,19 @@ describe("a round", () => {
     expect(rounds.planned()).toHaveLength(3);
   });
 
+  test("leaves a set's scenario that changes the cluster for good until after the last round", () => {
+    const { send, rounds, finishRound } = setUp("default", { feed: "topic:orders" });
+    send("Fetch");
+    expect(finishRound()).not.toContain("added-input-partition");
+    rounds.beginRound();
+    expect(finishRound()).not.toContain("added-input-partition");
+    expect(rounds.planned().map(({ id }) => id)).not.toContain("added-input-partition");
+    expect(rounds.beginLast()).toBe(true);
+    expect(finishRound()).toEqual(["added-input-partition"]);
+    expect(rounds.planned().map(({ id }) => id)).toContain("added-input-partition");
+    expect(rounds.beginLast()).toBe(false);
+  });
+
   test("aims at a careless writer too, although a careful one writes first and more", () => {
     const { send, finishRound } = setUp("unreplicated-tail");
     send("Produce", { topic: "in", count: 5 });

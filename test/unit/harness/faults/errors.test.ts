@@ -1,0 +1,57 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { FeedControl } from "../../../../src/harness/faults/application.ts";
+import { playScenario } from "../../../../src/harness/faults/play.ts";
+import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import type { TargetSession } from "../../../../src/harness/faults/target.ts";
+import { FakeTarget } from "./fake-target.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** Plays a scenario with a feed into `feedTopic`, and returns the calls and the reason for a skip. */
+async function play(name: ScenarioName, target: FakeTarget, feedTopic = "inputs"): Promise<string> {
+  const instant = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
+  const next: TargetSession["next"] = async (query) =>
+    (await instant.next(query)) ?? new Promise((end) => setTimeout(end, query.timeoutMs, null));
+  const context = {
+    session: { ...instant, next },
+    application: { ...target.application, feed: { topic: feedTopic } as FeedControl },
+    log: (sentence: string, isSkipped = false) => {
+      if (isSkipped) target.calls.push(sentence);
+    },
+  };
+  const playing = playScenario(SCENARIOS[name], {}, context);
+  await vi.runAllTimersAsync();
+  await playing;
+  return target.calls.join(" | ");
+}
+
+describe("record-too-large", () => {
+  test("lowers the limit for one write only, and leaves a producer alone that goes on", async () => {
+    const calls = await play("record-too-large", new FakeTarget(["Produce", "Produce"]));
+    expect(calls).toContain(
+      '"78"}} | release 0 | wait for the response of 0 | revert | release all | release 1',
+    );
+    expect(calls).not.toContain("SIGTERM");
+  });
+
+  test.for([false, true])(
+    "restarts a silent process unless it has exited: %s",
+    async (hasExited) => {
+      const target = Object.assign(new FakeTarget(["Produce"]), { hasExited });
+      const calls = await play("record-too-large", target);
+      expect(calls.includes("application-restart of worker#2")).toBe(!hasExited);
+    },
+  );
+
+  test("spares the feed's topic", async () => {
+    const calls = await play("record-too-large", new FakeTarget(["Produce"]), "orders");
+    expect(calls).toContain("because the feed writes to it too");
+    expect(calls).not.toContain("configure-topic");
+  });
+});
+
+test("aborted-transaction has nothing to test if the offset commit names no member", async () => {
+  const calls = await play("aborted-transaction", new FakeTarget(["TxnOffsetCommit"]));
+  expect(calls).toMatch(/expire-member 0 .* names no member/);
+});
