@@ -73,6 +73,7 @@ export type Cause =
       "interrupted-before-retry": Failure;
       "retried-for-minutes": Failure;
       "deadline-passed": Failure;
+      "retry-omitted": Failure;
       "out-of-retries": Failure;
       "not-retried": Failure;
       // duplicated
@@ -115,7 +116,11 @@ export type ClientChange =
   | "earliest"
   | "read-committed"
   | "commit-after-processing"
-  | "no-auto-commit";
+  | "no-auto-commit"
+  | "retry-or-stop"
+  | "exit-at-coordinator-error"
+  | "no-rebootstrap"
+  | "one-partition-per-send";
 
 /** A change to a topic's configs. */
 export type TopicChange = "three-replicas" | "min-isr-2" | "fsync" | "no-unclean-election";
@@ -158,7 +163,12 @@ export interface Fix {
   readonly changes: readonly (ClientChange | GeneralChange)[];
   /** The library of the client that must change, or null if no change depends on one. */
   readonly library: Library | null;
+  /** The framework that drives that client, if it was recognized. */
+  readonly framework?: Framework | undefined;
 }
+
+/** A framework that commits for the application, and has its own words for when it does. */
+export type Framework = "spring" | "camel" | "faststream" | "celery";
 
 /** A client library, or a framework with config names of its own. `librdkafka` includes its wrappers. */
 export type Library =

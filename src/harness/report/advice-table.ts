@@ -1,4 +1,4 @@
-import type { Library, ClientChange, GeneralChange } from "../checks/cause.ts";
+import type { Library, ClientChange, Framework, GeneralChange } from "../checks/cause.ts";
 
 // How each client library spells each change. A name appears here only if that library's source has it.
 // docs/reference/clients.md shows which faults these settings have survived.
@@ -11,8 +11,8 @@ export interface Recipe {
   readonly text?: string;
 }
 
-/** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. */
-interface Row extends Partial<Record<Library, Recipe>> {
+/** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. A framework's words come first. */
+interface Row extends Partial<Record<Library | Framework, Recipe>> {
   readonly scope: "producer" | "consumer" | "topic";
   readonly unknown: Recipe;
 }
@@ -54,8 +54,39 @@ function set(name: string, value: string, text = ""): Recipe {
   return { configs: { [name]: value }, text };
 }
 
+const RETRY_OR_STOP =
+  "When a call fails, retry it until it succeeds, or stop the process. Commit or acknowledge the input only after the call has succeeded.";
+const SPRING_WAITS =
+  "Finish the work before the @KafkaListener method returns, because the container then commits: wait for the future of each KafkaTemplate.send(), and hand nothing to another thread.";
+const CAMEL_MANUAL_COMMIT = {
+  autoCommitEnable: "false",
+  allowManualCommit: "true",
+  kafkaManualCommitFactory:
+    "#class:org.apache.camel.component.kafka.consumer.DefaultKafkaManualCommitFactory",
+};
+const CAMEL_COMMITS =
+  "As the last step of the route, call commit() on the KafkaManualCommit in the header KafkaConstants.MANUAL_COMMIT.";
+const FASTSTREAM_NACKS = { ack_policy: "AckPolicy.NACK_ON_ERROR" };
+/** Each acknowledgement in kombu's transport commits every message that the worker has received. */
+const CELERY_IN_TURN = {
+  task_acks_late: "True",
+  worker_pool: '"solo"',
+  worker_prefetch_multiplier: "1",
+};
+
 const COMMIT_AFTER_PROCESSING = {
   scope: "consumer",
+  spring: { text: SPRING_WAITS },
+  camel: {
+    text: `${COMMIT_LATER} Finish the work inside the route, without seda: or wireTap(), and call a manual commit() only as its last step.`,
+  },
+  faststream: {
+    text: "Await the work inside the handler, and use an ack_policy other than ACK_FIRST, with max_workers=1.",
+  },
+  celery: {
+    configs: CELERY_IN_TURN,
+    text: "On Kafka, acknowledging one task commits all that the worker has received, so it must take one at a time.",
+  },
   unknown: { text: COMMIT_LATER },
   streams: { text: "Finish the work on a record before its processor returns." },
   connect: { text: "Let the task's preCommit return only the offsets that it has written." },
@@ -219,12 +250,55 @@ export const CLIENT_CHANGES = {
       text: `${COMMIT_LATER} With kgo.AutoCommitMarks, call MarkCommitRecords when the work is done.`,
     },
     "kafka-python": set("enable_auto_commit", "False", COMMIT_LATER),
-    aiokafka: set(
-      "enable_auto_commit",
-      "False",
-      `${COMMIT_LATER} In FastStream, ack_policy=AckPolicy.NACK_ON_ERROR does both.`,
-    ),
+    aiokafka: set("enable_auto_commit", "False", COMMIT_LATER),
+    spring: set("enable.auto.commit", "false", SPRING_WAITS),
+    camel: { configs: CAMEL_MANUAL_COMMIT, text: CAMEL_COMMITS },
+    faststream: {
+      configs: FASTSTREAM_NACKS,
+      text: "The default, ACK_FIRST, commits a record whether or not its handler has finished.",
+    },
   } satisfies ConfigRow,
+
+  /** For a consumer that has gone past a record after a call to a dependency had failed. */
+  "retry-or-stop": {
+    scope: "consumer",
+    unknown: { text: RETRY_OR_STOP },
+    spring: {
+      text:
+        "Let the exception leave the @KafkaListener method, and declare a bean new DefaultErrorHandler(new FixedBackOff(1000, " +
+        "FixedBackOff.UNLIMITED_ATTEMPTS)). The default handler tries ten times without a pause, then logs the record and commits it.",
+    },
+    camel: {
+      configs: { breakOnFirstError: "true", ...CAMEL_MANUAL_COMMIT },
+      text: `${CAMEL_COMMITS} Do not mark the exception as handled. By default, Camel logs a failed exchange and commits past it.`,
+    },
+    faststream: {
+      configs: FASTSTREAM_NACKS,
+      text: "Let the exception leave the handler: the record is then read again. The other automatic policies commit it.",
+    },
+    celery: {
+      configs: CELERY_IN_TURN,
+      text: "Retry the call inside the task until it succeeds. A task that fails is acknowledged, and on Kafka later tasks commit past a retry that waits for its countdown.",
+    },
+    kafkajs: {
+      text:
+        "Await the call inside eachMessage or eachBatch, and do not catch its error: kafkajs then leaves the offset uncommitted, " +
+        "and delivers the record again. Exit on a CRASH event whose restart is false.",
+    },
+  },
+
+  // The workarounds of known-bugs.ts, each for one library.
+  "exit-at-coordinator-error": {
+    scope: "consumer",
+    unknown: {
+      text: "Exit or replace the consumer when polling reports NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, although the error is not marked as fatal.",
+    },
+  },
+  "no-rebootstrap": { scope: "producer", unknown: set("metadata.recovery.strategy", "none") },
+  "one-partition-per-send": {
+    scope: "producer",
+    unknown: { text: "Give each send() the records of one partition only." },
+  },
 } satisfies Record<ClientChange, Row>;
 
 /** The changes that are the same with every library: the configs of a topic, or sentences. */
@@ -296,6 +370,7 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
 export function recipeOf(
   change: ClientChange | GeneralChange,
   library: Library,
+  framework?: Framework,
 ): Recipe & Pick<Row, "scope"> {
   if (isGeneral(change)) {
     const words = GENERAL_CHANGES[change];
@@ -304,7 +379,7 @@ export function recipeOf(
       : { scope: "topic", configs: words };
   }
   const row: Row = CLIENT_CHANGES[change];
-  return { scope: row.scope, ...(row[library] ?? row.unknown) };
+  return { scope: row.scope, ...(row[framework ?? library] ?? row[library] ?? row.unknown) };
 }
 
 function isGeneral(change: ClientChange | GeneralChange): change is GeneralChange {

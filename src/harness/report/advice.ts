@@ -1,10 +1,13 @@
-import type { Library, Fix } from "../checks/cause.ts";
+import type { Library, Fix, Framework } from "../checks/cause.ts";
 import { recipeOf } from "./advice-table.ts";
 import { list } from "./text.ts";
 import type { Advice } from "./types.ts";
 
 /** The location from which a framework takes the configs for the clients that it creates. */
-const CONFIG_PLACES: Partial<Record<Library, string>> = {
+const CONFIG_PLACES: Partial<Record<Library | Framework, string>> = {
+  camel: "on the Kafka component",
+  faststream: "on the subscriber",
+  celery: "in Celery's config",
   streams: "in the Streams config",
   connect: "in the connector's config",
 };
@@ -15,12 +18,12 @@ const UNKNOWN_CAUSE = "The cause is not known: the requests show no config that 
 /** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." */
 export function describeFix(fix: Fix): Advice {
   const library = fix.library ?? "unknown";
-  const recipes = fix.changes.map((change) => recipeOf(change, library));
+  const recipes = fix.changes.map((change) => recipeOf(change, library, fix.framework));
   const configs = recipes.flatMap(({ scope, configs: values = {} }) =>
     Object.entries(values).map(([name, value]) => ({ scope, name, value })),
   );
   const sentences = [
-    describeConfigs(configs, CONFIG_PLACES[library]),
+    describeConfigs(configs, CONFIG_PLACES[fix.framework ?? library]),
     library === "unknown" && configs.some(({ scope }) => scope !== "topic") ? UNKNOWN_LIBRARY : "",
     ...recipes.map(({ text = "" }) => text),
   ];
@@ -29,8 +32,8 @@ export function describeFix(fix: Fix): Advice {
 }
 
 /** Returns a text that is equal for equal fixes, whatever their words are. */
-export function keyOfFix({ changes, library }: Fix): string {
-  return [...changes, library].join(" ");
+export function keyOfFix({ changes, library, framework }: Fix): string {
+  return [...changes, framework ?? library].join(" ");
 }
 
 /** `clientPlace` replaces "on the producer" and "on the consumer". */

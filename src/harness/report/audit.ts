@@ -6,6 +6,7 @@ import type { AuditReport } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
+import { knownBugOf } from "./known-bugs.ts";
 import { describeWarning } from "./warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
 
@@ -20,7 +21,9 @@ export async function auditCluster(
   return {
     ...results,
     doubts: results.doubts.map(describeDoubt),
-    findings: traced.map(({ finding, trace }) => describeFinding(finding, trace)),
+    findings: traced.map(({ finding, trace }) =>
+      describeFinding(finding, trace, knownBugOf(evidence, finding)),
+    ),
     warnings: results.warnings.map(describeWarning),
   };
 }

@@ -126,6 +126,8 @@ const WORDS: WordsByCode<Cause, string> = {
     `The producer retried for minutes, and its last attempt ${failed(cause)}. ${WENT_ON}`,
   "deadline-passed": (cause) =>
     `The last attempt ${failed(cause)}. The producer does retry, so a deadline probably ended its attempts. ${WENT_ON}`,
+  "retry-omitted": (cause) =>
+    `The last attempt ${failed(cause)}. The producer has retried other records more often, and the requests do not show why it gave up on these. ${WENT_ON}`,
   "out-of-retries": (cause) =>
     `The producer ran out of retries or of time: its last attempt ${failed(cause)}. ${WENT_ON}`,
   "not-retried": (cause) =>

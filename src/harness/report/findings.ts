@@ -2,6 +2,7 @@ import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { FindingKind, LastSeen } from "../checks/types.ts";
 import { describeFix } from "./advice.ts";
 import { describeCause } from "./causes.ts";
+import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
 import { agree, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
 
@@ -104,7 +105,11 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
 };
 
 /** Puts a finding into words. */
-export function describeFinding({ tally, ...finding }: TalliedFinding, trace: Trace): Finding {
+export function describeFinding(
+  { tally, ...finding }: TalliedFinding,
+  trace: Trace,
+  bug?: KnownBug,
+): Finding {
   const { incident, count } = tally;
   const place =
     partitionName(finding) || (incident.sink ?? "a partition whose log the audit does not have");
@@ -112,8 +117,8 @@ export function describeFinding({ tally, ...finding }: TalliedFinding, trace: Tr
     ...finding,
     message: FINDING_WORDS[finding.kind].message({ ...incident, count }, place),
     causeCode: finding.cause.code,
-    cause: describeCause(finding.cause),
-    fix: describeFix(finding.fix),
+    cause: [describeCause(finding.cause), ...(bug ? [describeKnownBug(bug)] : [])].join(" "),
+    fix: describeFix(bug ? { changes: bug.workaround, library: bug.library } : finding.fix),
     trace,
   };
 }

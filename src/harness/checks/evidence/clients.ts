@@ -36,8 +36,10 @@ const DEFAULT_IDS: Patterns = [
 /** Tells which library is behind a client id. */
 export class Clients {
   readonly #libraries = new Map<string, Set<Library>>();
+  readonly #versions = new Map<string, string>();
 
   read(event: ApiVersionsEvent): void {
+    if (event.softwareVersion !== "") this.#versions.set(event.clientId, event.softwareVersion);
     const libraries = getOrCreate(this.#libraries, event.clientId, () => new Set<Library>());
     const library = identify(event);
     if (library !== undefined) libraries.add(library);
@@ -48,6 +50,12 @@ export class Clients {
     const [library, other] = this.#libraries.get(clientId) ?? [];
     if (other !== undefined) return "unknown";
     return library ?? match(FRAMEWORK_IDS, clientId) ?? match(DEFAULT_IDS, clientId) ?? "unknown";
+  }
+
+  /** Returns the major and minor version of a client's library. A wrapper names that of librdkafka after its own. */
+  versionOf(clientId: string): readonly number[] | undefined {
+    const version = this.#versions.get(clientId)?.split("rdkafka-").at(-1) ?? "";
+    return /^v?(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number);
   }
 }
 

@@ -7,6 +7,7 @@ import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
+import { Frameworks } from "./frameworks.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
@@ -23,6 +24,7 @@ export class Evidence {
   readonly cluster: ClusterHistory;
   readonly logs: LogIndexes;
   readonly clients = new Clients();
+  #frameworks: Frameworks | undefined;
   readonly producers = new Producers();
   readonly overwrites: Overwrites;
   readonly consumers: Consumers;
@@ -99,6 +101,11 @@ export class Evidence {
       (count, log) => count + log.recordCount() - (this.#fedOffsets.get(log)?.size() ?? 0),
       0,
     );
+  }
+
+  /** It takes a pass over the run's events, which only the advice for a consumer needs. */
+  get frameworks(): Frameworks {
+    return (this.#frameworks ??= new Frameworks(this.source.runEvents()));
   }
 
   #read(event: LedgerEvent): void {

@@ -9,8 +9,9 @@ import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
 import { clientFix } from "./fix.ts";
-import type { ClientChange, Cause } from "../cause.ts";
+import type { ClientChange, Cause, Library } from "../cause.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
 
 /** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */
@@ -19,6 +20,12 @@ const DELIVERY_TIMEOUT_MS = 120_000;
 const MAX_LIMITED_ATTEMPTS = 11;
 /** The longest that most producers wait before a retry. */
 const MAX_BACKOFF_MS = 1000;
+/** The libraries that limit only the number of attempts. */
+const WITHOUT_DEADLINE: ReadonlySet<Library> = new Set([
+  "kafkajs",
+  "platformatic",
+  "sarama",
+] as const);
 
 /** Finds the records that failed, were never stored, and were not sent again although others were. */
 export function findAbandoned(
@@ -156,7 +163,26 @@ function explain(
     };
   if (last.resultMs - (sends[0] ?? last).arrivalMs >= DELIVERY_TIMEOUT_MS)
     return because({ code: "retried-for-minutes", error });
-  if (sends.length < maxAttempts || sends.length > MAX_LIMITED_ATTEMPTS)
+  if (
+    sends.length > MAX_LIMITED_ATTEMPTS ||
+    (sends.length < maxAttempts && mayHaveTimedOut(evidence, sends, fault))
+  )
     return because({ code: "deadline-passed", error }, "delivery-timeout");
+  if (sends.length < maxAttempts) return because({ code: "retry-omitted", error });
   return because({ code: sends.length > 1 ? "out-of-retries" : "not-retried", error }, "retries");
+}
+
+/** Whether a record has waited for longer than a backoff, during its attempts or for a node after them, in a library with a deadline. */
+function mayHaveTimedOut(
+  { clients }: Evidence,
+  sends: readonly Send[],
+  fault: LedgerFault | null,
+): boolean {
+  const [first, last] = [sends[0], sends.at(-1)];
+  if (first === undefined || last === undefined) return false;
+  const endMs = Math.max(last.resultMs, fault === null ? 0 : (fault.endMs ?? Infinity));
+  return (
+    endMs - first.arrivalMs > MAX_BACKOFF_MS &&
+    !WITHOUT_DEADLINE.has(clients.libraryOf(last.clientId))
+  );
 }

@@ -18,6 +18,13 @@ const EAGER_COMMITTERS: ReadonlySet<Library> = new Set([
   "aiokafka",
 ] as const);
 
+/** The changes that a framework has its own words for. */
+const COMMIT_CHANGES: ReadonlySet<ClientChange> = new Set([
+  "commit-after-processing",
+  "no-auto-commit",
+  "retry-or-stop",
+] as const);
+
 /** Returns a fix that is the same for every client. */
 export function generalFix(...changes: GeneralChange[]): Fix {
   return { changes, library: null };
@@ -35,7 +42,10 @@ export function clientFix(
   const open = [...new Set<ClientChange>(needsAcks ? [...changes, "acks-all"] : changes)].filter(
     (change) => !isMade(evidence, clientId, change),
   );
-  return { changes: [...open, ...general], library: open.length > 0 ? library : null };
+  const fix = { changes: [...open, ...general], library: open.length > 0 ? library : null };
+  if (clientId === null || !open.some((change) => COMMIT_CHANGES.has(change))) return fix;
+  const framework = evidence.frameworks.of(clientId, library);
+  return framework === undefined ? fix : { ...fix, framework };
 }
 
 /** Returns the fix for a group that has committed records before it had processed them. */

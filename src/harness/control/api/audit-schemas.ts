@@ -24,6 +24,7 @@ function code<Code extends string>(): z.ZodType<Code> {
 const advice = z.object({
   changes: z.array(code<Advice["changes"][number]>()),
   library: code<NonNullable<Advice["library"]>>().nullable(),
+  framework: code<NonNullable<Advice["framework"]>>().optional(),
   text: z.string(),
   configs: z.array(
     z.object({

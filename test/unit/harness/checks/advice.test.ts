@@ -4,8 +4,9 @@ import type { ClientChange } from "../../../../src/harness/checks/cause.ts";
 import { describeFix } from "../../../../src/harness/report/advice.ts";
 import { CLIENT_CHANGES, recipeOf } from "../../../../src/harness/report/advice-table.ts";
 import { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
-import { commitFix } from "../../../../src/harness/checks/findings/fix.ts";
+import { clientFix, commitFix } from "../../../../src/harness/checks/findings/fix.ts";
 import { Script } from "./support/script.ts";
+import { ScriptedRun } from "./support/scripted-run.ts";
 
 const REJECTED = { result: "NOT_ENOUGH_REPLICAS" } as const;
 
@@ -131,10 +132,27 @@ describe("what the requests show", () => {
     async (retries, result, configs) => {
       const script = new Script();
       script.connect("app", "librdkafka");
+      script.fault("kill", [1], { durationMs: 5_000 });
       script.send(["a"], REJECTED);
       for (let count = 0; count < retries; count += 1) script.send(["b"], { result });
       script.send(["b"]);
       expect(configsOf(await adviceOf(script))).toEqual(configs);
+    },
+  );
+
+  test.each([
+    ["librdkafka", 5_000, "deadline-passed"],
+    ["librdkafka", 100, "retry-omitted"],
+    ["sarama", 5_000, "retry-omitted"],
+  ])(
+    "a record that %s gave up early, in a fault of %d ms, is %s",
+    async (name, durationMs, code) => {
+      const script = new Script();
+      script.connect("app", name);
+      script.fault("kill", [1], { durationMs });
+      for (const key of ["a", "b", "b"]) script.send([key], REJECTED);
+      script.send(["b"]);
+      expect((await script.audit()).findings.map(({ causeCode }) => causeCode)).toEqual([code]);
     },
   );
 
@@ -170,6 +188,45 @@ describe("what the requests show", () => {
     const evidence = new Evidence(script.source());
     const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
     expect(configsOf(describeFix(commitFix(evidence, progress!)))).toEqual(configs);
+  });
+});
+
+describe("the framework", () => {
+  const SPRING =
+    "INFO [ntainer#0-0-C-1] o.s.k.l.KafkaMessageListenerContainer : partitions assigned";
+  const CAMEL = "INFO KafkaConsumer - Starting Kafka consumer on topic: orders";
+  const CELERY = " -------------- celery@host v5.7.0 (recovery)";
+
+  /** Returns the advice for the client "app" of the process "application". */
+  function adviceAfter(software: string, lines: string[], process = "application"): Advice {
+    const [script, run] = [new Script(), new ScriptedRun()];
+    script.connect("app", software);
+    run.send("Fetch");
+    for (const text of lines) run.append({ kind: "output", process, stream: "stdout", text });
+    const evidence = new Evidence({ ...script.source(), runEvents: () => run.events });
+    return describeFix(clientFix(evidence, "app", ["retry-or-stop"]));
+  }
+
+  test.each([
+    ["apache-kafka-java", SPRING, "FixedBackOff.UNLIMITED_ATTEMPTS"],
+    ["apache-kafka-java", CAMEL, "Set breakOnFirstError=true"],
+    ["confluent-kafka-python", CELERY, "Set task_acks_late=True"],
+    [
+      "confluent-kafka-python",
+      "INFO - FastStream app starting...",
+      "NACK_ON_ERROR on the subscriber",
+    ],
+  ])("on %s is recognized by the line %j", (software, line, words) => {
+    expect(adviceAfter(software, [line]).text).toContain(words);
+  });
+
+  test.for<[string, Parameters<typeof adviceAfter>]>([
+    ["no sign", ["apache-kafka-java", []]],
+    ["the signs of two", ["apache-kafka-java", [SPRING, CAMEL]]],
+    ["another library", ["sarama", [SPRING]]],
+    ["another process", ["apache-kafka-java", [SPRING], "gateway"]],
+  ])("is not guessed from %s, and the advice states the principle", ([, facts]) => {
+    expect(adviceAfter(...facts).text).toContain("retry it until it succeeds, or stop");
   });
 });
 
