@@ -87,8 +87,10 @@ function totalOf(findings: readonly Finding[]): number {
 
 function passingHeadline({ findings, totals, scope }: AuditReport): string {
   const but = findings.length > 0 ? `, but ${titlesOf(findings)}` : "";
-  if (findings.some(({ kind }) => kind === "missing"))
-    return `No loss that the application could have prevented${but}`;
+  const missing = findings.filter(({ kind }) => kind === "missing");
+  if (missing.some(({ causeCode }) => causeCode === "dropped-too-large"))
+    return `No loss other than what may be on purpose${but}`;
+  if (missing.length > 0) return `No loss that the application could have prevented${but}`;
   if (scope === "end-to-end") return `Every accepted record arrived (end to end)${but}`;
   const isIdle = findings.length + totals.sent + totals.delivered === 0;
   const fact = isIdle ? "No record was produced or consumed" : "No acknowledged record lost";
