@@ -33,6 +33,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "timeline < faults < wire < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
   "src/harness/wire": ". < dependency, kafka",
+  "src/harness/wire/dependency": "protocol.ts < http, postgresql < .",
   "src/harness/checks":
     "deliveries.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
@@ -117,7 +118,8 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {
     module: /^(node:)?zlib$/,
-    files: /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/application\/)/,
+    files:
+      /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/(application|wire)\/)/,
   },
   {
     module: /^(node:)?child_process$/,

@@ -9,13 +9,15 @@ import type {
 import type { DependencyCallEvent } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import { TcpRelay } from "../tcp-relay.ts";
+import { HTTP } from "./http/framer.ts";
+import { POSTGRESQL } from "./postgresql/framer.ts";
 import type { Protocol } from "./protocol.ts";
 import { Rule } from "./rule.ts";
 import { type Endpoint, Session } from "./session.ts";
 import { TCP } from "./tcp.ts";
 
 /** The protocols that are more than TCP. */
-const PROTOCOLS: readonly Protocol[] = [];
+const PROTOCOLS: readonly Protocol[] = [HTTP, POSTGRESQL];
 /** The number of equal calls that are recorded in one second. */
 const MAX_EQUAL_CALLS = 10;
 

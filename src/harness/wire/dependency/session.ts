@@ -105,10 +105,10 @@ export class Session implements Link {
   }
 
   respond(bytes: Buffer, call?: Call): void {
-    if (this.#state === "closed" || bytes.length === 0) return;
+    if (this.#state === "closed") return;
     const open = this.#oldest();
     if (open !== undefined && open === call) this.#respondTo(open, bytes);
-    else this.#connection.responses.push(bytes);
+    else if (bytes.length > 0) this.#connection.responses.push(bytes);
   }
 
   end(call: Call): void {
