@@ -13,18 +13,41 @@ install_postgres() {
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || { apt-get update -qq && apt-get install -y -qq postgresql; }
 }
 
+install_redis() {
+  command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
+}
+
+install_jars() {
+  mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$target/libs"
+}
+
+install_python_packages() {
+  python3 -m venv "$target"
+  "$target/bin/pip" install -q --disable-pip-version-check -r requirements.txt
+}
+
+install_node_packages() {
+  cp package.json "$target"
+  npm install --prefix "$target" --silent --no-audit --no-fund --ignore-scripts
+}
+
 compile_java() {
   javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$target/libs/*" -d "$target/classes" ./*.java
 }
 
-wanted=$({ echo "$KV"; find . "$sources" "$spring" -maxdepth 1 -regextype egrep -regex '.*\.(sh|xml|java|go|mod|txt)' | sort | xargs cat; } | sha256sum)
+wanted=$({ echo "$KV"; find . "$sources" "$spring" -maxdepth 1 -regextype egrep -regex '.*(\.(sh|xml|java|go|mod|txt)|/package\.json)' | sort | xargs cat; } | sha256sum)
 [ "$(cat "$target/.done" 2>/dev/null)" != "$wanted" ] || exit 0
 rm -rf "$target"
 mkdir -p "$target"
 case $application in
   rsyslog) bash install.sh "$target" ;;
+  spring-jdbc | camel) install_postgres; install_jars; compile_java ;;
   spring-*) bash "$spring/install.sh" "$target" ;;
   faststream) install_postgres; bash install.sh "$target" ;;
+  celery) install_redis; install_python_packages ;;
+  notifier) install_python_packages ;;
+  mutants) install_postgres; install_python_packages; install_node_packages ;;
+  dependencies) install_postgres ;;
   watermill) bash "$sources/../support/build-go.sh" . "$target/router" ;;
   # Kafka Streams and Kafka Connect are among the jars of test/bench/kafka/setup.sh.
   streams) ln -s "$LIBS" "$target/libs" && compile_java ;;

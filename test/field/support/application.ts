@@ -4,6 +4,8 @@ import type { Advice } from "../../../src/harness/report/types.ts";
 /** A config that a report advises. */
 export type AdvisedConfig = Advice["configs"][number];
 
+export type Harm = "missing" | "duplicated";
+
 /** An application under test. Its folder has `holdfast.yaml`, its sources, and a config file for each variant. */
 export interface FieldApplication {
   /** Its folder, relative to the repository. */
@@ -12,7 +14,7 @@ export interface FieldApplication {
   readonly configFile: string;
   /** Absent if no config makes the application lose or duplicate records. */
   readonly lossy?: {
-    readonly harm: "missing" | "duplicated";
+    readonly harm: Harm;
     /** Whether the report must advise a config. It cannot if the cause is not in the Kafka client. */
     readonly needsAdvisedConfig: boolean;
     /** Edits the config file as a user who follows the advice would. */

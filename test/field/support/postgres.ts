@@ -2,8 +2,10 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
+import { freePorts } from "../../support/ports.ts";
 import { outputOf, RunningProgram } from "../../support/programs.ts";
 import { retryUntilSuccess } from "../../support/until.ts";
+import type { Observer } from "./application.ts";
 
 const VERSIONS = "/usr/lib/postgresql";
 /** PostgreSQL does not run as root. */
@@ -17,7 +19,7 @@ export interface Postgres {
   readonly query: (sql: string) => Promise<string[]>;
 }
 
-/** Starts Debian's PostgreSQL on a Unix socket, until the end of the test. */
+/** Starts Debian's PostgreSQL on a free port, until the end of the test. */
 export async function startPostgres(): Promise<Postgres> {
   const programs = join(VERSIONS, readdirSync(VERSIONS).toSorted().at(-1)!, "bin");
   const folder = mkdtempSync(join(tmpdir(), "holdfast-postgres-"));
@@ -25,19 +27,39 @@ export async function startPostgres(): Promise<Postgres> {
   const data = join(folder, "data");
   const initdb = [join(programs, "initdb"), "--no-sync", "--auth=trust", "--username=shop", data];
   await outputOf("setpriv", [...USER, ...initdb]);
-  const postgres = [join(programs, "postgres"), "-D", data, "-k", folder, "-h", "", "-p", "5432"];
+  const port = String((await freePorts(1))[0]);
+  const listen = ["-k", folder, "-h", "127.0.0.1", "-p", port];
+  const postgres = [join(programs, "postgres"), "-D", data, ...listen];
   const server = new RunningProgram(folder, "setpriv", [...USER, ...postgres]);
   onTestFinished(async () => {
     await server.stop();
     rmSync(folder, { recursive: true });
   });
 
-  const env = { PGHOST: folder, PGPORT: "5432", PGUSER: "shop", PGDATABASE: "postgres" };
+  const env = {
+    PGHOST: folder,
+    PGPORT: port,
+    PGUSER: "shop",
+    PGDATABASE: "postgres",
+    DATABASE_URL: `postgresql://shop@127.0.0.1:${port}/postgres`,
+    JDBC_URL: `jdbc:postgresql://127.0.0.1:${port}/postgres?user=shop`,
+  };
   const query = async (sql: string) => {
-    const connection = `host=${folder} port=5432 user=shop dbname=postgres`;
-    const rows = await outputOf("psql", [connection, "-Atc", sql]);
+    const rows = await outputOf("psql", [env.DATABASE_URL, "-Atc", sql]);
     return rows.split("\n").filter((row) => row !== "");
   };
   await retryUntilSuccess(() => query("select 1"));
   return { env, query };
+}
+
+/** The truth of an application that reads the topic `orders` and inserts into the table `orders`. */
+export async function observeDatabase(): Promise<Observer> {
+  const { env, query } = await startPostgres();
+  return {
+    env,
+    read: async (idsIn) => ({
+      accepted: await idsIn("orders"),
+      arrived: await query("select id from orders"),
+    }),
+  };
 }

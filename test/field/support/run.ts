@@ -1,0 +1,167 @@
+// One `holdfast run` of an application, and the comparison of its report with the truth.
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import { expect, onTestFinished } from "vitest";
+import type { AuditReport } from "../../../src/harness/report/types.ts";
+import { startCluster } from "../../../src/index.ts";
+import { CliProcess } from "../../support/cli.ts";
+import { START_TIMEOUT_MS } from "../../support/clusters.ts";
+import { outputOf } from "../../support/programs.ts";
+import { PEERS_FOLDER } from "../../support/python.ts";
+import { type FieldApplication, type Harm, idsInText, type Observer } from "./application.ts";
+
+const SEED = process.env["HOLDFAST_SEED"] ?? "1";
+const FLAGS = process.env["HOLDFAST_FIELD_FLAGS"]?.match(/\S+/g) ?? [];
+
+/** The fate of the accepted ids, according to the test's own record. */
+interface Truth {
+  readonly accepted: number;
+  readonly missing: number;
+  /** The arrivals beyond the first of each id. */
+  readonly duplicated: number;
+}
+
+export interface Outcome {
+  readonly code: number | string;
+  readonly report: AuditReport;
+  readonly truth: Truth;
+  /** The copy of the application's folder in which it has run. */
+  readonly folder: string;
+}
+
+/** Installs the software of the application in `folder`, unless that has been done. */
+export async function install(folder: string): Promise<void> {
+  await outputOf("bash", ["test/field/install.sh", folder]);
+}
+
+/** Runs `holdfast run` in a copy of the application's folder, which `prepare` may change first. */
+export async function runInCopy(
+  application: Pick<FieldApplication, "folder" | "observe">,
+  prepare: (folder: string) => void,
+): Promise<Outcome> {
+  const name = basename(application.folder);
+  const folder = mkdtempSync(join(tmpdir(), `holdfast-${name}-`));
+  onTestFinished(({ task }) => {
+    const isKept = task.result?.state === "fail" || process.env["HOLDFAST_FIELD_KEEP"] === "1";
+    if (!isKept) rmSync(folder, { recursive: true });
+  });
+  // A user may have run an example in place.
+  const filter = (path: string) => basename(path) !== "software";
+  cpSync(application.folder, folder, { recursive: true, filter });
+  prepare(folder);
+  symlinkSync(resolve(PEERS_FOLDER, "field", name), join(folder, "software"));
+
+  const observer = await application.observe(folder);
+  const flags = ["--seed", SEED, "--data-dir", "cluster", ...(observer.flags ?? []), ...FLAGS];
+  const env = { PWD: folder, ...observer.env };
+  const startMs = performance.now();
+  const { child, exited } = new CliProcess(`run ${flags.join(" ")}`, { folder, env });
+  for (const stream of [child.stdout, child.stderr])
+    stream.on("data", (text: string) => appendFileSync(join(folder, "run.log"), text));
+  const { code, stderr } = await exited;
+  const seconds = Math.round((performance.now() - startMs) / 1000);
+  const reportFile = join(folder, "holdfast-report/report.json");
+  expect(existsSync(reportFile), `the run exited with ${code}:\n${stderr.slice(-4000)}`).toBe(true);
+  const report = JSON.parse(readFileSync(reportFile, "utf8")) as AuditReport;
+  const truth = await truthOf(observer, join(folder, "cluster"));
+  console.info(
+    `${folder}: ${report.verdict} in ${seconds} s; the truth is ${JSON.stringify(truth)}`,
+  );
+  return { code, report, truth, folder };
+}
+
+/** Expects a pass without a missing id, and the true counts. */
+export function expectPass(outcome: Outcome): void {
+  const { code, report, truth } = outcome;
+  expectTrueCounts(outcome);
+  expect(truth.missing).toBe(0);
+  expect([report.verdict, report.scope, code]).toEqual(["passed", "end-to-end", 0]);
+}
+
+/** Expects that the run has caused `harm`, and has failed with the true counts. */
+export function expectFailure(outcome: Outcome, harm: Harm): void {
+  expect(outcome.truth[harm], "the faults must cause the harm").toBeGreaterThan(0);
+  expectTrueCounts(outcome);
+  expect([outcome.report.verdict, outcome.code]).toEqual(["failed", 3]);
+}
+
+export function expectTrueCounts({ report, truth }: Outcome): void {
+  const count = (kind: string) =>
+    report.findings.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
+  expect(truth.accepted).toBeGreaterThan(0);
+  expect({
+    accepted: report.totals.accepted,
+    arrived: report.totals.arrived,
+    missing: count("missing") + count("stalled"),
+    duplicated: count("duplicated"),
+  }).toEqual({ ...truth, arrived: truth.accepted - truth.missing });
+}
+
+/** Starts the run's cluster again, so that kcat can read the committed records of its topics. */
+async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
+  const cluster = await startCluster({ dataDir, ledger: false, timeoutMs: START_TIMEOUT_MS });
+  try {
+    const kcat = [
+      "-b",
+      cluster.bootstrapServers,
+      "-C",
+      "-e",
+      "-X",
+      "isolation.level=read_committed",
+    ];
+    const partitions = new Map<readonly string[], readonly string[]>();
+    const ids = await observer.read(async (topic) => {
+      const output = await outputOf("kcat", [...kcat, "-f", String.raw`%p %s\n`, "-t", topic]);
+      const lines = output.split("\n");
+      const found = idsInText(output);
+      partitions.set(
+        found,
+        lines.flatMap((line) => idsInText(line).map(() => line.split(" ")[0]!)),
+      );
+      return found;
+    });
+    const accepted = withoutProbes(
+      ids.accepted,
+      partitions.get(ids.accepted),
+      new Set(ids.arrived),
+    );
+    const arrivals = ids.arrived.filter((id) => accepted.has(id));
+    const arrived = new Set(arrivals).size;
+    return {
+      accepted: accepted.size,
+      missing: accepted.size - arrived,
+      duplicated: arrivals.length - arrived,
+    };
+  } finally {
+    await cluster.close();
+  }
+}
+
+/**
+ * Leaves out the inputs of each partition before the first that has arrived: the application had not started yet.
+ * A partition of which nothing has arrived keeps all of its inputs.
+ */
+function withoutProbes(
+  inputs: readonly string[],
+  partitions: readonly string[] | undefined,
+  arrived: ReadonlySet<string>,
+): Set<string> {
+  const waiting = new Set(
+    inputs.flatMap((id, index) => (arrived.has(id) ? [partitions?.[index]] : [])),
+  );
+  return new Set(
+    inputs.filter((id, index) => {
+      if (arrived.has(id)) waiting.delete(partitions?.[index]);
+      return !waiting.has(partitions?.[index]);
+    }),
+  );
+}
