@@ -1,5 +1,6 @@
 // What runs on every commit, and what runs nightly. test/unit/tiers/jobs.test.ts fails if a test
 // file, a test program or a simulator workload is in neither tier.
+import { basename } from "node:path";
 import { namesIn } from "../field/reported/support/cases.ts";
 import {
   type Check,
@@ -160,17 +161,23 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   ),
   only(suite("ecosystem", { needs: ["kafka"] })),
   ...[
+    "camel",
+    "celery",
     "changes",
     "connect",
     "faststream",
+    "notifier",
     "outcomes",
     "rsyslog",
     "spring",
+    "spring-jdbc",
     "streams",
     "verdicts",
   ].map((name) => field(name)),
   field("watermill", "go"),
   field("outages"),
+  ...fieldFolder("mutants"),
+  ...fieldFolder("reported/dependencies", "go"),
   ...namesIn("cases").map((name) =>
     reported(name, { buggy: "--budget 10m", fixed: "--budget 5m" }),
   ),
@@ -284,9 +291,17 @@ function compat(name: string, files: readonly string[], env = ""): Job {
   return only(suite("compat", { name: `compat-${name}`, files, env, needs: ["kafka", "go"] }));
 }
 
-function field(name: string, ...needs: readonly Toolchain[]): Job {
-  const files = [`test/field/${name}.test.ts`];
-  return only(suite("field", { name: `field-${name}`, files, needs: ["kafka", ...needs] }));
+function field(path: string, ...needs: readonly Toolchain[]): Job {
+  const name = `field-${path.replaceAll("/", "-")}`;
+  const files = [`test/field/${path}.test.ts`];
+  return only(suite("field", { name, files, needs: ["kafka", ...needs] }));
+}
+
+/** Returns a job for each test file in a folder of test/field. */
+function fieldFolder(folder: string, ...needs: readonly Toolchain[]): Job[] {
+  return testFilesIn(`test/field/${folder}`, []).map((file) =>
+    field(`${folder}/${basename(file, ".test.ts")}`, ...needs),
+  );
 }
 
 /** Returns a job that explores the twins of an application in test/field/reported, each with its flags. */

@@ -190,7 +190,7 @@ async function buildJava(source: string, packages: readonly string[]): Promise<C
   const classes = await cached("java", [jars, text], (target) =>
     outputOf("javac", [
       ...JVM_FLAGS.map((flag) => `-J${flag}`),
-      ...["-proc:none", "-parameters", "-cp", `${jars}/*`, "-d", target, source],
+      ...["-parameters", "-cp", `${jars}/*`, "-d", target, source],
     ]),
   );
   const mainClass = [/^package ([\w.]+);/m.exec(text)?.[1] ?? [], "App"].flat().join(".");
