@@ -8,7 +8,7 @@ describeApplication({
   observe: observeDatabase,
   lossy: {
     harm: "missing",
-    needsAdvisedConfig: false,
+    needsAdvisedConfig: true,
     apply: (file, { name, value }) => setProperty(file, `camel.component.kafka.${name}`, value),
   },
 });

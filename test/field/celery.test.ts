@@ -7,9 +7,10 @@ describeApplication({
   configFile: "config.json",
   observe: observeRedis,
   lossy: {
-    // By default, Celery acknowledges a task before it runs, and does not retry it.
+    // By default, Celery acknowledges a task before it runs.
     harm: "missing",
-    needsAdvisedConfig: false,
-    apply: (file, { name, value }) => setJsonField(file, name, value),
+    needsAdvisedConfig: true,
+    // The values are Python literals, such as True.
+    apply: (file, { name, value }) => setJsonField(file, name, JSON.parse(value.toLowerCase())),
   },
 });

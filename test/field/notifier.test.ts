@@ -11,7 +11,7 @@ describeApplication({
     harm: "missing",
     needsAdvisedConfig: true,
     apply(file, { name, value }) {
-      if (name === "enable_auto_commit") setJsonField(file, "ack_policy", "nack_on_error");
+      if (value === "AckPolicy.NACK_ON_ERROR") setJsonField(file, name, "nack_on_error");
       else setJsonField(file, name, value);
     },
   },

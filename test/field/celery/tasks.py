@@ -17,9 +17,8 @@ app.conf.update(
 with open("config.json") as file:
     app.conf.update(json.load(file))
 
-# `store_retries` is our own setting; -1 is unlimited. Celery's retries would wait in the worker's memory,
-# and its Kafka transport commits past them.
-redis = Redis.from_url(os.environ["REDIS_URL"], retry=Retry(ConstantBackoff(0.5), app.conf.get("store_retries", 0)))
+# The client retries forever. Celery's retries would wait in the worker's memory, and its Kafka transport commits past them.
+redis = Redis.from_url(os.environ["REDIS_URL"], retry=Retry(ConstantBackoff(0.5), -1))
 
 
 @app.task(name="store")
