@@ -11,6 +11,12 @@ interface Retry {
   readonly after: Failure | "other-partition-failed" | "success";
 }
 
+/** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE, and TCP has no `operation`. */
+export interface FailedCall extends Failure {
+  readonly endpoint: string;
+  readonly operation: string | null;
+}
+
 /** A topic's policy for fsync. */
 export type FlushPolicy = Pick<TopicDurability, "flushMessages" | "flushMs">;
 
@@ -60,6 +66,8 @@ export type Cause =
       "fetched-without-result": object;
       "committed-before-interruption": object;
       "committed-without-result": object;
+      "call-abandoned": FailedCall & { isCommitted: boolean };
+      "dropped-while-dependency-failed": { isCommitted: boolean };
       // stalled
       stall: { stalls: readonly Stall[] };
       pause: { pause: Pause };
@@ -85,6 +93,7 @@ export type Cause =
       "resent-after-redelivery": object;
       "processed-again": object;
       "repeated-after-failure": Failure;
+      "call-repeated": FailedCall;
       "repeated-unexplained": object;
       // reordered
       "overtaken-retry": Failure & { isIdempotent: boolean };
@@ -149,6 +158,7 @@ export type GeneralChange =
   | "library-retries"
   | "check-resends"
   | "unique-ids"
+  | "idempotent-call"
   | "idempotent-sink"
   | "idempotent-processing"
   | "keep-order"

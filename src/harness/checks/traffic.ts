@@ -1,7 +1,10 @@
-import type { Interval, TrafficView, Writer } from "../faults/selection.ts";
+import type { TrafficView, Writer } from "../faults/selection.ts";
+import type { Interval } from "../faults/traffic-summary.ts";
 import type { TopicFilter } from "../faults/types.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
+import { Calls } from "./calls.ts";
+import { Occurrences } from "./occurrences.ts";
 
 /** Stands for the instances whose connection had closed before its owner was found. */
 export const UNKNOWN_PROCESS = "the application";
@@ -13,28 +16,6 @@ const MEMBER_APIS: ReadonlySet<string> = new Set([
   "ConsumerGroupHeartbeat",
 ]);
 const COMMIT_APIS: ReadonlySet<string> = new Set(["OffsetCommit", "TxnOffsetCommit"]);
-/** Requests of one API are steady once there have been this many, over at least this time. */
-const STEADY = { count: 5, spanMs: 1_000 };
-
-/** How often something has happened. Times are in ms since the epoch. */
-export class Occurrences {
-  count = 0;
-  firstMs = Infinity;
-  lastMs = -Infinity;
-  /** The longest time between two occurrences. */
-  maxGapMs = 0;
-
-  get isSteady(): boolean {
-    return this.count >= STEADY.count && this.lastMs - this.firstMs >= STEADY.spanMs;
-  }
-
-  add(timeMs: number): void {
-    if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, timeMs - this.lastMs);
-    this.count += 1;
-    this.firstMs = Math.min(this.firstMs, timeMs);
-    this.lastMs = Math.max(this.lastMs, timeMs);
-  }
-}
 
 /** The requests of one instance of the application, across its restarts. */
 export interface ProcessTraffic {
@@ -75,9 +56,14 @@ export class Traffic implements TrafficView {
   readonly lags = new Map<string, GroupLagEvent>();
   /** The max of each group's `committedBacklog`. */
   readonly #committedBacklogs = new Map<string, number>();
+  readonly #calls = new Calls();
   readonly #apis = new Map<string, Occurrences>();
   /** The number of writes by topic, for those with acks=all and those without. */
   readonly #writtenTopics = new Map<boolean, Map<string, number>>();
+
+  get calls(): TrafficView["calls"] {
+    return this.#calls.byEndpoint;
+  }
 
   /** Whether the application has fetched or has written successfully. */
   get isActive(): boolean {
@@ -118,6 +104,7 @@ export class Traffic implements TrafficView {
   }
 
   read(event: RunEvent): void {
+    this.#calls.read(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
     else if (event.kind === "process-start") {

@@ -14,10 +14,16 @@ import type { ClusterSpec } from "../control/api/types.ts";
 import { controlToken } from "../control/client/control-token.ts";
 import { bootstrapServersOf } from "../targets/external/options.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
+import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
-import { SCENARIO_SETS, type Scenarios, selectScenarios } from "../faults/selection.ts";
+import {
+  type AnyScenario,
+  SCENARIO_SETS,
+  type Scenarios,
+  selectScenarios,
+} from "../faults/selection.ts";
 import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
@@ -106,7 +112,10 @@ export function configOf(options: RunOptions): RunConfig {
   instancesOf(options, "", {});
   const { durationMs = 0, scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default } = options;
   const own = ownScenariosOf(options.scenarios ?? {});
-  const scenarios = new Map<string, Scenario>(Object.entries(SCENARIOS));
+  const scenarios = new Map<string, AnyScenario>([
+    ...Object.entries(SCENARIOS),
+    ...DEPENDENCY_SCENARIOS,
+  ]);
   for (const [name, scenario] of own) {
     if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
       throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);

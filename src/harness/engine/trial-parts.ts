@@ -226,6 +226,10 @@ function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeg
 function withDraining(control: ApplicationControl, tracker: DeliveryTracker): ApplicationControl {
   return {
     feed: tracker.feedControl,
+    hasPendingInput: () => {
+      const { sinks, firstPending, ids } = tracker.deliveries;
+      return sinks.length === 0 || firstPending < ids.length;
+    },
     async instanceAt(clientPort) {
       const instance = await control.instanceAt(clientPort);
       if (instance === null) return null;

@@ -4,7 +4,7 @@ import { within } from "../../client/wait.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { InstanceControl } from "./application.ts";
 import type { StepContext } from "./step-context.ts";
-import type { HeldRequest } from "./target.ts";
+import type { HeldCall, HeldRequest } from "./target.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
 const BACKLOG_MS = 500;
@@ -50,7 +50,7 @@ export async function crashApplication(
 }
 
 /** `ScenarioRun.restartApplication` documents it. */
-export function restartApplication(context: StepContext, request?: HeldRequest): Promise<boolean> {
+export function restartApplication(context: StepContext, request?: HeldCall): Promise<boolean> {
   const { session, log } = context;
   return withInstance(context, request, async (instance) => {
     const clientPorts = await instance.clientPorts();
@@ -141,7 +141,7 @@ export function freezeApplication(context: StepContext, request?: HeldRequest): 
 /** Injects a fault into the sender of a request, and lets it run again even if that fails. */
 async function withInstance(
   { session, application, log }: StepContext,
-  request: HeldRequest | undefined,
+  request: (HeldCall & Partial<HeldRequest>) | undefined,
   inject: (instance: InstanceControl) => Promise<void>,
 ): Promise<boolean> {
   if (request?.api === "Produce") await delay(clock, BACKLOG_MS);

@@ -1,5 +1,6 @@
 // What scenarios need of the application's processes. src/harness/application/processes implements it.
 import type { DependencyControl } from "./dependency.ts";
+import type { CallSummary } from "./traffic-summary.ts";
 import type { HeldRequest } from "./target.ts";
 
 /** The application, as the target of faults. */
@@ -18,6 +19,10 @@ export interface ApplicationControl {
    * after the recovery timeout, or when the run is ending.
    */
   waitUntilServed?: ((request: HeldRequest) => Promise<boolean>) | undefined;
+  /** Its calls so far, by the name of the dependency. */
+  readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
+  /** Returns false if the run knows that all input so far has arrived. */
+  hasPendingInput?: (() => boolean) | undefined;
 }
 
 /** The run's producer of the application's input. */

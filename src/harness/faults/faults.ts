@@ -140,6 +140,16 @@ export type ApplicationFaultKind =
  */
 export type ExpiryFaultKind = "expire-member" | "expire-transaction";
 
+/** A fault on the calls to a dependency, such as a database. */
+export type DependencyFaultKind = `dependency-${
+  | "reset"
+  | "lost-response"
+  | "error"
+  | "error-after-effect"
+  | "down"
+  | "slow"
+  | "hang"}`;
+
 /** The faults that a report can show, but that are no step of a plan. */
 export const UNPLANNED_FAULT_KINDS = [
   "crash",
@@ -159,4 +169,5 @@ export type FaultKind =
   | RequestAction["action"]
   | ApplicationFaultKind
   | ExpiryFaultKind
+  | DependencyFaultKind
   | (typeof UNPLANNED_FAULT_KINDS)[number];

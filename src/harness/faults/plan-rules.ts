@@ -1,6 +1,12 @@
 // The rules of a plan that relate several properties or steps, and that its schema therefore cannot state.
 import { nodesOf } from "./fault-steps.ts";
-import type { FaultStep, PlanStep, Trigger } from "./plan.ts";
+import {
+  type DependencyStep,
+  type FaultStep,
+  isFaultStep,
+  type PlanStep,
+  type Trigger,
+} from "./plan.ts";
 import { isApplicationFault, isExpiryFault, isRelativeFault, isRequestFault } from "./table.ts";
 import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
 
@@ -19,6 +25,7 @@ const PARTIAL_APIS: readonly TriggerApi[] = [
 export function problemOf(steps: readonly PlanStep[], index: number): string | null {
   const step = steps[index];
   if (step === undefined || "scenario" in step) return null;
+  if (!isFaultStep(step)) return dependencyProblemOf(step);
   const triggers = [...keptFor(steps, index), step].map(({ trigger }) => trigger);
   return (
     actionProblemOf(step) ??
@@ -37,8 +44,16 @@ export function problemOf(steps: readonly PlanStep[], index: number): string | n
 /** Returns the steps whose faults stay in force for the step at `index`. */
 function keptFor(steps: readonly PlanStep[], index: number): FaultStep[] {
   const previous = steps[index - 1];
-  if (previous === undefined || "scenario" in previous || previous.keep !== true) return [];
+  if (previous === undefined || !isFaultStep(previous) || previous.keep !== true) return [];
   return [...keptFor(steps, index - 1), previous];
+}
+
+function dependencyProblemOf({ fault, repeatMs, sameInput }: DependencyStep): string | null {
+  if (repeatMs === undefined)
+    return sameInput === true ? '"sameInput" limits the repetitions. Add "repeatMs".' : null;
+  return fault.kind === "dependency-down" || fault.kind === "dependency-hang"
+    ? `${fault.kind} lasts for its "ms". Remove "repeatMs".`
+    : null;
 }
 
 function actionProblemOf({ trigger, fault, repeatMs }: FaultStep): string | null {
@@ -101,6 +116,8 @@ function keepProblemOf({ keep, pauseMs }: FaultStep, next: PlanStep | undefined)
   if (keep !== true) return null;
   if (next === undefined || "scenario" in next)
     return 'no fault step follows for which to keep the fault. Remove "keep".';
+  if (!isFaultStep(next))
+    return 'a fault cannot be kept for a step on a dependency. Remove "keep".';
   if (next.trigger?.during !== undefined)
     return 'the next step overlaps with this one, so the fault cannot be kept for it. Use "until" instead of "keep".';
   return pauseMs === undefined
@@ -122,7 +139,7 @@ function overlapProblemOf(
       : `no step precedes it whose ${during} it could meet. Remove "during".`;
   if (previous.pauseMs !== undefined)
     return 'it cannot overlap with a step that ends in a pause. Remove "pauseMs" from the previous step.';
-  if ("scenario" in previous) return null;
+  if (!isFaultStep(previous)) return null;
   const group = [...keptFor(steps, index - 1), previous];
   if (group.length < index && group[0]?.trigger?.during !== undefined)
     return 'the previous step already overlaps with its predecessor, and only two steps can overlap. Remove "during".';

@@ -6,7 +6,7 @@ import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
 import { actionVariants, selector } from "./fault-schemas.ts";
 import { CAPABILITIES } from "./faults.ts";
 import {
-  ENDPOINTS,
+  type DependencyStep,
   type FaultStep,
   type Plan,
   PLAN_VERSION,
@@ -20,6 +20,7 @@ import {
   APPLICATION_FAULTS,
   CLUSTER_FAULTS,
   type ClusterFaultKind,
+  DEPENDENCY_FAULTS,
   EXPIRY_FAULTS,
   kindsOf,
 } from "./table.ts";
@@ -93,6 +94,7 @@ const wait = z.union(
 
 const scenarioStep: z.ZodType<ScenarioStep> = input({
   scenario: name,
+  endpoint: name.optional(),
   ...aim,
   seed: z.int().optional(),
   outageMs: count.optional(),
@@ -101,7 +103,7 @@ const scenarioStep: z.ZodType<ScenarioStep> = input({
 
 const faultStep: z.ZodType<FaultStep> = input({
   trigger: input({
-    endpoint: oneOf("endpoint", ENDPOINTS).optional(),
+    endpoint: z.literal("kafka").optional(),
     operation: api,
     ...aim,
     occurrence: z.int32().min(1).optional(),
@@ -115,6 +117,37 @@ const faultStep: z.ZodType<FaultStep> = input({
   keep: z.boolean().optional(),
   pauseMs: count.optional(),
 });
+
+const dependencyStep: z.ZodType<DependencyStep> = input({
+  trigger: input({
+    endpoint: name,
+    operation: name.optional(),
+    occurrence: z.int32().min(1).optional(),
+    timeoutMs: count.optional(),
+  }),
+  // The compiler cannot follow the loop.
+  fault: variants(
+    "kind",
+    kindsOf(DEPENDENCY_FAULTS),
+    Object.entries(DEPENDENCY_FAULTS).map(([kind, { schema }]) =>
+      input({ kind: z.literal(kind), ...schema }),
+    ) as unknown as [z.ZodObject & z.ZodType<DependencyStep["fault"]>],
+  ),
+  repeatMs: count.optional(),
+  sameInput: z.boolean().optional(),
+  pauseMs: count.optional(),
+});
+
+/** Either sign makes a step one on a dependency, so that the error names what the other lacks. */
+const onDependency = z.union([
+  z.object({ trigger: z.object({ endpoint: name.refine((each) => each !== "kafka") }) }),
+  z.object({ fault: z.object({ kind: z.enum(kindsOf(DEPENDENCY_FAULTS)) }) }),
+]);
+
+function schemaOfStep(step: object): z.ZodType<PlanStep> {
+  if ("scenario" in step) return scenarioStep;
+  return onDependency.safeParse(step).success ? dependencyStep : faultStep;
+}
 
 /**
  * Validates a plan. Throws ClusterError with the code INVALID_ARGUMENT, and a message that starts with
@@ -134,11 +167,7 @@ export function parsePlan(subject: string, value: unknown): Plan {
     value,
   );
   const subjectOf = (index: number): string => `${subject}: step ${index + 1}`;
-  const steps = plan.steps.map((step, index): PlanStep =>
-    "scenario" in step
-      ? parse(subjectOf(index), scenarioStep, step)
-      : parse(subjectOf(index), faultStep, step),
-  );
+  const steps = plan.steps.map((step, index) => parse(subjectOf(index), schemaOfStep(step), step));
   for (const index of steps.keys()) {
     const problem = problemOf(steps, index);
     if (problem !== null)

@@ -24,11 +24,13 @@ export interface Plan {
 }
 
 /** A step of a {@link Plan}: a named scenario, or one fault. */
-export type PlanStep = ScenarioStep | FaultStep;
+export type PlanStep = ScenarioStep | FaultStep | DependencyStep;
 
 /** A step that plays a built-in scenario, or one of the user's. It waits 6 seconds for a request by default. */
 export interface ScenarioStep extends ScenarioAim {
   readonly scenario: string;
+  /** For a scenario on a dependency, the name of that dependency. Default: the first one to which it applies. */
+  readonly endpoint?: string | undefined;
   /** The time without faults after the step. Without a pause, no request slips through before the next step. */
   readonly pauseMs?: number | undefined;
 }
@@ -53,15 +55,51 @@ export interface FaultStep {
 /** The part of a step that the next step can aim at. {@link Trigger.during} describes each. */
 export type Phase = "recovery" | "shutdown" | "startup";
 
-/** A system that the application calls. */
-export type Endpoint = (typeof ENDPOINTS)[number];
-export const ENDPOINTS = ["kafka"] as const;
+/** A step that injects one fault into the application's calls to a dependency. It ends when the fault has ended. */
+export interface DependencyStep {
+  readonly trigger: CallTrigger;
+  readonly fault: DependencyFault;
+  /** Repeats the fault for every matching call of this many milliseconds. */
+  readonly repeatMs?: number | undefined;
+  /** Limits the repetitions to the calls that carry the id of the first, if that has one. */
+  readonly sameInput?: boolean | undefined;
+  /** The time without faults after the step. */
+  readonly pauseMs?: number | undefined;
+}
 
-/** Selects one request of the application by its endpoint, its operation and its occurrence. */
+/** Selects one call to a dependency. It prefers the calls that carry an id and, among these, the writes. */
+export interface CallTrigger extends Pick<Trigger, "occurrence" | "timeoutMs"> {
+  /** The name of the dependency. */
+  readonly endpoint: string;
+  /** The method of an HTTP request, or the first keyword of an SQL statement, such as `INSERT`. Default: any. */
+  readonly operation?: string | undefined;
+}
+
+/** A fault on a call to a dependency. An `error` is an HTTP status, such as `"503"`, or the SQLSTATE `57P01` or `40P01`. */
+export type DependencyFault =
+  /** The connection is reset, before the call has any effect or instead of its response. */
+  | { readonly kind: "dependency-reset" | "dependency-lost-response" }
+  /** The call gets an error, without any effect or, for HTTP, after it. */
+  | { readonly kind: "dependency-error" | "dependency-error-after-effect"; readonly error: string }
+  /** All connections are reset for `ms`. With `error`, PostgreSQL's get that error first. */
+  | { readonly kind: "dependency-down"; readonly ms: number; readonly error?: string | undefined }
+  /** The response is delayed by `ms`. */
+  | { readonly kind: "dependency-slow"; readonly ms: number }
+  | HangFault;
+
+/** The call waits for `ms` before it has any effect. */
+export interface HangFault {
+  readonly kind: "dependency-hang";
+  readonly ms: number;
+  /** A fault on the instance that has sent the call, or on its consumer groups, while the call hangs. */
+  readonly meanwhile?: "expire-member" | "rebalance" | "application-restart" | undefined;
+}
+
+/** Selects one Kafka request of the application by its operation and its occurrence. */
 export interface Trigger {
-  /** Default: `"kafka"`. */
-  readonly endpoint?: Endpoint | undefined;
-  /** The operation that the request performs at the endpoint. For Kafka, this is the name of an API. */
+  /** The default, and the only endpoint that is not a dependency. */
+  readonly endpoint?: "kafka" | undefined;
+  /** The name of an API. */
   readonly operation: TriggerApi;
   /** For a request to a partition's leader. Default: any topic. */
   readonly topic?: string | undefined;
@@ -124,6 +162,15 @@ export type RequestFault<Action extends RequestAction = RequestAction> = Action 
 }
   ? never
   : { readonly kind: Action["action"] } & Omit<Action, "action">;
+
+/** Whether a step is a fault on Kafka or on a process. Only such a step can be kept, or overlap with the previous one. */
+export function isFaultStep(step: PlanStep): step is FaultStep {
+  return "fault" in step && !isDependencyFault(step.fault);
+}
+
+export function isDependencyFault(fault: { readonly kind: string }): fault is DependencyFault {
+  return fault.kind.startsWith("dependency-");
+}
 
 /** Removes steps from a plan. The step before a gap gets the pause of the gap, unless it has one. */
 export function withoutSteps(

@@ -3,14 +3,24 @@ import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { sleep } from "../../client/wait.ts";
 import type { ApplicationControl } from "./application.ts";
+import { playDependencyScenario, playDependencyStep } from "./dependency-steps.ts";
 import { nodesOf, playFaultSteps } from "./fault-steps.ts";
 import type { Capability } from "./faults.ts";
 import { Overlap } from "./overlap.ts";
-import type { FaultStep, PlannedFault, PlannedNode, PlanStep, ScenarioStep } from "./plan.ts";
+import {
+  type DependencyStep,
+  type FaultStep,
+  isFaultStep,
+  type PlannedFault,
+  type PlannedNode,
+  type PlanStep,
+  type ScenarioStep,
+} from "./plan.ts";
 import { playScenario } from "./play.ts";
 import type { Scenarios } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { capabilitiesFor, isApplicationFault } from "./table.ts";
+import { needsOf, stepNameOf } from "./target-limits.ts";
 import type { Target, TargetSession, TriggerApi } from "./target.ts";
 import type { ScenarioResult } from "./types.ts";
 
@@ -83,6 +93,7 @@ export class PlanPlayer {
       );
     }
     checkOverlaps(steps, scenarios);
+    checkEndpoints(steps, scenarios, application?.dependencies?.list() ?? []);
     await checkNodeIds(target, steps);
   }
 
@@ -199,6 +210,7 @@ export class PlanPlayer {
     const kept: FaultStep[] = [];
     for (const step of sequence) {
       if ("scenario" in step) groups.push(this.#scenarioGroup(step));
+      else if (!isFaultStep(step)) groups.push(dependencyGroup(step));
       else if (step.keep === true) kept.push(step);
       else {
         const steps = [...kept.splice(0), step];
@@ -223,7 +235,10 @@ export class PlanPlayer {
       scenario: step.scenario,
       steps: [step],
       apis: scenario.apis,
-      play: (context) => playScenario(scenario, { ...step, timeoutMs }, context),
+      play: (context) =>
+        "outcomes" in scenario
+          ? playDependencyScenario(scenario, { ...step, timeoutMs }, context)
+          : playScenario(scenario, { ...step, timeoutMs }, context),
     };
   }
 }
@@ -239,6 +254,16 @@ function faultGroup(steps: readonly FaultStep[]): StepGroup {
   };
 }
 
+function dependencyGroup(step: DependencyStep): StepGroup {
+  return {
+    name: step.fault.kind,
+    scenario: null,
+    steps: [step],
+    apis: [],
+    play: (context) => playDependencyStep(step, context),
+  };
+}
+
 function nameOf(steps: readonly FaultStep[]): string {
   return steps.map(({ fault }) => fault.kind).join("+");
 }
@@ -251,18 +276,37 @@ function checkOverlaps(steps: readonly PlanStep[], scenarios: Scenarios): void {
   let overlapped: string | null = null;
   for (const [index, step] of steps.entries()) {
     const previous = steps[index - 1];
-    if (previous === undefined || "scenario" in step) continue;
-    if ("scenario" in previous) {
-      const controlsApplication = scenarios.get(previous.scenario)?.needs.includes("application");
+    if (previous === undefined || !isFaultStep(step)) continue;
+    if (!isFaultStep(previous)) {
+      const controlsApplication = needsOf(previous, scenarios).includes("application");
       overlapped =
-        controlsApplication === true && step.trigger?.during !== undefined
-          ? previous.scenario
-          : null;
+        controlsApplication && step.trigger?.during !== undefined ? stepNameOf(previous) : null;
     } else if (previous.keep !== true) overlapped = null;
     if (overlapped === null || !isApplicationFault(step.fault)) continue;
     throw new ClusterError(
       "INVALID_ARGUMENT",
       `${step.fault.kind} in step ${index + 1} of the plan cannot overlap with ${overlapped}, which also controls the application. Remove "during".`,
+    );
+  }
+}
+
+/** Throws INVALID_ARGUMENT if a step is for a dependency that the run does not have. */
+function checkEndpoints(
+  steps: readonly PlanStep[],
+  scenarios: Scenarios,
+  dependencies: readonly { readonly name: string }[],
+): void {
+  const names = dependencies.map(({ name }) => name);
+  for (const step of steps) {
+    if (isFaultStep(step)) continue;
+    const { endpoint } = "scenario" in step ? step : step.trigger;
+    const needsOne = "fault" in step || "outcomes" in (scenarios.get(step.scenario) ?? {});
+    if (!needsOne || names.some((name) => name === (endpoint ?? name))) continue;
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      names.length === 0
+        ? `${stepNameOf(step)} needs a dependency, but the run has none. Add --dependency.`
+        : `Unknown dependency "${endpoint}" in the plan. The dependencies are ${names.join(", ")}.`,
     );
   }
 }
@@ -276,7 +320,7 @@ function allNodesOf(fault: PlannedFault): readonly PlannedNode[] {
 /** Rejects with INVALID_ARGUMENT if a fault names a node id that the target does not have. */
 async function checkNodeIds(target: Target, steps: readonly PlanStep[]): Promise<void> {
   const named = steps
-    .flatMap((step) => ("scenario" in step ? [] : allNodesOf(step.fault)))
+    .flatMap((step) => (isFaultStep(step) ? allNodesOf(step.fault) : []))
     .filter((node) => typeof node === "number");
   if (named.length === 0) return;
   const session = await target.open({ scenario: null, apis: [] });

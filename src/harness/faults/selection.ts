@@ -1,11 +1,14 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
+import type { DependencyProtocol } from "./dependency.ts";
+import type { DependencyStep } from "./plan.ts";
+import type { CallSummary, Interval } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
 /** The names of sets of scenarios, which `--faults` accepts besides those of the scenarios. */
 export const SCENARIO_SETS: ReadonlyMap<
   string,
-  (scenario: Scenario, situation: Situation) => boolean
+  (scenario: AnyScenario, situation: Situation) => boolean
 > = new Map([
   ["default", isDefaultIn],
   ["all", () => true],
@@ -15,8 +18,17 @@ export const SCENARIO_SETS: ReadonlyMap<
 /** The shortest wait for a request. Clients commit offsets automatically every 5 seconds. */
 const MIN_REQUEST_TIMEOUT_MS = 12_000;
 
+/** A scenario that is played for each dependency whose protocol has an outcome in it. It holds no Kafka request. */
+export interface DependencyScenario extends Omit<Scenario, "play"> {
+  readonly outcomes: Partial<
+    Record<DependencyProtocol, Omit<DependencyStep, "trigger" | "pauseMs">>
+  >;
+}
+
+export type AnyScenario = Scenario | DependencyScenario;
+
 /** Scenarios by name. */
-export type Scenarios = ReadonlyMap<string, Scenario>;
+export type Scenarios = ReadonlyMap<string, AnyScenario>;
 
 /** A summary of the application's requests so far. */
 export interface TrafficView {
@@ -24,14 +36,8 @@ export interface TrafficView {
   intervalOf(apis: readonly string[]): Interval | null;
   /** The application's writers with acks=all and those without, if it has such. A filter limits their topics. */
   writers(filter?: TopicFilter): readonly Writer[];
-}
-
-/** When and how often the application sends some kind of request. */
-export interface Interval {
-  readonly lastMs: number;
-  readonly maxGapMs: number;
-  /** Whether the requests have recurred, unlike those of a start-up. */
-  readonly isSteady: boolean;
+  /** The calls to each dependency that has had any, by its name. */
+  readonly calls: ReadonlyMap<string, CallSummary>;
 }
 
 /** A class of writes, and the topic that gets the most of them. */
@@ -50,13 +56,18 @@ export interface Selected {
 }
 
 /** Whether `--faults default` includes a scenario. */
-export function isDefaultIn({ isDefault = false }: Scenario, situation: Situation): boolean {
+export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situation): boolean {
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
 }
 
 /** Returns how long to wait for the application's next request of these APIs, in whole milliseconds. */
 export function requestTimeoutOf(traffic: TrafficView, apis: readonly string[]): number {
-  return Math.ceil(Math.max(MIN_REQUEST_TIMEOUT_MS, 2 * (traffic.intervalOf(apis)?.maxGapMs ?? 0)));
+  return timeoutOf(traffic.intervalOf(apis));
+}
+
+/** Returns how long to wait for the next of some requests or calls, in whole milliseconds. */
+export function timeoutOf(interval: Interval | null): number {
+  return Math.ceil(Math.max(MIN_REQUEST_TIMEOUT_MS, 2 * (interval?.maxGapMs ?? 0)));
 }
 
 /** Expands the names of sets, and drops repetitions. Throws INVALID_ARGUMENT for an unknown name. */
@@ -95,7 +106,7 @@ export function selectScenarios(
  * careful one cannot hide a careless one. It has none if the application sends no request of its APIs.
  */
 export function writersFor(
-  scenario: Scenario,
+  scenario: AnyScenario,
   traffic: TrafficView,
   topicFilter?: TopicFilter,
 ): readonly (Writer | null)[] {
@@ -104,4 +115,10 @@ export function writersFor(
   const isForWrites = scenario.apis.join() === "Produce" && !scenario.needs.includes("application");
   const writers = isForWrites ? traffic.writers() : [];
   return writers.length === 0 ? [null] : writers;
+}
+
+/** Returns the dependencies at which a scenario aims: those that have had a call, in a protocol for which it has an outcome. */
+export function dependenciesFor(scenario: AnyScenario, traffic: TrafficView): CallSummary[] {
+  if (!("outcomes" in scenario)) return [];
+  return [...traffic.calls.values()].filter(({ protocol }) => protocol in scenario.outcomes);
 }

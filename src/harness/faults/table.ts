@@ -3,16 +3,26 @@
 // src/intercept, because the brokers apply them.
 import * as z from "zod";
 import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
+import type { CallRule, DependencyProtocol } from "./dependency.ts";
 import { diskRule, selector } from "./fault-schemas.ts";
 import {
   type ApplicationFaultKind,
   type Capability,
   type ClusterFault,
+  type DependencyFaultKind,
   type ExpiryFaultKind,
   type NodeSelector,
   UNPLANNED_FAULT_KINDS,
 } from "./faults.ts";
-import type { PlannedFault, PlannedNode, RelativeFault, RequestFault, Trigger } from "./plan.ts";
+import {
+  type DependencyFault,
+  isDependencyFault,
+  type PlannedFault,
+  type PlannedNode,
+  type RelativeFault,
+  type RequestFault,
+  type Trigger,
+} from "./plan.ts";
 import { DISCARD } from "./steps.ts";
 import { type HeldRequest, TRIGGER_APIS } from "./target.ts";
 import type { ScenarioRun } from "./types.ts";
@@ -69,6 +79,15 @@ interface ExpiryFaultDefinition {
   readonly requirement: string;
   /** `name` is that of the group or the transactional id. */
   sentence(name: string): string;
+}
+
+/** A fault on a call to a dependency. Its relay applies the action. */
+interface DependencyFaultDefinition<Fault> {
+  /** The schema of each property other than `kind`. */
+  readonly schema: z.ZodRawShape;
+  action(fault: Fault): CallRule["fault"];
+  /** Says what has happened to the call or, for an outage, to the dependency. */
+  predicate(fault: Fault): string;
 }
 
 /** A century. Without a limit, a node's timestamps could exceed the safe integers. */
@@ -293,6 +312,58 @@ export const EXPIRY_FAULTS: Readonly<Record<ExpiryFaultKind, ExpiryFaultDefiniti
   },
 };
 
+const status = z.string().regex(/^[45]\d\d$/, 'must be an HTTP status such as "503"');
+
+export const DEPENDENCY_FAULTS: {
+  readonly [Kind in DependencyFaultKind]: DependencyFaultDefinition<
+    DependencyFault & { kind: Kind }
+  >;
+} = {
+  "dependency-reset": {
+    schema: {},
+    action: () => ({ action: "drop-request" }),
+    predicate: () => "was reset",
+  },
+  "dependency-lost-response": {
+    schema: {},
+    action: () => ({ action: "drop-response" }),
+    predicate: () => "took effect, and lost its response",
+  },
+  "dependency-error": {
+    schema: {
+      error: z.union(
+        [status, z.enum(["57P01", "40P01"])],
+        'must be an HTTP status such as "503", "57P01" or "40P01"',
+      ),
+    },
+    action: ({ error }) => ({ action: "error", error }),
+    predicate: ({ error }) => `failed with ${error}`,
+  },
+  "dependency-error-after-effect": {
+    schema: { error: status },
+    action: ({ error }) => ({ action: "error-after-effect", error }),
+    predicate: ({ error }) => `took effect, and failed with ${error}`,
+  },
+  "dependency-down": {
+    schema: { ms: count, error: z.literal("57P01").optional() },
+    action: ({ error }) => ({ action: "down", error }),
+    predicate: ({ error }) => (error === undefined ? "was down" : `shut down with ${error}`),
+  },
+  "dependency-slow": {
+    schema: { ms: count },
+    action: ({ ms }) => ({ action: "delay-response", ms }),
+    predicate: ({ ms }) => `took ${ms} ms longer`,
+  },
+  "dependency-hang": {
+    schema: {
+      ms: count,
+      meanwhile: z.enum(["expire-member", "rebalance", "application-restart"]).optional(),
+    },
+    action: () => ({ action: "stall" }),
+    predicate: () => "hung",
+  },
+};
+
 /** The name of any fault in a report. */
 export const faultKind = z.enum([
   ...new Set([
@@ -300,6 +371,7 @@ export const faultKind = z.enum([
     ...ACTION_NAMES,
     ...kindsOf(APPLICATION_FAULTS),
     ...kindsOf(EXPIRY_FAULTS),
+    ...kindsOf(DEPENDENCY_FAULTS),
     ...UNPLANNED_FAULT_KINDS,
   ]),
 ]);
@@ -332,8 +404,24 @@ export function undoOf<Kind extends ClusterFaultKind>(
   return CLUSTER_FAULTS[kind].undo?.(fault, result);
 }
 
+export function definitionOf({
+  kind,
+}: DependencyFault): DependencyFaultDefinition<DependencyFault> {
+  return DEPENDENCY_FAULTS[kind];
+}
+
+/** Returns the protocol that has the `error` of a fault on a dependency. */
+export function protocolOfError(error: string): DependencyProtocol {
+  return status.safeParse(error).success ? "http" : "postgresql";
+}
+
 /** Returns what a target must be able to do for a fault. */
-export function capabilitiesFor(fault: PlannedFault): readonly Capability[] {
+export function capabilitiesFor(fault: PlannedFault | DependencyFault): readonly Capability[] {
+  if (isDependencyFault(fault)) {
+    const kind = "meanwhile" in fault ? fault.meanwhile : undefined;
+    const isOnGroup = kind === "expire-member" || kind === "rebalance";
+    return isOnGroup ? ["admin", "application"] : ["application"];
+  }
   if (isClusterFault(fault)) return [CLUSTER_FAULTS[fault.kind].needs];
   if (isApplicationFault(fault)) return APPLICATION_FAULTS[fault.kind].needs;
   return isExpiryFault(fault) ? EXPIRY_FAULTS[fault.kind].needs : ["requests"];

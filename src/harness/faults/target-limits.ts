@@ -1,6 +1,6 @@
 // Decides which scenarios and steps a kind of target can do, before any cluster has started.
 import { type Capability, TARGET_CAPABILITIES, type TargetKind } from "./faults.ts";
-import type { PlanStep } from "./plan.ts";
+import { isFaultStep, type PlanStep } from "./plan.ts";
 import type { Scenarios } from "./selection.ts";
 import { capabilitiesFor } from "./table.ts";
 
@@ -72,7 +72,7 @@ export function splitBySupport(
   return { kept, leftOut };
 }
 
-function needsOf(step: PlanStep, scenarios: Scenarios): readonly Capability[] {
+export function needsOf(step: PlanStep, scenarios: Scenarios): readonly Capability[] {
   if ("fault" in step) return capabilitiesFor(step.fault);
   return scenarios.get(step.scenario)?.needs ?? [];
 }
@@ -82,8 +82,8 @@ function dependentGroupsOf(steps: readonly PlanStep[]): PlanStep[][] {
   for (const step of steps) {
     const group = groups.at(-1);
     const previous = group?.at(-1);
-    const isKeptFor = previous !== undefined && "fault" in previous && previous.keep === true;
-    const overlaps = "fault" in step && step.trigger?.during !== undefined;
+    const isKeptFor = previous !== undefined && isFaultStep(previous) && previous.keep === true;
+    const overlaps = isFaultStep(step) && step.trigger?.during !== undefined;
     if (group !== undefined && (isKeptFor || overlaps)) group.push(step);
     else groups.push([step]);
   }

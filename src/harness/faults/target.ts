@@ -1,5 +1,11 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type { ApplicationFaultKind, Capability, ClusterFault, ExpiryFaultKind } from "./faults.ts";
+import type {
+  ApplicationFaultKind,
+  Capability,
+  ClusterFault,
+  DependencyFaultKind,
+  ExpiryFaultKind,
+} from "./faults.ts";
 
 /**
  * The APIs whose requests can trigger a fault, each with the broker that serves it: the partition's
@@ -239,6 +245,9 @@ export interface TargetSession extends SessionSteps {
   /** Adds a fault on the application, which the caller is about to cause, to the audit's timeline. */
   beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void>;
   endApplicationFault(): Promise<void>;
+  /** Adds a fault on a dependency, which has just met a call, to the audit's timeline. */
+  beginDependencyFault(kind: DependencyFaultKind, description: string): Promise<void>;
+  endDependencyFault(): Promise<void>;
   /** Ends the group sessions of a dead or frozen process, as their timeouts would. Resolves with the groups. */
   expireClients(expiry: ClientExpiry): Promise<readonly string[]>;
   /** Returns the consumer groups that have had a member, and that a request from one of these ports has named. */

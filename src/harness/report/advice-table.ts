@@ -348,6 +348,8 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "check-resends":
     "Check whether the application sends a record again after a timeout. If the records are equal on purpose, give each a unique id.",
   "unique-ids": "Give each record a unique id by which consumers can skip duplicates.",
+  "idempotent-call":
+    "Make the call idempotent, for example with the id as a unique key or as its Idempotency-Key. A call that fails may have taken effect.",
   "idempotent-sink":
     "Make the write to the sink idempotent, for example with the id as a unique key. Between topics, write " +
     "the output and commit the offsets in one transaction.",

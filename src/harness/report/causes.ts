@@ -1,4 +1,4 @@
-import type { Cause, FlushPolicy } from "../checks/cause.ts";
+import type { Cause, FailedCall, FlushPolicy } from "../checks/cause.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
@@ -99,6 +99,10 @@ const WORDS: WordsByCode<Cause, string> = {
   "committed-without-result": () =>
     "The group committed past these records, but no result reached a broker or a sink. The application " +
     "dropped them, for example after an error. The brokers cannot see why.",
+  "call-abandoned": (cause) =>
+    `${describeCall(cause)} ${failed(cause)}, and no retry succeeded. ${describeGivingUp(cause)}`,
+  "dropped-while-dependency-failed": (cause) =>
+    `The application had these records while its dependency was failing, and did not complete them afterwards. ${describeGivingUp(cause)}`,
 
   stall: ({ stalls }) =>
     `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
@@ -152,6 +156,8 @@ const WORDS: WordsByCode<Cause, string> = {
     "consumer resumes at its last committed offset, and receives the records after it a second time.",
   "repeated-after-failure": (cause) =>
     `A request ${failed(cause)}, and the application sent its records again although they had been stored.`,
+  "call-repeated": (cause) =>
+    `${describeCall(cause)} took effect but ${failed(cause)}, so the application made it again.`,
   "repeated-unexplained": () =>
     "No request with these records failed, so the cause is not known. The application may read its source again.",
 
@@ -196,6 +202,16 @@ export function describeLastRequest({ process, lastRequest }: Stall): string {
 /** Completes the sentence "The request …". */
 function failed({ error }: { readonly error: string | null }): string {
   return error === null ? "got no response" : `failed with ${error}`;
+}
+
+function describeCall({ endpoint, operation }: FailedCall): string {
+  return `The ${operation === null ? "" : `${operation} `}call to ${endpoint}`;
+}
+
+function describeGivingUp({ isCommitted }: { readonly isCommitted: boolean }): string {
+  return isCommitted
+    ? "The group committed past the records nevertheless."
+    : "The application had accepted the records nevertheless.";
 }
 
 function describeRetry({ after }: Extract<Cause, { after: unknown }>): string {

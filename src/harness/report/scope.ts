@@ -2,6 +2,7 @@
 import { parseAddress } from "../../base/address.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import type { FaultEvent } from "../checks/types.ts";
+import { isDependencyFault } from "../faults/plan.ts";
 import { passLimitsOf } from "./target.ts";
 import { formatList, list } from "./text.ts";
 import type { AuditReport } from "./types.ts";
@@ -74,6 +75,7 @@ function isOnKafka(
 ): boolean {
   return (
     !isOnProcess(kind) &&
+    !isDependencyFault({ kind }) &&
     (scenario === null ||
       !faults.some((each) => each.scenario === scenario && isOnProcess(each.kind)))
   );

@@ -74,6 +74,7 @@ export const TRACE_STEP_KINDS = [
   "fault",
   "election",
   "fetch",
+  "call",
   "commit",
   "stall",
   "output",

@@ -7,6 +7,7 @@ import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
+import { FailedCalls } from "./failed-calls.ts";
 import { Frameworks } from "./frameworks.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
@@ -44,6 +45,7 @@ export class Evidence {
   /** For a sampled history, the acknowledged offsets whose records are missing, including the feed's. */
   readonly #missingOffsets = new Map<LogIndex, OffsetSet>();
   readonly #sends: SendReader;
+  #failedCalls: FailedCalls | undefined;
 
   constructor(source: AuditSource) {
     this.source = source;
@@ -54,6 +56,11 @@ export class Evidence {
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);
+  }
+
+  /** It takes a pass over the run's events, which an audit without findings never makes. */
+  get failedCalls(): FailedCalls {
+    return (this.#failedCalls ??= new FailedCalls(this.source.runEvents()));
   }
 
   /**

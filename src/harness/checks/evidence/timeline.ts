@@ -1,3 +1,4 @@
+import { isDependencyFault } from "../../faults/plan.ts";
 import type { AuditSource, LedgerFault } from "../../timeline/source.ts";
 import type { FaultEvent, Timeline } from "../types.ts";
 
@@ -31,7 +32,9 @@ export class TrafficMeter {
   }
 
   /** Whether the application was active while a fault was in force, or right before or after. */
-  hasMet({ startMs, endMs }: LedgerFault): boolean {
+  hasMet({ kind, startMs, endMs }: LedgerFault): boolean {
+    // Such a fault is recorded only when it has met a call.
+    if (isDependencyFault({ kind })) return true;
     const first = this.#bucketOf(startMs - NEARBY_MS);
     const last = this.#bucketOf((endMs ?? Infinity) + NEARBY_MS);
     return this.#isActive.slice(first, last + 1).includes(true);

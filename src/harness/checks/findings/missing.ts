@@ -10,6 +10,7 @@ import {
 } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
+import { explainFailedCall } from "./call-cause.ts";
 import type { RunEvidence } from "./check.ts";
 import { explainTooLarge } from "./failure-cause.ts";
 import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
@@ -156,6 +157,7 @@ class MissingRecords {
     if (sighting.lastSeen === "never-sent") {
       const fault = this.#faultBehindUnsent(index, timeMs);
       const explain = () =>
+        explainFailedCall(evidence, index, timeMs, null) ??
         explainUnsent(evidence, fault, {
           areIdsVisible: this.areIdsVisible,
           isAmongLast: index > this.#arrivals.newestArrived,
@@ -173,7 +175,10 @@ class MissingRecords {
     if ("attempt" in sighting) return this.#placeOfAttempt(sighting.attempt);
     const { log, offset, clientId, group } = sighting;
     const known = this.#findings.tallyAt(log, "skipped", offset);
-    const explain = () => explainUnconsumed(evidence, sighting, timeMs);
+    const explain = () =>
+      (sighting.lastSeen === "committed"
+        ? explainFailedCall(evidence, index, timeMs, sighting)
+        : undefined) ?? explainUnconsumed(evidence, sighting, timeMs);
     return { log, clientId, group, offset, timeMs, known, explain };
   }
 

@@ -4,6 +4,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { Send } from "../evidence/sends.ts";
+import { explainRepeatedCall } from "./call-cause.ts";
 import type { RunEvidence } from "./check.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import type { Fix } from "../cause.ts";
@@ -148,9 +149,11 @@ function replaceAtBrokers(
 
 function explain(
   evidence: Evidence,
-  { kind, sink, journey }: Arrival,
+  { kind, sink, index, journey }: Arrival,
   acceptedMs: number,
 ): Explanation {
+  const byCall = kind === "duplicated" ? explainRepeatedCall(evidence, index, sink) : undefined;
+  if (byCall !== undefined) return byCall;
   const sends = journey.attempts
     .map(({ send }) => send)
     .filter(({ clientId }) => clientId !== FEED_CLIENT_ID);

@@ -1,4 +1,5 @@
 import type { RunEvent } from "../../timeline/run-events.ts";
+import { hasFailed } from "../calls.ts";
 import type { Start } from "./starts.ts";
 import type { Pause } from "./types.ts";
 import type { Work } from "./work.ts";
@@ -48,6 +49,7 @@ export class Deadline {
 
   read(event: RunEvent): void {
     if (event.kind === "process-start") this.#addStart(event.process);
+    if (event.kind === "dependency-call" && hasFailed(event)) this.#retryMs = event.timeMs;
     if (event.kind !== "request") return;
     const { api, errors } = event.request;
     if (DISCOVERY_APIS.has(api) || (errors ?? []).length > 0) this.#retryMs = event.timeMs;

@@ -105,6 +105,7 @@ export function scenarioPointOf(
     name,
     description,
     topic,
+    endpoint,
     isDefault,
     hitsApplication,
     estimatedMs,
@@ -112,7 +113,8 @@ export function scenarioPointOf(
   }: SurveyedScenario,
   { seed, outageMs }: Settings,
 ): SearchPoint {
-  const subject = topic === undefined ? "Scenario" : `Scenario for ${topic}`;
+  const aim = endpoint ?? topic;
+  const subject = aim === undefined ? "Scenario" : `Scenario for ${aim}`;
   const [id, isRoutine] = [`${subject}: ${name}`, name === "application-restart"];
   const pauseMs = isRoutine ? LONG_PAUSE_MS : PAUSE_MS;
   return {
@@ -122,7 +124,7 @@ export function scenarioPointOf(
     description,
     source: null,
     faultCount: 1,
-    steps: [{ scenario: name, topic, seed, outageMs, timeoutMs, pauseMs }],
+    steps: [{ scenario: name, topic, endpoint, seed, outageMs, timeoutMs, pauseMs }],
     traits: null,
     group: id,
     rank: isDefault ? 0 : 1,

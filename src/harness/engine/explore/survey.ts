@@ -7,13 +7,16 @@ import type { Capability } from "../../faults/faults.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
 import {
+  type AnyScenario,
+  dependenciesFor,
   isDefaultIn,
   requestTimeoutOf,
+  timeoutOf,
   type TrafficView,
   writersFor,
 } from "../../faults/selection.ts";
 import { TRIGGER_APIS, type TriggerApi } from "../../faults/target.ts";
-import type { Scenario, Situation } from "../../faults/types.ts";
+import type { Situation } from "../../faults/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { RunConfig } from "../config.ts";
 
@@ -61,6 +64,8 @@ export interface SurveyedScenario {
   readonly name: string;
   readonly description: string;
   readonly topic?: string | undefined;
+  /** The name of the dependency, for a scenario on one. */
+  readonly endpoint?: string | undefined;
   readonly isDefault: boolean;
   readonly hitsApplication: boolean;
   readonly estimatedMs: number;
@@ -170,7 +175,10 @@ export class SurveyReader implements EventReader {
       atShutdown: situation.isService ? this.#stopping.all : [],
       scenarios: [...scenarios]
         .filter(([, scenario]) => scenario.needs.every((each) => capabilities.includes(each)))
-        .filter(([, { apis }]) => steady.some(({ traits }) => apis.includes(traits.api)))
+        .filter(
+          ([, { apis }]) =>
+            apis.length === 0 || steady.some(({ traits }) => apis.includes(traits.api)),
+        )
         .filter(([name]) => options.skip?.includes(name) !== true)
         .filter(([, scenario]) => isExplored(scenario, situation))
         .flatMap(([name, scenario]) =>
@@ -181,7 +189,7 @@ export class SurveyReader implements EventReader {
 }
 
 function isExplored(
-  { appliesTo, isExplored: option = true }: Scenario,
+  { appliesTo, isExplored: option = true }: AnyScenario,
   situation: Situation,
 ): boolean {
   return (
@@ -191,22 +199,30 @@ function isExplored(
 
 function aimsOf(
   name: string,
-  scenario: Scenario,
+  scenario: AnyScenario,
   traffic: TrafficView,
   situation: Situation,
   outageMs = DEFAULT_OUTAGE_MS,
 ): SurveyedScenario[] {
   const { apis, estimatedMs = DEFAULT_SCENARIO_MS } = scenario;
   const writers = writersFor(scenario, traffic, scenario.isDefaultForTopic);
-  return writers.map((writer) => ({
+  const hasTopic = writers.length > 1 || scenario.isDefaultForTopic !== undefined;
+  const aims = [
+    ...writers.map((writer) => ({
+      topic: hasTopic ? writer?.topic : undefined,
+      timeoutMs: requestTimeoutOf(traffic, apis),
+    })),
+    ...dependenciesFor(scenario, traffic)
+      .filter(({ interval }) => interval.isSteady)
+      .map((calls) => ({ endpoint: calls.name, timeoutMs: timeoutOf(calls.interval) })),
+  ];
+  return aims.map((aim) => ({
     name,
     description: scenario.description ?? `The scenario ${name}.`,
-    topic:
-      writers.length > 1 || scenario.isDefaultForTopic !== undefined ? writer?.topic : undefined,
     isDefault: isDefaultIn(scenario, situation),
     hitsApplication: scenario.needs.includes("application"),
     estimatedMs: typeof estimatedMs === "number" ? estimatedMs : estimatedMs(outageMs),
-    timeoutMs: requestTimeoutOf(traffic, apis),
+    ...aim,
   }));
 }
 

@@ -4,7 +4,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import { isFatalStep } from "../../faults/outcomes/catalogue.ts";
-import { type PlanStep, withoutSteps } from "../../faults/plan.ts";
+import { isFaultStep, type PlanStep, withoutSteps } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
@@ -72,6 +72,7 @@ export class FaultPhase {
       ...dependencies,
       application: dependencies.application && {
         ...dependencies.application,
+        calls: dependencies.state.traffic.calls,
         waitUntilServed: (request) =>
           dependencies.recovery.waitUntilServed(request, this.#stopped.signal),
       },
@@ -300,7 +301,7 @@ export class FaultPhase {
   #onResult(result: ScenarioResult): void {
     this.#current = this.#current.slice(1);
     const keptCount = this.#playing.findIndex(
-      ({ step }) => "scenario" in step || step.keep !== true,
+      ({ step }) => !isFaultStep(step) || step.keep !== true,
     );
     const ended = this.#playing.splice(0, keptCount + 1);
     // A step that was cancelled while it waited says nothing about the application's requests.
@@ -326,5 +327,5 @@ function outcomeOf({ metTraffic, isSkipped }: ScenarioResult): StepOutcome {
 }
 
 function isAtStartup({ steps: [first] }: Point): boolean {
-  return first !== undefined && "fault" in first && first.trigger?.during === "startup";
+  return first !== undefined && isFaultStep(first) && first.trigger?.during === "startup";
 }

@@ -3,12 +3,14 @@ import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
 import { Traffic } from "../../checks/traffic.ts";
 import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
 import {
-  requestTimeoutOf,
+  type AnyScenario,
+  dependenciesFor,
   type Selected,
   selectScenarios,
+  timeoutOf,
   writersFor,
 } from "../../faults/selection.ts";
-import type { Scenario } from "../../faults/types.ts";
+import type { Interval } from "../../faults/traffic-summary.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";
 import type { Point, Strategy } from "./strategy.ts";
@@ -37,8 +39,10 @@ export class Rounds implements Strategy {
   #order: readonly Selected[];
   /** The ids of the points that this round has begun. */
   readonly #begun = new Set<string>();
-  /** For APIs whose requests have ceased, the last one. Waiting for them again is of no use. */
+  /** For the sources whose traffic has ceased, its last time. Waiting for them again is of no use. */
   readonly #ceased = new Map<string, number>();
+  /** The latest step of each scenario. */
+  readonly #latest = new Map<string, ScenarioStep>();
 
   /** `names` may be those of sets. */
   constructor(names: readonly string[], seed: number, config: RunConfig) {
@@ -65,21 +69,22 @@ export class Rounds implements Strategy {
   read(event: RunEvent): void {
     this.#traffic.read(event);
     if (event.kind !== "step-end" || event.outcome !== "missed") return;
-    for (const api of this.#scenarioOf(event.name).apis) this.#ceased.set(api, this.#lastMsOf(api));
+    const step = this.#latest.get(event.name) ?? { scenario: event.name };
+    for (const [source, lastMs] of this.#sourcesOf(step)) this.#ceased.set(source, lastMs);
   }
 
   /**
    * For a service with a sink, a set plans only for requests that recur, unlike the writes that a consumer makes at
-   * its start. The others are tried too, because they may recur slowly.
+   * its start. The others are tried too, because they may recur slowly. The calls to a dependency must always recur.
    */
   planned(): readonly Point[] {
     const { isService, options } = this.#config;
     const hasSink = isService && (options.expect ?? []).length > 0;
-    const recurs = (name: string): boolean =>
-      this.#traffic.intervalOf(this.#scenarioOf(name).apis)?.isSteady === true;
-    return this.#selected
-      .filter(({ name, isNamed }) => isNamed || !hasSink || recurs(name))
-      .flatMap((selected) => this.#pointsOf(selected));
+    const isOwed = ({ steps: [step] }: ScenarioPoint): boolean =>
+      (!hasSink && step.endpoint === undefined) || this.#intervalOf(step)?.isSteady === true;
+    return this.#selected.flatMap((selected) =>
+      this.#pointsOf(selected).filter((point) => selected.isNamed || isOwed(point)),
+    );
   }
 
   /** A command that runs once may be short, so brief scenarios follow each other without a pause. */
@@ -94,7 +99,8 @@ export class Rounds implements Strategy {
     const { minMs, maxMs } = this.count === 0 ? FIRST_ROUND_PAUSE : LATER_PAUSE;
     return points.map(({ id, steps: [aim] }, index) => {
       this.#begun.add(id);
-      const timeoutMs = requestTimeoutOf(this.#traffic, this.#scenarioOf(aim.scenario).apis);
+      this.#latest.set(aim.scenario, aim);
+      const timeoutMs = timeoutOf(this.#intervalOf(aim));
       const step = {
         ...aim,
         seed: this.#random.uint32(),
@@ -125,26 +131,43 @@ export class Rounds implements Strategy {
   }
 
   #open(): ScenarioPoint[] {
-    const isAlive = (api: string): boolean => this.#lastMsOf(api) > (this.#ceased.get(api) ?? 0);
+    const isAlive = ({ steps: [step] }: ScenarioPoint): boolean =>
+      this.#sourcesOf(step).some(([source, lastMs]) => lastMs > (this.#ceased.get(source) ?? 0));
     return this.#order
-      .filter(({ name }) => this.#scenarioOf(name).apis.some(isAlive))
       .flatMap((selected) => this.#pointsOf(selected))
-      .filter(({ id }) => !this.#begun.has(id));
+      .filter((point) => isAlive(point) && !this.#begun.has(point.id));
   }
 
   /** The id has no topic, because a writer's busiest topic may change during the run. */
   #pointsOf({ name, topicFilter }: Selected): ScenarioPoint[] {
-    return writersFor(this.#scenarioOf(name), this.#traffic, topicFilter).map((writer) => ({
+    const scenario = this.#scenarioOf(name);
+    if ("outcomes" in scenario) {
+      return dependenciesFor(scenario, this.#traffic).map(({ name: endpoint }) => ({
+        id: `${name} at ${endpoint}`,
+        steps: [{ scenario: name, endpoint }],
+      }));
+    }
+    return writersFor(scenario, this.#traffic, topicFilter).map((writer) => ({
       id: writer === null ? name : `${name} ${writer.isAcksAll ? "with" : "without"} acks=all`,
       steps: [{ scenario: name, topic: writer?.topic }],
     }));
   }
 
-  #lastMsOf(api: string): number {
-    return this.#traffic.intervalOf([api])?.lastMs ?? 0;
+  /** Returns how often the requests or the calls come at which a step aims. */
+  #intervalOf({ scenario, endpoint }: ScenarioStep): Interval | null {
+    if (endpoint === undefined) return this.#traffic.intervalOf(this.#scenarioOf(scenario).apis);
+    return this.#traffic.calls.get(endpoint)?.interval ?? null;
   }
 
-  #scenarioOf(name: string): Scenario {
+  /** Returns the sources of those, which are APIs or a dependency, each with the time of its last traffic. */
+  #sourcesOf(step: ScenarioStep): [source: string, lastMs: number][] {
+    const { apis } = this.#scenarioOf(step.scenario);
+    return step.endpoint === undefined
+      ? apis.map((api) => [api, this.#traffic.intervalOf([api])?.lastMs ?? 0])
+      : [[`calls to ${step.endpoint}`, this.#intervalOf(step)?.lastMs ?? 0]];
+  }
+
+  #scenarioOf(name: string): AnyScenario {
     return must(this.#config.scenarios.get(name), "the scenario must exist");
   }
 }

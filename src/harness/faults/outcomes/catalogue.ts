@@ -28,7 +28,7 @@ import {
   END_TXN,
   INIT_PRODUCER_ID,
 } from "./transactions.ts";
-import type { FaultStep, PlanStep } from "../plan.ts";
+import { type FaultStep, isFaultStep, type PlanStep } from "../plan.ts";
 import type { Outcome, RequestTraits } from "./types.ts";
 
 const LIKELIHOODS: readonly Outcome["likelihood"][] = ["routine", "occasional", "rare"];
@@ -86,7 +86,7 @@ export function stepsOfOutcome(name: string): FaultStep[] {
 
 /** Whether a step gives its request an error that clients do not retry. */
 export function isFatalStep(step: PlanStep): boolean {
-  if (!("fault" in step) || step.trigger === undefined) return false;
+  if (!isFaultStep(step) || step.trigger === undefined) return false;
   const keyOf = ({ fault }: FaultStep): string =>
     "error" in fault ? `${fault.kind} ${fault.error}` : fault.kind;
   return CATALOGUE[step.trigger.operation].some(

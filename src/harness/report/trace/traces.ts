@@ -7,6 +7,7 @@ import { list, quote } from "../text.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
+import { describeCommitAfter, readCallSteps } from "./call-steps.ts";
 import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
 import { OutputSelector, stepsOfLines } from "./output.ts";
 import { findSubjects, type Subject } from "./subjects.ts";
@@ -37,11 +38,15 @@ export function traceFindings(
   const subjects = findSubjects(evidence, findings, arrivals);
   const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
   const output = new OutputSelector(outputLines, arrivals?.matcher ?? null);
+  const inputOf = ({ id }: Subject) =>
+    id === undefined ? undefined : arrivals?.matcher.indexOf(id);
+  const callSteps = readCallSteps(evidence, new Set(subjects.map(inputOf)));
   const drafts = subjects.map((subject) => {
-    const index = subject.id === undefined ? undefined : arrivals?.matcher.indexOf(subject.id);
+    const index = inputOf(subject);
     const own = [
       ...acceptanceOf(deliveries, index),
       ...(ledgerSteps.get(subject.journey) ?? []),
+      ...(callSteps.get(index) ?? []),
       ...stallSteps(subject.tally),
     ].sort(byTime);
     const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
@@ -50,7 +55,12 @@ export function traceFindings(
       ...faultSteps(evidence, subject, own),
       ...leaderSteps(evidence, subject),
     ];
-    return { subject, steps, lines, outcome: outcomeOf(evidence, subject, deliveries, index) };
+    const isAbandoned = subject.tally.incident.explanation.cause.code === "call-abandoned";
+    const outcome = [
+      ...(isAbandoned ? describeCommitAfter(evidence.failedCalls.abandoned(index ?? -1), own) : []),
+      outcomeOf(evidence, subject, deliveries, index),
+    ].join(" ");
+    return { subject, steps, lines, outcome };
   });
   const outputSteps = stepsOfLines(
     evidence.source,

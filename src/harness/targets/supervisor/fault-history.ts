@@ -71,6 +71,15 @@ export class FaultHistory {
     this.#end("application");
   }
 
+  /** Records a fault on a dependency, which lasts until `onDependencyRestored`. */
+  onDependencyFault(kind: FaultKind, description: string): void {
+    this.#begin("dependency", { kind, description, nodeIds: [] });
+  }
+
+  onDependencyRestored(): void {
+    this.#end("dependency");
+  }
+
   onMetadataLag(id: number, isLagging: boolean): void {
     this.#end(`metadata ${id}`);
     if (!isLagging) return;

@@ -7,6 +7,7 @@ import type {
   ApplicationFaultKind,
   Capability,
   ClusterFault,
+  DependencyFaultKind,
   ExpiryFaultKind,
 } from "../../faults/faults.ts";
 import {
@@ -279,6 +280,17 @@ export class ClusterSession implements TargetSession {
 
   endApplicationFault(): Promise<void> {
     this.#dependencies.history.onApplicationRunning();
+    return Promise.resolve();
+  }
+
+  beginDependencyFault(kind: DependencyFaultKind, description: string): Promise<void> {
+    this.hasBegun = true;
+    this.#dependencies.history.onDependencyFault(kind, description);
+    return Promise.resolve();
+  }
+
+  endDependencyFault(): Promise<void> {
+    this.#dependencies.history.onDependencyRestored();
     return Promise.resolve();
   }
 

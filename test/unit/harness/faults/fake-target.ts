@@ -112,6 +112,8 @@ export class FakeTarget implements Target {
       absenceMs: () => Promise.resolve(this.absenceMs),
       beginApplicationFault: (kind, instance) => log(`${kind} of ${instance}`),
       endApplicationFault: () => log("end of the fault"),
+      beginDependencyFault: (_, description) => log(description),
+      endDependencyFault: () => log("end of the fault on the dependency"),
       expireClients: ({ clientPorts, abortsTransactions }) =>
         log(`expire ${clientPorts.join()}${abortsTransactions ? " and abort" : ""}`).then(() => [
           "billing",

@@ -29,7 +29,12 @@ describe("parsePlan", () => {
     ],
     ["drop-response acts on a request. Add a trigger.", [{ fault: { kind: "drop-response" } }]],
     ['Remove "at"', [{ trigger: { ...write, at: "after" }, fault: { kind: "blackhole" } }]],
-    ['unknown endpoint "db"', [{ trigger: { ...write, endpoint: "db" }, fault: heal }]],
+    ['unknown kind "heal"', [{ trigger: { endpoint: "db" }, fault: heal }]],
+    ["trigger.endpoint", [{ trigger: write, fault: { kind: "dependency-reset" } }]],
+    [
+      'Add "repeatMs"',
+      [{ trigger: { endpoint: "db" }, fault: { kind: "dependency-reset" }, sameInput: true }],
+    ],
     ['Remove "group"', [{ trigger: { ...write, group: "g" }, fault: heal }]],
     ['"failover" refers to a request', [{ fault: heal, until: "failover" }]],
     ['step 1: "failover" refers to a request', [{ fault: heal, until: [{ ms: 1 }, "failover"] }]],

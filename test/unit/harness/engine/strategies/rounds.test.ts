@@ -152,3 +152,29 @@ test.for(["kafka", "staging:9093"])(
     expect(fromSets).not.toContain("full-disk");
   },
 );
+
+describe("a dependency", () => {
+  const options = { feed: "topic:in", expect: ["topic:out"], dependencies: ["db=localhost:1"] };
+  const callTo = (endpoint: string, inputs: number[]): RunFact => ({
+    ...{ kind: "dependency-call", endpoint, protocol: "tcp", operation: "call", inputs },
+    ...{ clientPort: 1, startMs: 1, status: null, fault: null, effect: "applied" },
+  });
+
+  test("gets the default scenarios without any Kafka request, and must meet them", () => {
+    const { append, rounds, finishRound } = setUp("default", options);
+    for (const input of [0, 1]) append(callTo("db", [input]));
+    const names = ["dependency-error", "dependency-lost-response", "dependency-down"];
+    expect(rounds.planned().map(({ id }) => id)).toEqual(names.map((name) => `${name} at db`));
+    expect(finishRound()).toEqual(names);
+  });
+
+  test("that is only called at a start is tried once, and not planned", () => {
+    const { append, rounds, finishRound } = setUp("default", options);
+    for (let count = 0; count < 20; count += 1) append(callTo("db", []));
+    expect([rounds.planned(), finishRound("missed")]).toEqual([[], ["dependency-error"]]);
+  });
+
+  test("is needed for its scenarios to be in a set", () => {
+    expect(setUp("all").rounds.fromSets).not.toContain("dependency-down");
+  });
+});

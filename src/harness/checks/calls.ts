@@ -1,0 +1,60 @@
+import type { CallSummary } from "../faults/traffic-summary.ts";
+import type { DependencyCallEvent, RunEvent } from "../timeline/run-events.ts";
+import type { EventReader } from "../timeline/writer.ts";
+import { Occurrences } from "./occurrences.ts";
+
+/** A call to a dependency, with the time of its end. */
+export type Call = Extract<RunEvent, DependencyCallEvent>;
+
+/** Whether the application got an error or no response. A status such as 404 is a regular result. */
+export function hasFailed({ protocol, status, fault, effect }: Call): boolean {
+  if (protocol === "tcp") return fault === "drop-response" || effect !== "applied";
+  if (status === null || fault === "error" || fault === "error-after-effect") return true;
+  return protocol === "http" ? /^(5..|429)$/.test(status) : status !== "00000";
+}
+
+/** The calls to one dependency. */
+class DependencyTraffic implements CallSummary {
+  readonly name: string;
+  protocol: CallSummary["protocol"] = "tcp";
+  readonly all = new Occurrences();
+  /** The number of calls that cannot belong to a start, as those of a schema migration do. */
+  workCount = 0;
+  readonly byOperation = new Map<string, { name: string; count: number; carriesInput: boolean }>();
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  get interval(): CallSummary["interval"] {
+    const { lastMs, maxGapMs } = this.all;
+    return { lastMs, maxGapMs, isSteady: this.workCount > 1 };
+  }
+
+  get operations(): CallSummary["operations"] {
+    return [...this.byOperation.values()].sort((a, b) => b.count - a.count);
+  }
+}
+
+/** Learns from a timeline which calls the application makes to each dependency. */
+export class Calls implements EventReader {
+  readonly byEndpoint = new Map<string, DependencyTraffic>();
+  /** Whether the application has started, and no process has started again since. */
+  #isRunning = false;
+
+  read(event: RunEvent): void {
+    if (event.kind === "phase" && event.phase === "faults") this.#isRunning = true;
+    if (event.kind === "process-start") this.#isRunning = false;
+    if (event.kind !== "dependency-call" || event.operation === "connect") return;
+    const { endpoint, protocol, operation: name, inputs, startMs } = event;
+    const traffic = this.byEndpoint.get(endpoint) ?? new DependencyTraffic(endpoint);
+    const operation = traffic.byOperation.get(name) ?? { name, count: 0, carriesInput: false };
+    this.byEndpoint.set(endpoint, traffic);
+    traffic.byOperation.set(name, operation);
+    operation.count += 1;
+    operation.carriesInput ||= inputs.length > 0;
+    if (protocol !== "tcp") traffic.protocol = protocol;
+    traffic.all.add(startMs);
+    if (this.#isRunning || inputs.length > 0) traffic.workCount += 1;
+  }
+}

@@ -1,0 +1,36 @@
+import type { RunEvent } from "../../timeline/run-events.ts";
+import { type Call, hasFailed } from "../calls.ts";
+import { getOrCreate } from "./collections.ts";
+
+/** The calls to dependencies that have failed, by the inputs whose ids they carry. */
+export class FailedCalls {
+  /** For each input, the last failure of each operation that has not succeeded since. */
+  readonly #unrepaired = new Map<number, Map<string, Call>>();
+  /** For each input, the first failed call that has taken effect, or may have. */
+  readonly #effective = new Map<number, Call>();
+
+  constructor(events: Iterable<RunEvent>) {
+    for (const event of events) if (event.kind === "dependency-call") this.#add(event);
+  }
+
+  /** Returns the last failed call with an input that the application did not repeat with success. */
+  abandoned(input: number): Call | undefined {
+    return [...(this.#unrepaired.get(input)?.values() ?? [])].at(-1);
+  }
+
+  /** Returns the first call with an input that has failed although it may have taken effect. */
+  effective(input: number): Call | undefined {
+    return this.#effective.get(input);
+  }
+
+  #add(call: Call): void {
+    const [key, isFailure] = [`${call.operation} ${call.endpoint}`, hasFailed(call)];
+    for (const input of call.inputs) {
+      this.#unrepaired.get(input)?.delete(key);
+      if (!isFailure) continue;
+      getOrCreate(this.#unrepaired, input, () => new Map<string, Call>()).set(key, call);
+      if (call.effect === "applied" || call.effect === "unknown")
+        getOrCreate(this.#effective, input, () => call);
+    }
+  }
+}

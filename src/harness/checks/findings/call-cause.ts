@@ -1,0 +1,68 @@
+// The causes that lie in the application's calls to a dependency.
+import { isDependencyFault } from "../../faults/plan.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
+import type { FailedCall } from "../cause.ts";
+import { FAULT_TIME_SLACK_MS } from "../evidence/cluster-history.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Call } from "../calls.ts";
+import type { Explanation } from "./findings.ts";
+import { clientFix, generalFix } from "./fix.ts";
+import { faultNear } from "./nearby-fault.ts";
+
+/**
+ * Explains a missing input if a dependency has failed while the application had it. `consumer` has committed past it,
+ * and is null for an input that no broker has seen.
+ */
+export function explainFailedCall(
+  evidence: Evidence,
+  input: number,
+  acceptedMs: number,
+  consumer: { readonly clientId: string | null } | null,
+): Explanation | undefined {
+  const isCommitted = consumer !== null;
+  const fix = clientFix(evidence, consumer?.clientId ?? null, ["retry-or-stop"]);
+  const call = evidence.failedCalls.abandoned(input);
+  // A call that has only waited may have ended with its process.
+  if (call !== undefined && (call.status !== null || !hasWaited(call))) {
+    const cause = { code: "call-abandoned", ...summaryOf(call), isCommitted } as const;
+    return { fault: faultBehind(evidence, call), cause, fix };
+  }
+  const fault = faultNear(evidence, call?.startMs ?? acceptedMs);
+  if (fault === null || !lastsUntil(fault, acceptedMs - FAULT_TIME_SLACK_MS)) return undefined;
+  return { fault, cause: { code: "dropped-while-dependency-failed", isCommitted }, fix };
+}
+
+/** Explains a duplicate of an input whose call has taken effect, although the application saw it fail. */
+export function explainRepeatedCall(
+  evidence: Evidence,
+  input: number,
+  sink: { readonly topic: string | null },
+): Explanation | undefined {
+  const call = evidence.failedCalls.effective(input);
+  if (call === undefined || sink.topic !== null) return undefined;
+  const fault = faultBehind(evidence, call);
+  // Without a fault, the process itself may have ended during the call.
+  if (fault === null && call.status === null) return undefined;
+  const cause = { code: "call-repeated", ...summaryOf(call) } as const;
+  return { fault, cause, fix: generalFix("idempotent-call") };
+}
+
+function hasWaited({ fault }: Call): boolean {
+  return fault === null || fault === "stall" || fault === "delay-response";
+}
+
+/** A fault on a dependency is recorded just after its first hit. */
+function faultBehind({ cluster }: Evidence, call: Call): LedgerFault | null {
+  const isInForce = (fault: LedgerFault): boolean =>
+    fault.startMs <= call.timeMs + FAULT_TIME_SLACK_MS && lastsUntil(fault, call.startMs);
+  return call.fault === null ? null : (cluster.faults.find(isInForce) ?? null);
+}
+
+/** Whether this is a fault on a dependency that has not ended before `timeMs`. */
+function lastsUntil({ kind, endMs }: LedgerFault, timeMs: number): boolean {
+  return isDependencyFault({ kind }) && timeMs <= (endMs ?? Infinity);
+}
+
+function summaryOf({ endpoint, protocol, operation, status }: Call): FailedCall {
+  return { endpoint, operation: protocol === "tcp" ? null : operation, error: status };
+}

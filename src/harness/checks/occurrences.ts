@@ -1,0 +1,22 @@
+/** Requests of one API are steady once there have been this many, over at least this time. */
+const STEADY = { count: 5, spanMs: 1_000 };
+
+/** How often something has happened. Times are in ms since the epoch. */
+export class Occurrences {
+  count = 0;
+  firstMs = Infinity;
+  lastMs = -Infinity;
+  /** The longest time between two occurrences. */
+  maxGapMs = 0;
+
+  get isSteady(): boolean {
+    return this.count >= STEADY.count && this.lastMs - this.firstMs >= STEADY.spanMs;
+  }
+
+  add(timeMs: number): void {
+    if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, timeMs - this.lastMs);
+    this.count += 1;
+    this.firstMs = Math.min(this.firstMs, timeMs);
+    this.lastMs = Math.max(this.lastMs, timeMs);
+  }
+}

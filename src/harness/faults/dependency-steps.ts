@@ -1,0 +1,198 @@
+// Plays a fault on the calls to a dependency. The steps of plans and the scenarios on dependencies both end here.
+import { must } from "../../base/assert.ts";
+import { delay, SystemClock } from "../../base/clock.ts";
+import { restartApplication } from "./application-faults.ts";
+import type { ActiveRule, CallFilter, CallRule, DependencyCall } from "./dependency.ts";
+import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
+import type { DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
+import { scenarioRunOf } from "./play.ts";
+import type { DependencyScenario } from "./selection.ts";
+import type { CallSummary } from "./traffic-summary.ts";
+import type { StepContext } from "./step-context.ts";
+import { rebalance } from "./steps.ts";
+import { definitionOf, protocolOfError } from "./table.ts";
+
+/** How often a wait for a call checks whether the run is ending, and whether input is in flight. */
+const POLL_MS = 100;
+/** The HTTP methods and SQL statements that store nothing by themselves. */
+const NON_WRITES = /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK)$/;
+const STALL = { action: "stall" } as const;
+
+const clock = new SystemClock();
+
+/** The first call that has got a step's fault, and the filter and the rule that have selected it. */
+interface Hit {
+  readonly call: DependencyCall;
+  readonly filter: CallFilter;
+  readonly rule: ActiveRule;
+}
+
+/** Plays the outcome that a scenario has for the protocol of the step's dependency. Resolves like `playDependencyStep`. */
+export async function playDependencyScenario(
+  { outcomes }: DependencyScenario,
+  { endpoint, timeoutMs }: ScenarioStep,
+  context: StepContext,
+): Promise<boolean> {
+  const { application, log } = context;
+  for (const { name, protocol } of application?.dependencies?.list() ?? []) {
+    const outcome = outcomes[protocol];
+    if (outcome !== undefined && name === (endpoint ?? name))
+      return playDependencyStep({ trigger: { endpoint: name, timeoutMs }, ...outcome }, context);
+  }
+  log(`The scenario is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`, true);
+  return true;
+}
+
+/** Plays a validated step. Resolves with whether a call has got its fault, which has ended by then. */
+export async function playDependencyStep(
+  step: DependencyStep,
+  context: StepContext,
+): Promise<boolean> {
+  const { trigger, fault } = step;
+  const calls = context.application?.calls?.get(trigger.endpoint);
+  const error = "error" in fault ? fault.error : undefined;
+  if (error !== undefined && calls !== undefined && calls.protocol !== protocolOfError(error)) {
+    context.log(`${calls.name} speaks ${calls.protocol}, which has no error ${error}.`, true);
+    return true;
+  }
+  for (const filter of filtersOf(step, calls)) {
+    const hit = await hitTrigger(step, filter, context);
+    if (hit === null) continue;
+    await sustain(step, hit, context);
+    return true;
+  }
+  return false;
+}
+
+/**
+ * Returns the filters to try, one after another. The first selects the calls that do the application's work: those that
+ * carry ids and, among these, the writes. The last may select a health check.
+ */
+function filtersOf({ trigger, fault }: DependencyStep, calls?: CallSummary): CallFilter[] {
+  const any = { endpoint: trigger.endpoint, operation: trigger.operation };
+  const rankOf = ({ name, carriesInput }: CallSummary["operations"][number]): number => {
+    // Inside a transaction, only COMMIT has an effect that outlasts its connection.
+    const isDecisive = name === "COMMIT" && fault.kind === "dependency-lost-response";
+    return (carriesInput ? 4 : 0) + (isDecisive ? 2 : 0) + (NON_WRITES.test(name) ? 0 : 1);
+  };
+  const [best] = (calls?.operations ?? [])
+    .filter(({ name }) => name === (trigger.operation ?? name))
+    .sort((a, b) => rankOf(b) - rankOf(a));
+  if (best === undefined) return [any];
+  return [{ ...any, operation: best.name, input: best.carriesInput ? "any" : undefined }, any];
+}
+
+/** Lets the calls before the trigger's occurrence pass, and gives that one the fault. */
+async function hitTrigger(
+  { trigger: { occurrence = 1, timeoutMs = TRIGGER_TIMEOUT_MS }, fault }: DependencyStep,
+  filter: CallFilter,
+  context: StepContext,
+): Promise<Hit | null> {
+  for (let count = 1; count < occurrence; count += 1) {
+    const passing = await hitNext(filter, STALL, timeoutMs, context);
+    if (passing === null) return null;
+    passing.rule.end();
+  }
+  return hitNext(filter, definitionOf(fault).action(fault), timeoutMs, context);
+}
+
+/** Rule `recorded-hit`: a call counts only while input is in flight, which one that carries an id shows by itself. */
+async function hitNext(
+  filter: CallFilter,
+  fault: CallRule["fault"],
+  timeoutMs: number,
+  context: StepContext,
+): Promise<Hit | null> {
+  const { session, application } = context;
+  const endMs = clock.nowMs() + timeoutMs;
+  const hasTime = async (): Promise<boolean> =>
+    clock.nowMs() < endMs && !(await session.isCancelled());
+  while (filter.input === undefined && application?.hasPendingInput?.() === false) {
+    if (!(await hasTime())) return null;
+    await delay(clock, POLL_MS);
+  }
+  const rule = add({ ...filter, fault, times: fault.action === "down" ? undefined : 1 }, context);
+  while (rule.hits.length === 0 && (await hasTime())) await rule.waitForHit(POLL_MS);
+  const [call] = rule.hits;
+  if (call !== undefined) return { call, filter, rule };
+  rule.end();
+  return null;
+}
+
+/** Keeps the fault in force for its time, and ends it in any case. */
+async function sustain(step: DependencyStep, hit: Hit, context: StepContext): Promise<void> {
+  const { session, log } = context;
+  const { fault } = step;
+  const rules = step.repeatMs === undefined ? [hit.rule] : [hit.rule, repeat(step, hit, context)];
+  const sentence = describe(step, hit.call);
+  const end = (): Promise<void> => {
+    for (const rule of rules) rule.end();
+    return session.endDependencyFault();
+  };
+  try {
+    await session.beginDependencyFault(fault.kind, sentence);
+    log(`${sentence}.`);
+    await context.beforePhase?.("recovery");
+    // A shutdown or a rebalance may wait for the call, so the fault does not wait for them.
+    await Promise.all([
+      session.failRequestsFor(durationOf(step), []).then(end),
+      "meanwhile" in fault && disturb(fault, hit, context),
+    ]);
+  } finally {
+    await end();
+  }
+}
+
+/** Gives the fault to the calls after the first too. */
+function repeat(
+  { fault, sameInput }: DependencyStep,
+  { call, filter }: Hit,
+  context: StepContext,
+): ActiveRule {
+  const input = (sameInput === true ? call.inputs[0] : undefined) ?? filter.input;
+  return add({ ...filter, input, fault: definitionOf(fault).action(fault) }, context);
+}
+
+function durationOf({ fault, repeatMs = 0 }: DependencyStep): number {
+  return Math.max(repeatMs, "ms" in fault ? fault.ms : 0);
+}
+
+/** Injects a fault of Kafka's into the sender of a call that hangs. */
+async function disturb(
+  { meanwhile }: HangFault,
+  { call, rule }: Hit,
+  context: StepContext,
+): Promise<void> {
+  const { session, application, log } = context;
+  if (meanwhile === undefined) return;
+  if (meanwhile === "application-restart") {
+    // A call that its sender has not waited for may never take effect.
+    const beforePhase: StepContext["beforePhase"] = async (phase, instance) => {
+      if (phase === "startup") rule.end("discard");
+      await context.beforePhase?.(phase, instance);
+    };
+    await restartApplication({ ...context, beforePhase }, call);
+    return;
+  }
+  const clientPorts = (await (await application?.instanceAt(call.clientPort))?.clientPorts()) ?? [];
+  if (meanwhile === "rebalance") {
+    for (const group of await session.groupsAt(clientPorts))
+      await rebalance(scenarioRunOf(context, {}), group);
+    return;
+  }
+  for (const group of await session.expireClients({ clientPorts, abortsTransactions: false }))
+    log(`Meanwhile, the session of its sender in group ${JSON.stringify(group)} expired.`);
+}
+
+function add(rule: CallRule, { application }: StepContext): ActiveRule {
+  return must(application?.dependencies, "the player has checked the dependency").add(rule);
+}
+
+function describe({ fault, repeatMs, sameInput }: DependencyStep, call: DependencyCall): string {
+  const operation = call.protocol === "tcp" ? "" : `${call.operation} `;
+  const predicate = definitionOf(fault).predicate(fault);
+  if (fault.kind === "dependency-down") return `The dependency ${call.endpoint} ${predicate}`;
+  if (repeatMs === undefined) return `One ${operation}call to ${call.endpoint} ${predicate}`;
+  const limit = sameInput === true && call.inputs.length > 0 ? " with one id" : "";
+  return `Each ${operation}call to ${call.endpoint}${limit} ${predicate}`;
+}

@@ -1,0 +1,18 @@
+import type { DependencyProtocol } from "./dependency.ts";
+
+/** The application's calls to one dependency so far. */
+export interface CallSummary {
+  readonly name: string;
+  readonly protocol: DependencyProtocol;
+  readonly interval: Interval;
+  /** The most frequent first. */
+  readonly operations: readonly { readonly name: string; readonly carriesInput: boolean }[];
+}
+
+/** When and how often the application sends some kind of request. */
+export interface Interval {
+  readonly lastMs: number;
+  readonly maxGapMs: number;
+  /** Whether the requests have recurred, unlike those of a start-up. */
+  readonly isSteady: boolean;
+}

@@ -1,0 +1,54 @@
+import { getOrCreate } from "../../checks/evidence/collections.ts";
+import type { Evidence } from "../../checks/evidence/evidence.ts";
+import { type Call, hasFailed } from "../../checks/calls.ts";
+import type { TraceStep } from "../types.ts";
+
+/** Of an id's calls, a trace shows this many of the first, and the last. */
+const MAX_FIRST_CALLS = 4;
+
+/** Returns the calls to dependencies that carry each of these inputs, in one pass over the timeline. */
+export function readCallSteps(
+  { source }: Evidence,
+  inputs: ReadonlySet<number | undefined>,
+): Map<number | undefined, TraceStep[]> {
+  const seen = new Map<number, { count: number; readonly steps: TraceStep[] }>();
+  for (const event of source.runEvents()) {
+    if (event.kind !== "dependency-call") continue;
+    for (const input of event.inputs.filter((each) => inputs.has(each))) {
+      const calls = getOrCreate(seen, input, () => ({ count: 0, steps: [] }));
+      const omittedCount = calls.count - MAX_FIRST_CALLS;
+      const remark = omittedCount > 0 ? `, after ${omittedCount} more of its calls` : "";
+      const text = `${subjectOf(event)} ${resultOf(event)}${remark}.`;
+      const step = { kind: "call", timeMs: event.timeMs, text } as const;
+      calls.steps[Math.min(calls.count, MAX_FIRST_CALLS)] = step;
+      calls.count += 1;
+    }
+  }
+  return new Map(Array.from(seen, ([input, { steps }]) => [input, steps]));
+}
+
+/** Says how soon the group has committed past an id whose call had failed, if a trace's steps show that. */
+export function describeCommitAfter(call: Call | undefined, steps: readonly TraceStep[]): string[] {
+  const commit = steps.find(({ kind }) => kind === "commit");
+  if (call === undefined || commit === undefined) return [];
+  const delayMs = Math.round(commit.timeMs - call.timeMs);
+  const when =
+    delayMs < 0
+      ? `had committed past it ${-delayMs} ms earlier`
+      : `committed past it ${delayMs} ms later`;
+  return [`${subjectOf(call)} ${resultOf(call)}; the group ${when}.`];
+}
+
+function subjectOf({ protocol, operation, endpoint }: Call): string {
+  return protocol === "tcp" ? `A call to ${endpoint}` : `${operation} at ${endpoint}`;
+}
+
+function resultOf(call: Call): string {
+  const { status, effect, fault } = call;
+  if (!hasFailed(call) && call.protocol === "http") return `got ${status}`;
+  if (!hasFailed(call))
+    return effect === "uncommitted" ? "succeeded in an open transaction" : "succeeded";
+  const failure = status === null ? "got no response" : `failed with ${status}`;
+  if (effect === "applied") return `took effect, but ${failure}`;
+  return fault === "stall" ? `hung, and ${failure}` : failure;
+}

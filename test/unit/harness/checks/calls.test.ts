@@ -1,0 +1,76 @@
+import { describe, expect, test } from "vitest";
+import type { Call } from "../../../../src/harness/checks/calls.ts";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
+import { delivered, IDS } from "./support/delivered.ts";
+import { Script } from "./support/script.ts";
+
+const SHUTDOWN = { status: "57P01", fault: "down", effect: "none" } as const;
+
+/**
+ * Audits a consumer that makes these calls with id 102 while its database is down, and commits all ids 40 ms later.
+ * It is killed soon afterwards. Returns the only finding.
+ */
+async function findingOf(calls: readonly Partial<Call>[], arrived = [0, 2, 3]) {
+  const script = new Script();
+  script.send(IDS, { clientId: FEED_CLIENT_ID });
+  script.join();
+  script.fetch(0, 3);
+  script.fault("dependency-down");
+  const timeMs = script.nowMs;
+  const events = calls.map((call): Call => ({
+    ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: "INSERT" },
+    ...{ inputs: [1], clientPort: 1, startMs: timeMs, timeMs },
+    ...{ status: "00000", fault: null, effect: "applied" },
+    ...call,
+  }));
+  script.wait(30);
+  script.commit(4);
+  script.wait(3_000);
+  script.fault("application-crash");
+  const { runEvents } = delivered(arrived);
+  const { findings } = await script.audit({ runEvents: [...runEvents, ...events] });
+  expect(findings).toHaveLength(1);
+  return findings[0]!;
+}
+
+describe("a missing id", () => {
+  test("is blamed on its failed call, and not on a later kill", async () => {
+    const { causeCode, fault, fix, trace } = await findingOf([SHUTDOWN]);
+    expect([causeCode, fault?.kind, fix.changes]).toEqual([
+      "call-abandoned",
+      "dependency-down",
+      ["retry-or-stop"],
+    ]);
+    expect(trace.outcome).toMatch(
+      /^INSERT at db failed with 57P01; the group committed past it \d+ ms later\./,
+    );
+  });
+
+  test.for<[string, Partial<Call>[]]>([
+    ["that was repeated with success", [SHUTDOWN, {}]],
+    ["that has only waited", [{ status: null, fault: "stall", effect: "none" }]],
+    ["that has found nothing", [{ protocol: "http", operation: "GET", status: "404" }]],
+  ])("is not blamed on a call %s", async ([, calls]) => {
+    expect((await findingOf(calls)).causeCode).not.toBe("call-abandoned");
+  });
+
+  test("is blamed on the dependency's fault if no call shows it", async () => {
+    expect((await findingOf([])).causeCode).toBe("dropped-while-dependency-failed");
+  });
+
+  test("has its first calls and its last in the trace", async () => {
+    const { trace } = await findingOf(Array.from({ length: 10 }, () => SHUTDOWN));
+    expect(trace.steps.filter(({ kind }) => kind === "call").map(({ text }) => text)).toEqual([
+      ...Array.from({ length: 4 }, () => "INSERT at db failed with 57P01."),
+      "INSERT at db failed with 57P01, after 5 more of its calls.",
+    ]);
+  });
+});
+
+test.for([
+  ["applied", "call-repeated"],
+  ["uncommitted", "repeated-unexplained"],
+] as const)("a duplicate after the lost response to an %s call is %s", async ([effect, code]) => {
+  const lost = { status: null, fault: "drop-response", effect } as const;
+  expect((await findingOf([lost, {}], [0, 1, 1, 2, 3])).causeCode).toBe(code);
+});

@@ -1,0 +1,165 @@
+import { describe, expect, test } from "vitest";
+import type {
+  CallRule,
+  DependencyCall,
+  DependencyControl,
+  DependencyProtocol,
+} from "../../../../src/harness/faults/dependency.ts";
+import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
+import type { PlanStep } from "../../../../src/harness/faults/plan.ts";
+import { PlanPlayer } from "../../../../src/harness/faults/player.ts";
+import { DEPENDENCY_SCENARIOS } from "../../../../src/harness/faults/scenarios/dependencies.ts";
+import type { ScenarioResult } from "../../../../src/harness/faults/types.ts";
+import { FakeTarget } from "./fake-target.ts";
+
+interface Setup {
+  readonly protocol?: DependencyProtocol;
+  /** The operations so far, the most frequent first. A `+` marks those that carry ids. */
+  readonly operations?: readonly string[];
+  readonly isHit?: (rule: CallRule) => boolean;
+  readonly hasPendingInput?: boolean;
+}
+
+/** Returns a player for an application with the dependency "db", at which each rule meets a call with input 7. */
+function setUp({
+  protocol = "postgresql",
+  operations = ["INSERT+"],
+  isHit = () => true,
+  hasPendingInput = true,
+}: Setup = {}) {
+  const target = new FakeTarget([]);
+  const [rules, ends, results]: [CallRule[], string[], ScenarioResult[]] = [[], [], []];
+  const dependencies: DependencyControl = {
+    list: () => [{ name: "db", protocol }],
+    add(rule) {
+      const index = rules.push(rule) - 1;
+      const { operation = "SELECT" } = rule;
+      const call = { id: 1, clientPort: 5, endpoint: "db", protocol, operation, inputs: [7] };
+      const hits: DependencyCall[] = isHit(rule) ? [call] : [];
+      return {
+        hits,
+        waitForHit: () => Promise.resolve(hits[0] ?? null),
+        end: (stalled = "release") => void (ends[index] ??= stalled),
+      };
+    },
+  };
+  const summary = {
+    name: "db",
+    protocol,
+    interval: { lastMs: 1, maxGapMs: 1, isSteady: true },
+    operations: operations.map((each) => ({
+      name: each.replace("+", ""),
+      carriesInput: each.endsWith("+"),
+    })),
+  };
+  const player = new PlanPlayer({
+    target,
+    scenarios: DEPENDENCY_SCENARIOS,
+    application: {
+      ...target.application,
+      dependencies,
+      calls: new Map([["db", summary]]),
+      hasPendingInput: () => hasPendingInput,
+    },
+    onNext: () => undefined,
+    onResult: (result) => results.push(result),
+  });
+  const play = (...steps: PlanStep[]) => player.play(steps, () => undefined);
+  return { target, rules, ends, results, player, play };
+}
+
+const trigger = { endpoint: "db", timeoutMs: 1 };
+const RESET = { kind: "dependency-reset" } as const;
+
+describe("the call that gets a fault", () => {
+  test.for<[string, string[], Partial<CallRule>]>([
+    ["dependency-error", ["SELECT", "UPDATE", "INSERT+"], { operation: "INSERT", input: "any" }],
+    ["dependency-error", ["SELECT+", "COMMIT+", "INSERT+"], { operation: "INSERT" }],
+    ["dependency-error", ["SELECT", "INSERT"], { operation: "INSERT", input: undefined }],
+    ["dependency-lost-response", ["INSERT+", "COMMIT+"], { operation: "COMMIT" }],
+    ["dependency-lost-response", ["COMMIT", "INSERT+"], { operation: "INSERT" }],
+  ])("in %s, among %j, is %j", async ([scenario, operations, expected]) => {
+    const { rules, play } = setUp({ operations });
+    await play({ scenario });
+    expect(rules[0]).toMatchObject(expected);
+  });
+
+  test("is any call if none with an id comes", async () => {
+    const { rules, ends, results, play } = setUp({ isHit: ({ input }) => input === undefined });
+    await play({ trigger, fault: RESET });
+    expect(rules.map(({ input }) => input)).toEqual(["any", undefined]);
+    expect(ends).toEqual(["release", "release"]);
+    expect(results).toMatchObject([{ metTraffic: true }]);
+  });
+
+  test("is none without an id while no input is in flight (rule recorded-hit)", async () => {
+    const { rules, results, play } = setUp({ operations: ["GET"], hasPendingInput: false });
+    await play({ trigger, fault: RESET });
+    expect([rules, results[0]?.metTraffic]).toEqual([[], false]);
+  });
+
+  test("is the trigger's occurrence", async () => {
+    const { rules, play } = setUp();
+    await play({ trigger: { ...trigger, occurrence: 3 }, fault: RESET });
+    expect(rules.map(({ fault }) => fault.action)).toEqual(["stall", "stall", "drop-request"]);
+  });
+});
+
+describe("a fault on a dependency", () => {
+  test("for one id is repeated only for that, and is recorded until it ends", async () => {
+    const { target, rules, play } = setUp();
+    await play({ scenario: "dependency-error-one-id" });
+    expect(rules[1]).toMatchObject({ input: 7, fault: { action: "error", error: "40P01" } });
+    expect(target.calls.slice(1, 4)).toEqual([
+      "Each INSERT call to db with one id failed with 40P01",
+      "[] for 5000 ms",
+      "end of the fault on the dependency",
+    ]);
+  });
+
+  test("has nothing to test in a protocol that lacks its error", async () => {
+    const { rules, results, play } = setUp({ protocol: "tcp" });
+    await play(
+      { scenario: "http-429" },
+      { trigger, fault: { kind: "dependency-error", error: "503" } },
+    );
+    expect([rules, results.map(({ isSkipped }) => isSkipped)]).toEqual([[], [true, true]]);
+  });
+
+  test.for([
+    ["dependency-hang-eviction", "expire 5"],
+    ["dependency-hang-rebalance", '{"kind":"rebalance","group":"billing"}'],
+    ["dependency-hang-restart", "application-restart of worker#2"],
+  ] as const)("%s hits the sender of the call", async ([scenario, expected]) => {
+    const { target, play } = setUp();
+    await play({ scenario });
+    expect(target.calls).toContain(expected);
+  });
+
+  test("ends if the fault that is paired with it fails", async () => {
+    const { target, ends, play } = setUp();
+    target.injectError = new Error("no cluster");
+    await expect(play({ scenario: "dependency-hang-rebalance" })).rejects.toThrow("no cluster");
+    expect(ends).toEqual(["release"]);
+  });
+
+  test("needs a dependency that the run has", async () => {
+    await expect(
+      setUp().player.check([{ trigger: { endpoint: "cache" }, fault: RESET }]),
+    ).rejects.toThrow('Unknown dependency "cache" in the plan. The dependencies are db.');
+  });
+});
+
+const OUTCOMES = [...DEPENDENCY_SCENARIOS].flatMap(([name, { outcomes }]) =>
+  Object.entries(outcomes).map(([protocol, step]) => ({ name, protocol, step })),
+);
+
+test.for(OUTCOMES)("$name for $protocol is a valid step that ends", async (outcome) => {
+  const { rules, ends, results, play } = setUp({
+    protocol: outcome.protocol as DependencyProtocol,
+  });
+  await play(...parsePlan("plan", { version: 1, steps: [{ trigger, ...outcome.step }] }).steps);
+  expect(results).toMatchObject([{ metTraffic: true }]);
+  expect(results[0]?.isSkipped).toBeUndefined();
+  expect(Object.keys(ends)).toHaveLength(rules.length);
+});
