@@ -114,7 +114,6 @@ export type {
   TriggerApi,
 } from "./harness/faults/target.ts";
 export type * from "./harness/faults/types.ts";
-export type { DependencyDescription } from "./harness/timeline/run-events.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,

@@ -28,11 +28,7 @@ import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
-import {
-  type DependencySpec,
-  dependencySpecsOf,
-  describeDependency,
-} from "../application/dependencies/spec.ts";
+import { type DependencySpec, dependencySpecsOf } from "../application/dependencies/spec.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
@@ -225,7 +221,8 @@ function situationOf(options: RunOptions): Situation {
     instanceCount: Math.max(...targets.map((each) => each.instances ?? 1)),
     // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.
     survivesKill: feed === null ? targets.length < processes.length : !feed.isPiped,
-    dependencies: dependencySpecsOf(options, process.env).map(describeDependency),
+    hasDependencies:
+      options.compose !== undefined || dependencySpecsOf(options, process.env).length > 0,
     ...clusterSituationOf(options),
   };
 }

@@ -6,6 +6,7 @@ import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import { Dependencies } from "../application/dependencies/dependencies.ts";
+import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { processesOf, type Routes } from "../application/processes/spec.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
@@ -218,7 +219,7 @@ function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeg
     startTimeoutMs: finite(startTimeoutMs),
     recoveryTimeoutMs: recoveryTimeoutMs === undefined ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
-    dependencies: situation.dependencies,
+    dependencies: config.dependencies.map(describeDependency),
   };
 }
 

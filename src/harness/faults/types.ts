@@ -1,4 +1,3 @@
-import type { DependencyDescription } from "../timeline/run-events.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { FeedControl } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
@@ -66,8 +65,8 @@ export interface Situation {
   /** Whether the user has chosen the brokers' ports or advertised addresses. */
   readonly hasFixedAddresses: boolean;
   readonly hasSasl: boolean;
-  /** The servers besides Kafka whose calls can get faults. */
-  readonly dependencies: readonly DependencyDescription[];
+  /** Whether the options name a server besides Kafka, or a Compose project, which reveals its own when it starts. */
+  readonly hasDependencies: boolean;
 }
 
 /** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */

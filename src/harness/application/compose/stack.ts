@@ -14,7 +14,7 @@ import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
-import { type DependencySpec, describeDependency } from "../dependencies/spec.ts";
+import type { DependencySpec } from "../dependencies/spec.ts";
 import type { ApplicationOptions } from "../options.ts";
 import {
   type Deployment,
@@ -173,11 +173,7 @@ export class ComposeStack implements Deployment {
         config: { ...kafka.config, ...spec.config },
         topics: { ...kafka.topics, ...spec.topics },
       },
-      situation: {
-        ...situation,
-        instanceCount: Math.max(...replicas),
-        dependencies: dependencies.map(describeDependency),
-      },
+      situation: { ...situation, instanceCount: Math.max(...replicas) },
       dependencies,
     };
   }

@@ -92,7 +92,7 @@ function hang(clause: string, meanwhile?: HangFault["meanwhile"]): DependencySce
     meanwhile === undefined || (meanwhile === "application-restart" ? isService : hasTopicFeed);
   return {
     ...scenarioOf(`One call hangs for twelve seconds, ${clause}.`, anyProtocol(fault)),
-    appliesTo: (situation) => hasDependencies(situation) && applies(situation),
+    appliesTo: (situation) => situation.hasDependencies && applies(situation),
   };
 }
 
@@ -108,7 +108,7 @@ function scenarioOf(
     estimatedMs: Math.max(extent.repeatMs ?? 0, ...durationsMs) + RECOVERY_MS,
     apis: [],
     needs: [...new Set(all.flatMap(capabilitiesFor))],
-    appliesTo: hasDependencies,
+    appliesTo: ({ hasDependencies }) => hasDependencies,
     outcomes: Object.fromEntries(
       Object.entries(faults).map(([protocol, fault]) => [protocol, { fault, ...extent }]),
     ),
@@ -117,8 +117,4 @@ function scenarioOf(
 
 function anyProtocol(fault: DependencyFault): Faults {
   return { tcp: fault, http: fault, postgresql: fault };
-}
-
-function hasDependencies({ dependencies }: Situation): boolean {
-  return dependencies.length > 0;
 }

@@ -11,5 +11,5 @@ export const COMMAND: Situation = {
   allowsUncleanElection: false,
   hasFixedAddresses: false,
   hasSasl: false,
-  dependencies: [],
+  hasDependencies: false,
 };
