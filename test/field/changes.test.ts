@@ -50,14 +50,31 @@ describe("a correct librdkafka pipeline", { timeout: 5 * 60_000 }, () => {
     expect(findings).toContain("warning read-then-lost");
   });
 
-  test("passes scaling, an expired transactional id and a timeout with two instances, exactly once", async () => {
+  test("passes scaling, an expired transactional id and two aborts with two instances, exactly once", async () => {
     const { summary, steps } = await play(
       "transactional_pipeline",
-      ["application-scale", "expired-transactional-id", "transaction-timeout"],
+      [
+        "application-scale",
+        "expired-transactional-id",
+        "transaction-timeout",
+        "aborted-transaction",
+      ],
       { instances: 2, guarantee: ["exactly-once"] },
     );
     expect(summary).toBe("passed:");
-    expect(steps).toMatch(/It joined[^]*"billing-\d" expired[^]*timed out just/);
+    expect(steps).toMatch(
+      /It joined[^]*"billing-\d" expired[^]*timed out just[^]*had been removed/,
+    );
+  });
+
+  test("passes a write that is too large, with a warning if it drops the record", async () => {
+    const careful = await play("careful_pipeline", ["record-too-large"]);
+    expect([careful.summary, careful.findings.includes("warning missing")]).toEqual([
+      "passed:",
+      false,
+    ]);
+    const dropping = await play("pipeline", ["record-too-large"], { recoveryTimeoutMs: 10_000 });
+    expect([dropping.summary, dropping.findings]).toEqual(["passed:", ["warning missing"]]);
   });
 
   test("passes expired SASL sessions", async () => {
