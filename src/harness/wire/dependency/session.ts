@@ -162,7 +162,7 @@ export class Session implements Link {
   }
 
   #onRequest(segment: Segment): void {
-    if (this.#state !== "open") return;
+    if (this.#state === "closed") return;
     if (typeof segment === "string") {
       this.send(this.#framer?.takeUnsent?.() ?? Buffer.alloc(0));
       this.#connection.requests.push(segment);

@@ -41,7 +41,7 @@ class Batch {
 
 /**
  * Divides a client's messages into calls. A call is a round trip: a Query, the messages up to a Sync or Flush, or the
- * data of a COPY. So a batch is one call, with any BEGIN that the driver sends along.
+ * data of a COPY. So a batch of statements is one call.
  */
 export class Requests {
   readonly #link: Link;

@@ -1,4 +1,5 @@
 import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
 import type { Socket } from "node:net";
@@ -77,7 +78,7 @@ test("a chunked request begins with its first chunk, and collects the ids of the
   client.socket.write(
     "POST / HTTP/1.1\r\nHost: shop\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n[\r\n",
   );
-  await new Promise((resolve) => server.once("request", resolve));
+  await once(server, "request");
   await client.exchange(`a;name=value\r\n${ID}\r\n0\r\nTrailer: yes\r\n\r\n`, "done");
   expect([bodies, calls()]).toEqual([[`[${ID}`], ["POST [3] 200 applied"]]);
 });
@@ -120,6 +121,19 @@ test("an error follows the responses to earlier requests, and later ones have no
   expect(await client.closed).toBe("end");
   expect(client.received.match(/HTTP\/1.1 \d+/g)).toEqual(["HTTP/1.1 200", "HTTP/1.1 503"]);
   expect(bodies).toEqual(["first"]);
+});
+
+test("closes the server's connection when a client leaves before its error is due", async () => {
+  let isOpen = true;
+  const silent = createServer((request) => request.socket.on("close", () => (isOpen = false)));
+  const { port, relays } = await startRelay(await listening(silent));
+  const rule = relays.add({ input: 3, fault: { action: "error", error: "503" } });
+  const client = new RawClient(port);
+  client.socket.write(post("first") + post(ID));
+  await Promise.all([rule.waitForHit(60_000), once(silent, "request")]);
+  client.socket.destroy();
+  await spinUntil(() => !isOpen);
+  expect(rule.hits).toHaveLength(1);
 });
 
 test("a request whose response is dropped has taken effect", async () => {
