@@ -39,8 +39,12 @@ try {
 
 async function compare(flags: string) {
   const rates: Record<"direct" | "relayed", number[]> = { direct: [], relayed: [] };
-  const measure = async (address: typeof direct) =>
-    Number(/tps = ([\d.]+)/.exec(await pgbench(address, `${flags} --time ${seconds}`))?.[1]);
+  const measure = async (address: typeof direct) => {
+    const output = await pgbench(address, `${flags} --time ${seconds}`);
+    const rate = /tps = ([\d.]+)/.exec(output)?.[1];
+    if (rate === undefined) throw new Error(`pgbench has completed no transaction:\n${output}`);
+    return Number(rate);
+  };
   for (let round = 0; round < ROUNDS; round += 1) {
     rates.direct.push(await measure(direct));
     rates.relayed.push(await measure(relayed));

@@ -45,6 +45,7 @@ case $application in
   spring-*) bash "$spring/install.sh" "$target" ;;
   faststream) install_postgres; bash install.sh "$target" ;;
   celery) install_redis; install_python_packages ;;
+  relays) install_postgres; install_redis; install_python_packages; install_jars; compile_java ;;
   notifier) install_python_packages ;;
   mutants) install_postgres; install_python_packages; install_node_packages ;;
   dependencies) install_postgres ;;

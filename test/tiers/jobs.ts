@@ -168,6 +168,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     "faststream",
     "notifier",
     "outcomes",
+    "relays",
     "rsyslog",
     "spring",
     "spring-jdbc",
