@@ -99,12 +99,13 @@ export type {
   Trigger,
   Until,
 } from "./harness/faults/plan.ts";
-export type { FeedControl } from "./harness/faults/application.ts";
+export type { EarlyCommit, FeedControl, OutputView } from "./harness/faults/application.ts";
 export type {
   ClusterOverview,
   FailureOptions,
   HeldCall,
   HeldRequest,
+  HoldFate,
   LastingFault,
   PartitionLeader,
   PartitionReplicas,

@@ -14,6 +14,14 @@ export interface GroupLag {
   readonly committed: number;
   /** With a scope, a sum that grows while the group works off the records from before the start offsets. */
   readonly committedBacklog?: number;
+  /** The offsets that the group has committed for the topics. */
+  readonly offsets: readonly CommittedOffset[];
+}
+
+export interface CommittedOffset {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
 }
 
 /** Some records of a topic. The lists have one entry for each record. */
@@ -85,7 +93,16 @@ async function readLag(
     pending += count;
     committed += records === null ? sinceStart : records.offsets.length - count;
   }
-  return { pending, committed, ...(scope && { committedBacklog }) };
+  const listed = offsets
+    .filter(({ name }) => topics.includes(name))
+    .flatMap(({ name: topic, partitions }) =>
+      partitions.map((each) => ({
+        topic,
+        partition: each.partitionIndex,
+        offset: Number(each.committedOffset),
+      })),
+    );
+  return { pending, committed, offsets: listed, ...(scope && { committedBacklog }) };
 }
 
 /** Returns the first pending offset of each partition, and the sums of the committed offsets on either side of the start. */

@@ -65,6 +65,7 @@ export type Cause =
       "never-fetched": { isCommitted: boolean };
       "fetched-without-result": object;
       "committed-before-interruption": object;
+      "dropped-after-restart": object;
       "committed-without-result": object;
       "call-abandoned": FailedCall & { isCommitted: boolean };
       "dropped-while-dependency-failed": { isCommitted: boolean };
@@ -152,6 +153,7 @@ export type GeneralChange =
   | "keep-until-ack"
   | "wait-for-transaction"
   | "no-commit-past-failure"
+  | "mark-after-ack"
   | "check-assignment"
   | "check-seeks"
   | "fixed-partition"

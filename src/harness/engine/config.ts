@@ -223,8 +223,15 @@ function situationOf(options: RunOptions): Situation {
     survivesKill: feed === null ? targets.length < processes.length : !feed.isPiped,
     hasDependencies:
       options.compose !== undefined || dependencySpecsOf(options, process.env).length > 0,
+    sink: sinkKindOf(options),
     ...clusterSituationOf(options),
   };
+}
+
+function sinkKindOf(options: RunOptions): Situation["sink"] {
+  const expected = deliverySpecOf(options).sinks.filter(({ isAlternative }) => !isAlternative);
+  if (expected.length === 0) return null;
+  return expected.some(({ topic }) => topic !== undefined) ? "topic" : "other";
 }
 
 function clusterSituationOf(options: RunOptions) {

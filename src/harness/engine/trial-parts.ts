@@ -9,6 +9,7 @@ import { Dependencies } from "../application/dependencies/dependencies.ts";
 import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { processesOf, type Routes } from "../application/processes/spec.ts";
+import { EarlyCommits } from "../checks/early-commits.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Reporter, RunPhase } from "../report/reporter.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
@@ -93,6 +94,7 @@ export function partsOf(
     client: clientOf(cluster, SUPERVISOR_CLIENT_ID),
   });
   const recovery = new Recovery(state, timeline);
+  const { sink, survivesKill } = config.situation;
   timeline.append(descriptionOf(cluster));
   const faults = new FaultPhase(
     {
@@ -104,6 +106,11 @@ export function partsOf(
       application: {
         ...withDraining(application.control, tracker),
         dependencies: dependencies.control,
+        output:
+          sink === null
+            ? undefined
+            : timeline.follow(new EarlyCommits(tracker.deliveries, state.traffic)),
+        survivesKill,
       },
       onNext: (names) => announcer.reporters.emit((each) => each.onNextSteps?.(names)),
       onResult: (result) => announcer.reporters.emit((each) => each.onStepEnd?.(result)),

@@ -3,8 +3,10 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { within } from "../../client/wait.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { InstanceControl } from "./application.ts";
+import { HOLD_MS } from "./held-output.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldCall, HeldRequest } from "./target.ts";
+import type { Hold } from "./types.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
 const BACKLOG_MS = 500;
@@ -25,7 +27,7 @@ export async function crashApplication(
   request?: HeldRequest,
   action?: RequestAction,
 ): Promise<boolean> {
-  const { session, application, log } = context;
+  const { session, application } = context;
   const failRequest = async (): Promise<void> => {
     if (request !== undefined && action !== undefined) await session.failRequest(request, action);
   };
@@ -34,11 +36,21 @@ export async function crashApplication(
     await session.beginApplicationFault("application-crash", null);
     return true;
   }
-  return withInstance(context, request, async (instance) => {
-    // While it is frozen, it can neither react to the request's fault nor open another connection.
+  return crashApplicationAt(context, await senderOf(request), failRequest);
+}
+
+/** `ScenarioRun.crashApplicationAt` documents it. */
+export function crashApplicationAt(
+  context: StepContext,
+  clientPort: number | null,
+  whileFrozen?: () => Promise<void>,
+): Promise<boolean> {
+  const { session, log } = context;
+  return withInstance(context, clientPort, async (instance) => {
+    // While it is frozen, it can neither react to a request's fault nor open another connection.
     await instance.interrupt("SIGSTOP");
     const clientPorts = await instance.clientPorts();
-    await failRequest();
+    await whileFrozen?.();
     await session.beginApplicationFault("application-crash", instance.name);
     await context.beforePhase?.("recovery");
     await instance.interrupt("SIGKILL");
@@ -50,18 +62,26 @@ export async function crashApplication(
 }
 
 /** `ScenarioRun.restartApplication` documents it. */
-export function restartApplication(context: StepContext, request?: HeldCall): Promise<boolean> {
-  const { session, log } = context;
-  return withInstance(context, request, async (instance) => {
+export async function restartApplication(
+  context: StepContext,
+  request?: HeldCall | Hold,
+): Promise<boolean> {
+  const { session, application, log } = context;
+  const hold = request !== undefined && "end" in request ? request : null;
+  return withInstance(context, await senderOf(request), async (instance) => {
     const clientPorts = await instance.clientPorts();
     await session.beginApplicationFault("application-restart", instance.name);
     await context.beforePhase?.("recovery");
     await context.beforePhase?.("shutdown", instance.name);
-    const stopping = instance.interrupt("SIGTERM");
-    await within(FLUSH_DELAY_MS, stopping);
+    const stopping = instance.interrupt("SIGTERM").then(() => "exited" as const);
+    // Input that cannot be delivered again would be lost to any time limit of a shutdown, as to SIGKILL.
+    const delayMs = hold !== null && application?.survivesKill === true ? HOLD_MS : FLUSH_DELAY_MS;
+    const hasExited = (await within(delayMs, stopping)) === "exited";
+    await hold?.end(hasExited ? "discard" : "release");
     await session.releaseAll(null);
     await stopping;
     log(`The process "${instance.name}" was stopped with SIGTERM.`);
+    if (hold !== null && hasExited) log(`It exited without waiting for ${hold.subject}.`);
     // Kafka Streams, static members and programs without a signal handler do not leave their groups.
     await session.expireClients({ clientPorts, abortsTransactions: true });
     await context.beforePhase?.("startup", instance.name);
@@ -75,7 +95,7 @@ export async function scaleApplication(
 ): Promise<boolean> {
   const { session, log } = context;
   const joins: (() => Promise<void>)[] = [];
-  const wasRunning = await withInstance(context, request, async (instance) => {
+  const wasRunning = await withInstance(context, await senderOf(request), async (instance) => {
     const clientPorts = await instance.clientPorts();
     await session.releaseAll(null);
     await session.beginApplicationFault("application-restart", instance.name);
@@ -117,9 +137,12 @@ async function waitForJoin(
 }
 
 /** `ScenarioRun.freezeApplication` documents it. */
-export function freezeApplication(context: StepContext, request?: HeldRequest): Promise<boolean> {
+export async function freezeApplication(
+  context: StepContext,
+  request?: HeldRequest,
+): Promise<boolean> {
   const { session, log } = context;
-  return withInstance(context, request, async (instance) => {
+  return withInstance(context, await senderOf(request), async (instance) => {
     await session.beginApplicationFault("application-freeze", instance.name);
     await instance.interrupt("SIGSTOP");
     await context.beforePhase?.("recovery");
@@ -138,14 +161,22 @@ export function freezeApplication(context: StepContext, request?: HeldRequest): 
   });
 }
 
-/** Injects a fault into the sender of a request, and lets it run again even if that fails. */
+/** Returns the client port of a request, once further records have queued up behind a write. A hold needs none. */
+async function senderOf(
+  request: (HeldCall & Partial<HeldRequest>) | Hold | undefined,
+): Promise<number | null> {
+  if (request === undefined) return null;
+  if (!("end" in request) && request.api === "Produce") await delay(clock, BACKLOG_MS);
+  return request.clientPort;
+}
+
+/** Injects a fault into the owner of a connection, and lets it run again even if that fails. */
 async function withInstance(
   { session, application, log }: StepContext,
-  request: (HeldCall & Partial<HeldRequest>) | undefined,
+  clientPort: number | null,
   inject: (instance: InstanceControl) => Promise<void>,
 ): Promise<boolean> {
-  if (request?.api === "Produce") await delay(clock, BACKLOG_MS);
-  const instance = (await application?.instanceAt(request?.clientPort ?? null)) ?? null;
+  const instance = (await application?.instanceAt(clientPort)) ?? null;
   if (instance === null) return false;
   try {
     await inject(instance);

@@ -12,6 +12,10 @@ export interface ApplicationControl {
   instanceAt(clientPort: number | null): Promise<InstanceControl | null>;
   /** Absent unless the run writes the application's input to a topic. */
   readonly feed?: FeedControl | undefined;
+  /** Absent unless the run has a sink. */
+  readonly output?: OutputView | undefined;
+  /** As in `Situation`. */
+  readonly survivesKill?: boolean | undefined;
   /** Absent unless the application has dependencies. */
   readonly dependencies?: DependencyControl | undefined;
   /**
@@ -36,6 +40,30 @@ export interface FeedControl {
   usePartitions(count: number): void;
   /** Pauses the feed, gives its inputs some time to reach the sinks, runs `action`, and resumes the feed. */
   whileDrained(action: () => Promise<void>): Promise<void>;
+}
+
+/** What the timeline shows so far about the application's output, and about the commits of its input. */
+export interface OutputView {
+  /** The expected sinks that are topics. */
+  readonly topics: readonly string[];
+  /** A commit since the current step began that has passed an input whose output is still missing, or null. */
+  readonly earlyCommit: EarlyCommit | null;
+  /** Whether the output of an input has ever arrived clearly after its commit. */
+  readonly hasCommittedEarly: boolean;
+  /** For how long the commits have been compared with the sinks, in milliseconds. */
+  readonly watchedMs: number;
+  /** The typical time between two commits of a client, or 0 if it is not known. */
+  readonly commitIntervalMs: number;
+  carriesCommits(clientPort: number): boolean;
+}
+
+/** An input that has been committed before its output has arrived. */
+export interface EarlyCommit {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** The client's end of the connection that has carried the commit, if it is known. */
+  readonly clientPort: number | null;
 }
 
 /** One instance of the application. */

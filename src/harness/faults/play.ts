@@ -3,12 +3,14 @@ import { randomBelow, SeededRandom } from "../../base/random.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../client/wait.ts";
 import {
   crashApplication,
+  crashApplicationAt,
   freezeApplication,
   restartApplication,
   scaleApplication,
 } from "./application-faults.ts";
 import type { ExpiryFaultKind } from "./faults.ts";
 import { restartIfStopped } from "./restart-if-stopped.ts";
+import { partitionOf } from "./steps.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldRequest, SessionSteps } from "./target.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
@@ -29,6 +31,7 @@ const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
   revertConfigs: false,
   waitForRequest: false,
   absenceMs: false,
+  capabilities: false,
   isCancelled: false,
   nodeIds: false,
   overview: false,
@@ -67,11 +70,20 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     log: (sentence) => log(sentence),
     skip: (sentence) => log(sentence, true),
     feed: context.application?.feed ?? null,
+    // A fault that overlaps with the scenario waits for requests, which held output would keep from coming.
+    output: context.beforePhase === undefined ? (context.application?.output ?? null) : null,
     dependencies: context.application?.dependencies ?? null,
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
     wait: (durationMs) => delay(clock, durationMs),
     next: (apis, timeoutMs, only) => session.next({ apis, topic, group, timeoutMs, ...only }),
+    async keepHeld(request) {
+      await session.keepHeld(request);
+      const { clientPort, api } = request;
+      const subject =
+        api === "Produce" ? `the writes to ${partitionOf(request)}` : `its ${api} request`;
+      return { clientPort, api, subject, end: (fate) => session.endHold(request, fate) };
+    },
     allowTrafficUntilServed: (request) => session.releaseAll(request),
     async allowTraffic(durationMs = 0) {
       await session.releaseAll(null);
@@ -86,6 +98,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     restartIfStopped: (request, inject) =>
       restartIfStopped(context, request, inject, aim.timeoutMs ?? DEFAULT_TIMEOUT_MS),
     crashApplication: (request, action) => crashApplication(context, request, action),
+    crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
     restartApplication: (request) => restartApplication(context, request),
     scaleApplication: (request) => scaleApplication(context, request),
     freezeApplication: (request) => freezeApplication(context, request),

@@ -10,6 +10,8 @@ export const COMMITS: readonly TriggerApi[] = ["OffsetCommit", "TxnOffsetCommit"
 
 /** How long to wait for the retry of a failed write. Clients back off for less than a second at first. */
 export const RETRY_WAIT_MS = 3_000;
+/** How long to wait for a commit. Clients commit automatically every 5 seconds. */
+export const COMMIT_WAIT_MS = 6_000;
 /** How long to wait for a write if a fetch would do as well. */
 export const WRITE_WAIT_MS = 1_000;
 /** Lets a request take effect, and withholds its response for long enough that a crash comes first. */
@@ -130,6 +132,15 @@ export function forServices({ isService }: Situation): boolean {
 /** Limits a scenario to services that may exit at any moment, because their source can deliver its input again. */
 export function isKillable({ isService, survivesKill }: Situation): boolean {
   return isService && survivesKill;
+}
+
+/** Whether the run can compare the application's commits with its output. */
+export function isPipeline({ isService, hasTopicFeed, sink }: Situation): boolean {
+  return isService && hasTopicFeed && sink !== null;
+}
+
+export function isKillablePipeline(situation: Situation): boolean {
+  return isKillable(situation) && isPipeline(situation);
 }
 
 /** Returns whether the request's partition can get another leader, and logs it if not. */

@@ -99,6 +99,9 @@ export interface FailureOptions {
   readonly isRepeated?: boolean | undefined;
 }
 
+/** Whether held requests proceed, or never take effect. */
+export type HoldFate = "release" | "discard";
+
 /** The options of `Target.open`. */
 export interface SessionOptions {
   readonly scenario: string | null;
@@ -216,6 +219,7 @@ export interface SessionSteps {
   /** Makes these brokers keep reporting the metadata that they report now. All others catch up. */
   lagMetadata(nodeIds: readonly number[]): Promise<void>;
   waitUntilHealthy(): Promise<void>;
+  capabilities(): Promise<readonly Capability[]>;
   nodeIds(): Promise<readonly number[]>;
   overview(): Promise<ClusterOverview>;
   /** Whether the run is ending, so that a long scenario should stop. */
@@ -234,6 +238,10 @@ export interface TargetSession extends SessionSteps {
    * of these APIs stay held. Resolves with null if none arrives in time, or the session is cancelled.
    */
   next(query: RequestQuery): Promise<HeldRequest | null>;
+  /** Keeps a request held until `endHold`, whatever else is released. For a write, also the later ones to its partition. */
+  keepHeld(request: HeldRequest): Promise<void>;
+  /** Ends what `keepHeld` has begun, unless it has ended. Resolves when the requests have succeeded or failed. */
+  endHold(request: HeldRequest, fate: HoldFate): Promise<void>;
   /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
   releaseAll(request: HeldCall | null): Promise<void>;
   /** Resolves when the last disk fault has hit, or when it is clear that no call will meet it. */

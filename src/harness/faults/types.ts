@@ -1,8 +1,8 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type { FeedControl } from "./application.ts";
+import type { FeedControl, OutputView } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { Capability } from "./faults.ts";
-import type { HeldCall, HeldRequest, SessionSteps, TriggerApi } from "./target.ts";
+import type { HeldCall, HeldRequest, HoldFate, SessionSteps, TriggerApi } from "./target.ts";
 
 /** A sequence of faults that is aimed at one request of the application. */
 export interface Scenario {
@@ -60,7 +60,9 @@ export interface Situation {
   readonly brokerCount: number;
   /** Whether the run writes the application's input to a topic. */
   readonly hasTopicFeed: boolean;
-  /** Whether the configs of that topic or of the brokers enable unclean leader elections. */
+  /** Whether one of the expected sinks is a topic. Null if the run has no sink. */
+  readonly sink: "topic" | "other" | null;
+  /** Whether the configs of the input's topic or of the brokers enable unclean leader elections. */
   readonly allowsUncleanElection: boolean;
   /** Whether the user has chosen the brokers' ports or advertised addresses. */
   readonly hasFixedAddresses: boolean;
@@ -73,6 +75,8 @@ export interface Situation {
 export interface ScenarioRun extends SessionSteps {
   /** Null unless the run writes the application's input to a topic. */
   readonly feed: FeedControl | null;
+  /** Null if the run has no sink, or if another step overlaps with the scenario. */
+  readonly output: OutputView | null;
   /** Null unless the application has dependencies. */
   readonly dependencies: DependencyControl | null;
   /** How long a long outage lasts, in milliseconds. */
@@ -93,6 +97,8 @@ export interface ScenarioRun extends SessionSteps {
     timeoutMs: number,
     only?: { readonly topic: string; readonly partition?: number },
   ): Promise<HeldRequest | null>;
+  /** Keeps a request held while all others may proceed. For a write, the later ones to its partition are held too. */
+  keepHeld(request: HeldRequest): Promise<Hold>;
   /** Lets all requests proceed, and resolves after `durationMs`. */
   allowTraffic(durationMs?: number): Promise<void>;
   /** Lets all requests proceed, and resolves when this one has succeeded or failed. */
@@ -114,8 +120,13 @@ export interface ScenarioRun extends SessionSteps {
    * expires the instance's group sessions, and resolves when it runs again, or with false if it was not running.
    */
   crashApplication(request?: HeldRequest, action?: RequestAction): Promise<boolean>;
-  /** Stops an instance with SIGTERM, and starts it again. */
-  restartApplication(request?: HeldRequest): Promise<boolean>;
+  /** Like `crashApplication`, for the owner of a connection. `whileFrozen` runs just before the kill. */
+  crashApplicationAt(
+    clientPort: number | null,
+    whileFrozen?: () => Promise<void>,
+  ): Promise<boolean>;
+  /** Stops an instance with SIGTERM, and starts it again. A hold is discarded if the instance does not wait for it. */
+  restartApplication(request?: HeldRequest | Hold): Promise<boolean>;
   /** Stops an instance with SIGTERM until the others have taken over, and waits until it has joined them again. */
   scaleApplication(request?: HeldRequest): Promise<boolean>;
   /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */
@@ -127,6 +138,18 @@ export interface ScenarioRun extends SessionSteps {
    * If that takes longer than the recovery timeout while work is pending, the run reports a stall.
    */
   waitForClientFailover(request: HeldRequest): Promise<void>;
+}
+
+/** Requests or calls that wait, without any effect, while all others proceed. */
+export interface Hold {
+  /** The client's end of the connection of the first one. */
+  readonly clientPort: number;
+  /** Null for calls to a dependency. */
+  readonly api: TriggerApi | null;
+  /** Such as "the writes to invoices-1". */
+  readonly subject: string;
+  /** Lets them proceed or, with `discard`, closes their connections. Only the first call has an effect. */
+  end(fate: HoldFate): Promise<void>;
 }
 
 /** The requests at which a scenario aims, and how long it waits for one. */

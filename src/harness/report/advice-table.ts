@@ -338,7 +338,9 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "wait-for-transaction":
     "Accept an input only after its transaction has committed. After an abort, send the records again, " +
     "or seek the consumer back to its committed offsets.",
-  "no-commit-past-failure": "Do not commit past a record whose result is not in the sink.",
+  "no-commit-past-failure": "Commit only after the output is acknowledged.",
+  "mark-after-ack":
+    "If the application skips records that it has seen before, mark a record as seen only after its output is acknowledged.",
   "check-assignment":
     "Check that a consumer is assigned this partition after every rebalance, and that it starts at the committed offset, or else at the earliest.",
   "check-seeks":

@@ -96,6 +96,9 @@ const WORDS: WordsByCode<Cause, string> = {
     "A consumer fetched these records, but no result reached a broker or a sink, and no group has committed past them. The cause is not known.",
   "committed-before-interruption": () =>
     "The group committed past these records before their results were in a sink, and the application was then interrupted. The group resumed after them.",
+  "dropped-after-restart": () =>
+    "These records were not committed when the application was interrupted. After its restart, it committed past them " +
+    "without writing their output. It may have taken them for duplicates.",
   "committed-without-result": () =>
     "The group committed past these records, but no result reached a broker or a sink. The application " +
     "dropped them, for example after an error. The brokers cannot see why.",

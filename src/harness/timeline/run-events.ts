@@ -1,4 +1,5 @@
 // The events that a run records beside those of the brokers. They are facts: what they mean is for the checks to decide.
+import type { CommittedOffset } from "../../client/group-lag.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 
 /** The client id of the run's feed. Its requests are on the timeline, but they are not the application's. */
@@ -330,6 +331,8 @@ export interface GroupLagEvent {
   readonly committed: number;
   /** On a shared cluster, a sum that grows while the group works off the records from before the run. */
   readonly committedBacklog?: number | undefined;
+  /** Its committed offsets. Older timelines lack them. */
+  readonly offsets?: readonly CommittedOffset[] | undefined;
 }
 
 /** A group of the application on a shared cluster has been found stable, with these members. */

@@ -103,6 +103,12 @@ export class RequestGate<Node extends GateNode> {
   }
 }
 
+/** Selects requests of one API. */
+export interface RequestFilter<Node> {
+  readonly api: string;
+  matches(request: GatedRequest<Node>): boolean;
+}
+
 /** The requests that one session holds. */
 export class GateQueue<Node extends GateNode> {
   readonly #onApisChanged: () => void;
@@ -110,6 +116,8 @@ export class GateQueue<Node extends GateNode> {
   #apis: readonly string[] = [];
   /** Oldest first. */
   #held: readonly GatedRequest<Node>[] = [];
+  /** The requests that are set aside, by the filter that has selected them. */
+  readonly #aside = new Map<RequestFilter<Node>, GatedRequest<Node>[]>();
   #wake: (() => void) | null = null;
 
   constructor(
@@ -121,7 +129,7 @@ export class GateQueue<Node extends GateNode> {
   }
 
   get apis(): readonly string[] {
-    return this.#apis;
+    return [...this.#apis, ...Array.from(this.#aside.keys(), ({ api }) => api)];
   }
 
   get held(): readonly GatedRequest<Node>[] {
@@ -138,6 +146,23 @@ export class GateQueue<Node extends GateNode> {
   /** Releases all requests, and holds no further ones. */
   open(): void {
     this.hold([]);
+  }
+
+  /** Takes the matching requests out of the queue, from now on. Nothing releases them before `takeBack`. */
+  setAside(filter: RequestFilter<Node>): void {
+    const requests = this.#held.filter((request) => isSelected(filter, request));
+    this.#aside.set(filter, requests);
+    this.#held = this.#held.filter((request) => !requests.includes(request));
+    this.#onApisChanged();
+  }
+
+  /** Ends `setAside`, and returns the requests. They are held again, and the caller must release them. */
+  takeBack(filter: RequestFilter<Node>): readonly GatedRequest<Node>[] {
+    const requests = this.#aside.get(filter) ?? [];
+    this.#aside.delete(filter);
+    this.#held = [...requests, ...this.#held];
+    this.#onApisChanged();
+    return requests;
   }
 
   /** Lets a request proceed, with the fault `rule` if one is given. It does nothing unless the request is held. */
@@ -159,13 +184,22 @@ export class GateQueue<Node extends GateNode> {
   }
 
   admit(request: GatedRequest<Node>): void {
-    if (this.#apis.includes(request.api)) {
+    const aside = [...this.#aside].find(([filter]) => isSelected(filter, request))?.[1];
+    if (aside !== undefined) aside.push(request);
+    else if (this.#apis.includes(request.api)) {
       this.#held = [...this.#held, request];
       this.#wake?.();
     } else this.#passOn(request);
   }
 
   forget(node: Node): void {
-    this.#held = this.#held.filter((request) => request.node !== node);
+    const isElsewhere = (request: GatedRequest<Node>): boolean => request.node !== node;
+    this.#held = this.#held.filter(isElsewhere);
+    for (const [filter, requests] of this.#aside)
+      this.#aside.set(filter, requests.filter(isElsewhere));
   }
+}
+
+function isSelected<Node>(filter: RequestFilter<Node>, request: GatedRequest<Node>): boolean {
+  return request.api === filter.api && filter.matches(request);
 }

@@ -12,6 +12,8 @@ import { runProgram } from "../../support/programs.ts";
 interface Expectation {
   /** The kinds of all errors. The first one has the advice. */
   readonly kinds: readonly [FindingKind, ...FindingKind[]];
+  /** A kind of error that depends on timing. */
+  readonly optionalKind?: FindingKind;
   /** The advice: a config as `name=value` in the client's terms, or a pattern for its text if the code must change. */
   readonly fix: string | RegExp;
 }
@@ -22,7 +24,7 @@ const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
   "commit-before-processing": { kinds: ["missing"], fix: /commit.* after/i },
   "read-uncommitted": { kinds: ["aborted-read"], fix: "isolation.level=read_committed" },
   "retries-off": { kinds: ["abandoned", "missing"], fix: "message.send.max.retries=2147483647" },
-  "exit-without-flush": { kinds: ["missing"], fix: /flush/i },
+  "exit-without-flush": { kinds: ["missing"], optionalKind: "abandoned", fix: /flush/i },
   "requests-in-flight": { kinds: ["reordered"], fix: "enable.idempotence=true" },
   "min-isr-1": { kinds: ["lost"], fix: "min.insync.replicas=2" },
   "unclean-election": { kinds: ["lost"], fix: "unclean.leader.election.enable=false" },
@@ -102,9 +104,12 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
     return JSON.parse(await readFile(reportFile, "utf8")) as RunReport;
   }
 
-  async function expectFailure(line: string, seed: number, { kinds, fix }: Expectation) {
+  async function expectFailure(line: string, seed: number, expected: Expectation) {
+    const { kinds, optionalKind, fix } = expected;
     const { findings } = await run(line, seed, AUDIT_FAILED);
-    const errors = findings.filter(({ severity }) => severity === "error");
+    const errors = findings.filter(
+      ({ severity, kind }) => severity === "error" && kind !== optionalKind,
+    );
     expect(new Set(errors.map(({ kind }) => kind))).toEqual(new Set(kinds));
     const fixes = errors.filter(({ kind }) => kind === kinds[0]).map((error) => error.fix);
     for (const { text, configs } of fixes) {

@@ -79,8 +79,10 @@ test("a topic sink and a group's lag count committed records only", async () => 
   const lagOf = (group: string) => groupLag(client, group, [topic, "never-created"]);
   await expect
     .poll(() => lagOf("billing"), { timeout: 30_000 })
-    .toEqual({ pending: 2, committed: 4 });
-  await expect.poll(() => lagOf("new"), { timeout: 30_000 }).toEqual({ pending: 4, committed: 0 });
+    .toEqual({ pending: 2, committed: 4, offsets: [{ topic, partition: 0, offset: 4 }] });
+  await expect
+    .poll(() => lagOf("new"), { timeout: 30_000 })
+    .toEqual({ pending: 4, committed: 0, offsets: [] });
   client.close();
   expect(await lagOf("billing")).toBeNull();
   expect((await finish(tracker)).sinks.map(({ contents }) => contents)).toMatchObject([
@@ -128,7 +130,7 @@ test("a lag with a scope leaves out old records, and those that the feed has not
     const scope = { startOffsetsOf: () => new Map([[0, 4]]), recordsOf: () => records };
     await expect
       .poll(() => groupLag(client, groupId, [topic], scope), { timeout: 30_000 })
-      .toEqual(expected);
+      .toMatchObject(expected);
   }
 });
 

@@ -8,6 +8,8 @@ const { values } = parseArgs({
     deadlock: { type: "boolean", default: false },
     // It holds each batch back until the next one arrives, when the first has been committed.
     "write-behind": { type: "boolean", default: false },
+    // It commits each batch without waiting for the acknowledgement of its output.
+    "fire-and-forget": { type: "boolean", default: false },
   },
 });
 
@@ -38,7 +40,8 @@ await consumer.run({
     let messages = batch.messages.map(({ value }) => ({ value }));
     if (values["write-behind"]) [messages, heldBack] = [heldBack, messages];
     try {
-      await producer.send({ topic: "invoices", messages });
+      const sending = producer.send({ topic: "invoices", messages });
+      if (!values["fire-and-forget"]) await sending;
     } catch (error) {
       if (!values.deadlock) throw error;
       await new Promise(() => setInterval(() => null, 1000));

@@ -49,6 +49,16 @@ describe.concurrent("a described service", () => {
     expect(pidsIn(pids).map(isAlive)).toEqual([false, false, false, false]);
   });
 
+  test("is killed when its commit has passed its held output, and loses that", async () => {
+    const command = [...PIPELINE_WORDS, "--fire-and-forget"];
+    const faults = ["application-crash"];
+    const report = await run({ ...PIPELINE, command, faults, recoveryTimeoutMs: 3_000 });
+    expect(report.run.scenarios[0]?.steps[0]).toMatch(/^A commit passed offset \d+ of orders-/);
+    expect(new Set(report.findings.map(({ causeCode }) => causeCode))).toEqual(
+      new Set(["committed-before-interruption"]),
+    );
+  });
+
   test("is stalled, and has lost nothing, if it deadlocks after a fault", async ({ folder }) => {
     const command = [...PIPELINE_WORDS, "--deadlock"];
     const faults = ["retriable-errors"];

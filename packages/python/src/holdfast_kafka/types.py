@@ -95,9 +95,11 @@ ScenarioName = Literal[
     "expired-sasl-sessions",
     "aborted-transaction",
     "record-too-large",
+    "revocation",
     "application-restart",
     "application-crash",
     "application-crash-before-commit",
+    "application-crash-after-early-commit",
     "application-freeze",
     "application-scale",
 ]

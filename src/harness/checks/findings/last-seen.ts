@@ -5,6 +5,8 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { type IdentifiedAttempt, isReadable, type Journey } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import type { Send } from "../evidence/sends.ts";
+import { interruptionAfter, restartBetween } from "./nearby-fault.ts";
 
 /** The furthest point that an id has reached. */
 export type Sighting =
@@ -39,10 +41,12 @@ export class Sightings {
     if (copy !== undefined) return this.#ofCopy(copy);
     const attempt = attempts.findLast(({ send }) => send.topic === topic);
     if (attempt === undefined) return { lastSeen: "never-sent" };
-    return {
-      lastSeen: attempt.send.outcome === "acknowledged" ? "acknowledged" : "rejected",
-      attempt,
-    };
+    return (
+      this.#committedInputOf(copies, attempt.send) ?? {
+        lastSeen: attempt.send.outcome === "acknowledged" ? "acknowledged" : "rejected",
+        attempt,
+      }
+    );
   }
 
   /** Whether the id is in a topic from which the application can still receive it. */
@@ -64,6 +68,20 @@ export class Sightings {
         !this.#arrivals.isSinkTopic(copy.log.topic) &&
         !this.#isInput(copy.log.topic),
     )?.log.topic;
+  }
+
+  /** Returns the committed input of a write that an interruption has cut off. That write did not lose it: the commit did. */
+  #committedInputOf(copies: readonly Copy[], send: Send): StoredSighting | undefined {
+    if (send.outcome === "acknowledged" || send.error !== null) return undefined;
+    const copy = copies.findLast((each) => this.#isInput(each.log.topic) && isReadable(each));
+    const sighting = copy && this.#ofCopy(copy);
+    if (sighting?.commit === undefined) return undefined;
+    const { timeMs } = sighting.commit;
+    const interruption =
+      timeMs < send.resultMs
+        ? interruptionAfter(this.#evidence, timeMs)
+        : restartBetween(this.#evidence, send.arrivalMs, timeMs);
+    return interruption === null ? undefined : sighting;
   }
 
   /** Returns the last topic on the way to a sink. One that has no consumer, such as a changelog, is not on it. */

@@ -6,7 +6,13 @@ import type { Fix } from "../cause.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
 import type { Explanation } from "./findings.ts";
 import type { StoredSighting } from "./last-seen.ts";
-import { faultNear, interruptionAfter, isInterruption, mainFaultOf } from "./nearby-fault.ts";
+import {
+  faultNear,
+  interruptionAfter,
+  isInterruption,
+  mainFaultOf,
+  restartBetween,
+} from "./nearby-fault.ts";
 
 // The causes of missing records that no finding at the brokers explains.
 
@@ -76,6 +82,13 @@ export function explainUnconsumed(
   }
   if (commit === undefined)
     return { fault, cause: { code: "fetched-without-result" }, fix: READ_TRACE };
+  const restart = restartBetween(evidence, acceptedMs, commit.timeMs);
+  if (restart !== null)
+    return {
+      fault: restart,
+      cause: { code: "dropped-after-restart" },
+      fix: generalFix("mark-after-ack"),
+    };
   const fix = groupFix(evidence, log, group);
   const interruption = interruptionAfter(evidence, commit.timeMs);
   if (interruption !== null)

@@ -19,11 +19,26 @@ export function isInterruption({ kind }: LedgerFault): boolean {
   );
 }
 
-/** Returns the first interruption of the application soon after `timeMs`. */
+/** Returns the first interruption of the application soon after `timeMs`, or the shutdown that was under way. */
 export function interruptionAfter({ cluster }: Evidence, timeMs: number): LedgerFault | null {
-  const isSoon = ({ startMs }: LedgerFault): boolean =>
-    timeMs - FAULT_TIME_SLACK_MS <= startMs && startMs <= timeMs + REACH_MS;
+  const isSoon = ({ kind, startMs, endMs }: LedgerFault): boolean =>
+    timeMs - FAULT_TIME_SLACK_MS <=
+      (kind === "application-restart" ? (endMs ?? Infinity) : startMs) &&
+    startMs <= timeMs + REACH_MS;
   return cluster.faults.find((fault) => isSoon(fault) && isInterruption(fault)) ?? null;
+}
+
+/** Returns the first kill or shutdown of the application that began after `fromMs`, and was over by `toMs`. */
+export function restartBetween(
+  { cluster }: Evidence,
+  fromMs: number,
+  toMs: number,
+): LedgerFault | null {
+  const isBetween = ({ kind, startMs, endMs }: LedgerFault): boolean =>
+    (kind === "application-crash" || kind === "application-restart") &&
+    fromMs < startMs &&
+    (endMs ?? Infinity) <= toMs;
+  return cluster.faults.find(isBetween) ?? null;
 }
 
 /** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */

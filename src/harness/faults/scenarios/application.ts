@@ -1,5 +1,15 @@
 // Scenarios that restart, kill or freeze an instance of the application.
 import {
+  canHoldOutput,
+  crashAndDiscard,
+  HOLD_MS,
+  periodicCommit,
+  spreadLeaders,
+  waitForEarlyCommit,
+  withHeldOutput,
+} from "../held-output.ts";
+import {
+  COMMIT_WAIT_MS,
   COMMITS,
   describeCommit,
   DISCARD,
@@ -7,6 +17,8 @@ import {
   forServices,
   HEARTBEATS,
   isKillable,
+  isKillablePipeline,
+  isPipeline,
   partitionOf,
   RETRY_WAIT_MS,
   WITHHOLD,
@@ -14,49 +26,56 @@ import {
   WRITES,
 } from "../steps.ts";
 import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun } from "../types.ts";
+import type { Hold, Scenario, ScenarioRun, Situation } from "../types.ts";
 
-/** How long to wait for a commit. Clients commit automatically every 5 seconds. */
-const COMMIT_WAIT_MS = 6_000;
-/** The same for a group member that sends no writes. Kafka Streams commits every 30 seconds. */
+/** How long to wait for the commit of a group member that sends no writes. Kafka Streams commits every 30 seconds. */
 const SLOW_COMMIT_WAIT_MS = 35_000;
+/** How long to wait for output to hold. */
+const OUTPUT_WAIT_MS = 6_000;
+/** For how many commits, and for how long in all, to look for output that follows them within `waitMs`. */
+const LATE_OUTPUT = { commitCount: 4, maxMs: 4_500, waitMs: 500 };
+/** How long commits are compared with the sinks, and how long to wait for another early one. */
+const WATCH_MS = 30_000;
 
 export const APPLICATION_RESTART: Scenario = {
-  description: "One instance gets SIGTERM while its write is held, and is restarted.",
-  estimatedMs: 4_000,
+  description:
+    "One instance gets SIGTERM while its output is held, and is restarted. The output is discarded if it does not wait.",
+  estimatedMs: HOLD_MS + 4_000,
   apis: [...WRITES, ...FETCHES],
   needs: ["application"],
   isDefault: forServices,
   appliesTo: forServices,
   async play(run, first) {
-    // A held write exposes a shutdown that does not flush, but fetches are far more frequent.
-    const write = first.api === "Produce" ? first : await run.next(WRITES, WRITE_WAIT_MS);
-    await run.restartApplication(write ?? first);
+    const commit = await periodicCommit(run);
+    if (commit !== null) await run.allowTrafficUntilServed(commit);
+    await withHeldOutput(run, OUTPUT_WAIT_MS, async (hold) => {
+      // A held write exposes a shutdown that does not flush, but fetches are far more frequent.
+      const write =
+        hold ?? (first.api === "Produce" ? first : await run.next(WRITES, WRITE_WAIT_MS));
+      await run.restartApplication(write ?? first);
+    });
   },
 };
 
 export const APPLICATION_CRASH: Scenario = {
   description:
-    "One instance is killed right after a commit, or else during a write, or else while it reads, and restarted.",
-  estimatedMs: 5_000,
+    "The output is held until a commit passes it, and is discarded as the instance is killed. If it cannot be held, the kill follows a commit.",
+  estimatedMs: HOLD_MS + 4_000,
   apis: [...WRITES, ...COMMITS, ...FETCHES],
   needs: ["requests", "application"],
   isDefault: isKillable,
   isExplored: isKillable,
   appliesTo: forServices,
   async play(run, first) {
-    const request = await commitOrWrite(run, first);
-    if (request === null) {
-      await run.crashApplication(first);
-      return;
-    }
-    const isWrite = request.api === "Produce";
-    if (!(await run.crashApplication(request, isWrite ? DISCARD : WITHHOLD))) return;
-    run.log(
-      isWrite
-        ? `Just before the kill, the application sent a write to ${partitionOf(request)}, which never took effect.`
-        : `Just before the kill, node ${request.leader} applied ${describeCommit(request)}, and withheld its response.`,
-    );
+    if (!canHoldOutput(run)) return crashAtRequest(run, first);
+    await spreadLeaders(run);
+    if (await crashBehindLateOutput(run)) return;
+    await withHeldOutput(run, OUTPUT_WAIT_MS, async (hold) => {
+      if (hold !== null) return crashBehind(run, hold);
+      // The search has released the first request.
+      const request = await run.next(APPLICATION_CRASH.apis, COMMIT_WAIT_MS);
+      if (request !== null) await crashAtRequest(run, request);
+    });
   },
 };
 
@@ -68,11 +87,32 @@ export const APPLICATION_CRASH_BEFORE_COMMIT: Scenario = {
   isDefault: isKillable,
   isExplored: isKillable,
   appliesTo: forServices,
-  async play(run, commit) {
-    if (!(await run.crashApplication(commit, DISCARD))) return;
+  async play(run, first) {
+    const commit = await lastOfCommit(run, first);
+    if (commit === null || !(await run.crashApplication(commit, DISCARD))) return;
     run.log(
       `Just before the kill, the application sent ${describeCommit(commit)}, which never took effect.`,
     );
+  },
+};
+
+// The output of a slow job cannot be held on its way to a file, but the job itself holds it.
+export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
+  description:
+    "One instance is killed when its commit has passed an input whose output has not arrived, and restarted.",
+  estimatedMs: WATCH_MS,
+  apis: COMMITS,
+  needs: ["application"],
+  isDefault: hasUnheldOutput,
+  isExplored: hasUnheldOutput,
+  appliesTo: isPipeline,
+  async play(run) {
+    await run.allowTraffic();
+    // The commits have been watched during the earlier scenarios too.
+    const { hasCommittedEarly = false, watchedMs = WATCH_MS } = run.output ?? {};
+    const commit = await waitForEarlyCommit(run, WATCH_MS - (hasCommittedEarly ? 0 : watchedMs));
+    if (commit !== null) await run.crashApplicationAt(commit.clientPort);
+    else run.skip("No commit was ahead of its output.");
   },
 };
 
@@ -102,6 +142,66 @@ export const APPLICATION_SCALE: Scenario = {
     await run.scaleApplication(request);
   },
 };
+
+function hasUnheldOutput(situation: Situation): boolean {
+  return isKillablePipeline(situation) && situation.sink === "other";
+}
+
+/** Kills the instance once a commit has passed its held output, or has had the time to. */
+async function crashBehind(run: ScenarioRun, hold: Hold): Promise<void> {
+  const holdMs = Math.max(HOLD_MS, 2 * (run.output?.commitIntervalMs ?? 0));
+  const commit = await waitForEarlyCommit(run, holdMs);
+  if (commit !== null || hold.api !== "EndTxn") return crashAndDiscard(run, hold, commit);
+  // application-crash-before-commit discards the end of a transaction, so this one takes effect unnoticed.
+  await run.crashApplicationAt(hold.clientPort, async () => {
+    await hold.end("release");
+    run.log("Just before the kill, the application's transaction ended.");
+  });
+}
+
+/** Kills the instance right after a commit, or else during a write, or else while it reads. */
+async function crashAtRequest(run: ScenarioRun, first: HeldRequest): Promise<void> {
+  const request = await commitOrWrite(run, first);
+  if (request === null) {
+    await run.crashApplication(first);
+    return;
+  }
+  const isWrite = request.api === "Produce";
+  if (!(await run.crashApplication(request, isWrite ? DISCARD : WITHHOLD))) return;
+  run.log(
+    isWrite
+      ? `Just before the kill, the application sent a write to ${partitionOf(request)}, which never took effect.`
+      : `Just before the kill, node ${request.leader} applied ${describeCommit(request)}, and withheld its response.`,
+  );
+}
+
+/** Returns a held offset commit outside a transaction, if the application sends such: its output is final by then. */
+async function lastOfCommit(run: ScenarioRun, first: HeldRequest): Promise<HeldRequest | null> {
+  if (first.api === "OffsetCommit" || (await run.absenceMs(["OffsetCommit"])) > 0) return first;
+  return (
+    (await run.next(["OffsetCommit"], COMMIT_WAIT_MS)) ?? run.next(COMMITS, SLOW_COMMIT_WAIT_MS)
+  );
+}
+
+/**
+ * Looks for output that is sent while a commit is held, and resolves with whether it has killed behind such. That
+ * commit may cover it, as when a timer sends the output and the flush before the commit has missed it.
+ */
+async function crashBehindLateOutput(run: ScenarioRun): Promise<boolean> {
+  const endMs = run.elapsedMs() + LATE_OUTPUT.maxMs;
+  for (let count = 0; count < LATE_OUTPUT.commitCount && run.elapsedMs() < endMs; count += 1) {
+    const commit = await periodicCommit(run);
+    if (commit?.api !== "OffsetCommit") break;
+    const pause = await run.keepHeld(commit);
+    const hasKilled = await withHeldOutput(run, LATE_OUTPUT.waitMs, async (hold) => {
+      await pause.end("release");
+      if (hold !== null) await crashBehind(run, hold);
+      return hold !== null;
+    });
+    if (hasKilled) return true;
+  }
+  return false;
+}
 
 /**
  * Returns a held commit, or else a held write, or null if the application sends neither. A crash exposes the most

@@ -1,18 +1,32 @@
 // Scenarios that disturb consumer groups and coordinators.
 import {
+  canHoldOutput,
+  crashAndDiscard,
+  periodicCommit,
+  waitForEarlyCommit,
+  withHeldOutput,
+} from "../held-output.ts";
+import {
   canMove,
   COMMITS,
   crashCoordinator,
   describeCommit,
   forServices,
   HEARTBEATS,
+  isKillablePipeline,
+  isPipeline,
   partitionOf,
   rebalance,
+  WRITE_WAIT_MS,
 } from "../steps.ts";
 import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun } from "../types.ts";
+import type { Hold, Scenario, ScenarioRun } from "../types.ts";
 
 const REBALANCE_COUNT = 2;
+/** The interval of most clients' heartbeats. None is more than twice as long by default. */
+const HEARTBEAT_MS = 3_000;
+/** A member commits as soon as it loses its partitions, so this need only cover the reads of the offsets and the sinks. */
+const REVOCATION_HOLD_MS = 3_000;
 const LOADING_MS = 1_500;
 
 export const COORDINATOR_FAILOVER: Scenario = {
@@ -34,12 +48,29 @@ export const REBALANCE_STORM: Scenario = {
   estimatedMs: 7_000,
   apis: HEARTBEATS,
   needs: ["admin"],
-  isDefault: true,
+  // A pipeline gets revocation instead.
+  isDefault: (situation) => !isKillablePipeline(situation),
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
     for (let count = 0; count < REBALANCE_COUNT && !(await run.isCancelled()); count += 1) {
       if (!(await rebalance(run, group))) return;
     }
+  },
+};
+
+export const REVOCATION: Scenario = {
+  description:
+    "The group rebalances twice, first with the output held. If a commit passes the output, it is discarded as the instance is killed.",
+  estimatedMs: 12_000,
+  apis: HEARTBEATS,
+  needs: ["admin", "application"],
+  isDefault: isKillablePipeline,
+  isExplored: isKillablePipeline,
+  appliesTo: isPipeline,
+  async play(run, { groups: [group = ""] }) {
+    await run.allowTraffic();
+    const isStable = await (canHoldOutput(run) ? revoke(run, group) : rebalance(run, group));
+    if (isStable && !(await run.isCancelled())) await rebalance(run, group);
   },
 };
 
@@ -59,6 +90,30 @@ export const TRANSACTION_COORDINATOR_LOADING: Scenario = {
     "The transaction coordinator moves at the end of a transaction, and its successor is slow to load the transactions.",
   apis: ["EndTxn"],
 };
+
+/** Makes the group rebalance, and holds the output from just before a member learns of it. Resolves like `rebalance`. */
+async function revoke(run: ScenarioRun, group: string): Promise<boolean> {
+  const commit = await periodicCommit(run);
+  const pause = commit && (await run.keepHeld(commit));
+  // The wait for a heartbeat begins first, so that the rebalance does not release it.
+  const [, isStable] = await Promise.all([revokeAfter(run, pause), rebalance(run, group)]);
+  return isStable;
+}
+
+/** The commit stays held until the heartbeat with the news is due. That usually waits behind it on one connection. */
+async function revokeAfter(run: ScenarioRun, commit: Hold | null): Promise<void> {
+  const overtaking = await run.next(HEARTBEATS, HEARTBEAT_MS);
+  await commit?.end("release");
+  const heartbeat = overtaking ?? (await run.next(HEARTBEATS, HEARTBEAT_MS));
+  if (heartbeat === null) return run.allowTraffic();
+  const news = await run.keepHeld(heartbeat);
+  await withHeldOutput(run, WRITE_WAIT_MS, async (hold) => {
+    await news.end("release");
+    if (hold === null) return;
+    const early = await waitForEarlyCommit(run, REVOCATION_HOLD_MS);
+    if (early !== null) await crashAndDiscard(run, hold, early);
+  });
+}
 
 /** Slows the successor's reads of the coordinator's log, so that each API responds as it does during a real load. */
 async function moveToLoadingCoordinator(run: ScenarioRun, commit: HeldRequest): Promise<void> {

@@ -51,9 +51,11 @@ export const SCENARIOS = {
   "expired-sasl-sessions": expiry.EXPIRED_SASL_SESSIONS,
   "aborted-transaction": errors.ABORTED_TRANSACTION,
   "record-too-large": errors.RECORD_TOO_LARGE,
+  revocation: groups.REVOCATION,
   "application-restart": application.APPLICATION_RESTART,
   "application-crash": application.APPLICATION_CRASH,
   "application-crash-before-commit": application.APPLICATION_CRASH_BEFORE_COMMIT,
+  "application-crash-after-early-commit": application.APPLICATION_CRASH_AFTER_EARLY_COMMIT,
   "application-freeze": application.APPLICATION_FREEZE,
   "application-scale": application.APPLICATION_SCALE,
 } as const satisfies Record<string, Scenario>;

@@ -164,13 +164,14 @@ function outcomeOf(
   index: number | undefined,
 ): string {
   const { omittedCount } = subject.journey;
-  const { kind } = subject.tally.incident;
+  const { kind, explanation } = subject.tally.incident;
   const sentences = describeLogs(evidence, subject);
   if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
   if (deliveries !== null && index !== undefined)
     sentences.push(describeArrivals(deliveries, index));
-  if (subject.tally.incident.explanation.cause.code === "stall")
-    sentences.push("The run stopped waiting for progress.");
+  if (explanation.cause.code === "stall") sentences.push("The run stopped waiting for progress.");
+  if (explanation.cause.code === "committed-before-interruption")
+    sentences.push("The commit had passed it before its output was acknowledged.");
   if (kind === "reordered") sentences.push("A later record is ahead of it.");
   return [...new Set(sentences)].join(" ");
 }

@@ -6,6 +6,7 @@ import {
   type FailureOptions,
   type HeldCall,
   type HeldRequest,
+  type HoldFate,
   type RequestQuery,
   TRIGGER_APIS,
 } from "../../faults/target.ts";
@@ -13,7 +14,7 @@ import { type Operations, parseInput } from "../../control/api/operations.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
 import type { ReservedFault } from "./request-faults.ts";
-import type { GateQueue } from "../../wire/request-gate.ts";
+import type { GateQueue, RequestFilter } from "../../wire/request-gate.ts";
 import { locate, names, type NodeRequest, partitionsIn } from "./request-location.ts";
 import { unlessAborted, unlessTimeout } from "./session-waits.ts";
 import { Snapshot } from "./snapshot.ts";
@@ -46,6 +47,8 @@ export class SessionRequests {
   readonly #views = new Map<number, { readonly snapshot: Snapshot; readonly takenMs: number }>();
   /** The connections that have fetched from a follower, each with the partition and its leader at that time. */
   readonly #followerFetches = new Set<string>();
+  /** The filters of `keepHeld`, by the id of their request. */
+  readonly #holds = new Map<number, RequestFilter<SupervisedNode>>();
   /** The fault that several requests share, until `releaseAll`. */
   #repeated: ReservedFault | null = null;
   #isWaiting = false;
@@ -120,6 +123,39 @@ export class SessionRequests {
     // The coordinator completes these requests only when the other members' requests have arrived.
     if (gated.api === "JoinGroup" || gated.api === "SyncGroup") gate.open();
     await unlessAborted(this.#cancelled, unlessTimeout(cluster.waitForHit({ id: fault.id })));
+  }
+
+  keepHeld(request: HeldRequest): void {
+    const gated = this.get(request);
+    const filter = {
+      api: gated.api,
+      matches: (each: NodeRequest) =>
+        gated.api === "Produce" ? names(each.topics, request) : each === gated,
+    };
+    this.#holds.set(request.id, filter);
+    this.#dependencies.gate.setAside(filter);
+  }
+
+  async endHold({ id, api }: HeldRequest, fate: HoldFate): Promise<void> {
+    const { gate, cluster } = this.#dependencies;
+    const filter = this.#holds.get(id);
+    if (filter === undefined) return;
+    // The connections close, so that the other instances do not wait for a response.
+    const fault = fate === "discard" ? await this.#reserve({ api, action: "drop-request" }) : null;
+    this.#holds.delete(id);
+    const requests = gate.takeBack(filter);
+    for (const each of requests) gate.release(each, fault?.hit(each.node));
+    const served = Promise.all(requests.map((each) => each.served));
+    await within(SERVED_TIMEOUT_MS, unlessAborted(this.#cancelled, served));
+    if (fault !== null) await cluster.removeFault({ id: fault.id });
+  }
+
+  /** Lets the requests of `keepHeld` proceed. */
+  endHolds(): void {
+    const { gate } = this.#dependencies;
+    for (const filter of this.#holds.values())
+      for (const each of gate.takeBack(filter)) gate.release(each);
+    this.#holds.clear();
   }
 
   async releaseAll(request: HeldCall | null): Promise<void> {

@@ -23,6 +23,7 @@ import {
   type FailureOptions,
   type HeldCall,
   type HeldRequest,
+  type HoldFate,
   type LastingFault,
   type PartitionLeader,
   type PartitionReplicas,
@@ -121,6 +122,15 @@ export class ClusterSession implements TargetSession {
   ): Promise<void> {
     this.#needsRecovery ||= action.action in CLUSTER_FAULTS;
     return this.#requests.fail(request, action, options);
+  }
+
+  keepHeld(request: HeldRequest): Promise<void> {
+    this.#requests.keepHeld(request);
+    return Promise.resolve();
+  }
+
+  endHold(request: HeldRequest, fate: HoldFate): Promise<void> {
+    return this.#requests.endHold(request, fate);
   }
 
   releaseAll(request: HeldCall | null): Promise<void> {
@@ -251,6 +261,10 @@ export class ClusterSession implements TargetSession {
     await this.#cluster.waitUntilHealthy(RECOVERY);
   }
 
+  capabilities(): Promise<readonly Capability[]> {
+    return Promise.resolve(this.#dependencies.capabilities());
+  }
+
   async nodeIds(): Promise<readonly number[]> {
     return (await this.#cluster.info({})).nodes.map(({ id }) => id);
   }
@@ -335,6 +349,7 @@ export class ClusterSession implements TargetSession {
 
   async close(): Promise<void> {
     this.hasBegun = false;
+    this.#requests.endHolds();
     this.#dependencies.history.onApplicationRunning();
     try {
       for (const id of this.#faultIds.splice(0)) await this.#cluster.removeFault({ id });

@@ -168,6 +168,30 @@ describe("missing", () => {
     },
   );
 
+  test.each([
+    ["before", "committed-before-interruption", "Commit only after the output is acknowledged"],
+    ["after", "dropped-after-restart", "mark a record as seen only after"],
+  ])(
+    "blames the commit %s a kill, and not the write that the kill has cut off",
+    async (when, causeCode, fix) => {
+      const script = new Script();
+      script.send(IDS, FED);
+      script.join();
+      script.fetch(0, 3);
+      script.send(["102"], { partition: 1, result: "no-response", latencyMs: 1_000 });
+      if (when === "before") script.commit(4);
+      script.wait(1_000);
+      script.fault("application-crash");
+      script.wait(1_000);
+      script.commit(4);
+      const { findings } = await script.audit(delivered([0, 2, 3]));
+      expect(findings).toMatchObject([
+        { lastSeen: "committed", causeCode, fault: { kind: "application-crash" } },
+      ]);
+      expect(JSON.stringify(findings[0]?.fix)).toContain(fix);
+    },
+  );
+
   test("finds a record that a request without a response has stored", async () => {
     const script = new Script();
     script.send(["104"], { result: "no-response", isStored: true });
@@ -362,7 +386,9 @@ describe("traces", () => {
       "application-crash (for 0.5 s).",
       "worker (stderr): Cannot store [record value]",
     ]);
-    expect(outcome).toBe("orders-0 has it at offset 1. It did not arrive in file:out.");
+    expect(outcome).toBe(
+      "orders-0 has it at offset 1. It did not arrive in file:out. The commit had passed it before its output was acknowledged.",
+    );
   });
 
   test("follow a lost record without a run, and not the record that took its offset", async () => {

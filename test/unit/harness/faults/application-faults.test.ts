@@ -26,7 +26,12 @@ test.for<[ScenarioName, TriggerApi[], string]>([
   ["application-crash", ["Fetch", "Produce", "EndTxn"], `SIGSTOP | delay-response 2 | ${KILL}`],
   // It keeps its offsets in its own store, and writes nothing to Kafka.
   ["application-crash", ["Fetch"], `SIGSTOP | ${KILL}`],
-  ["application-crash-before-commit", ["Produce", "EndTxn"], `SIGSTOP | blackhole 1 | ${KILL}`],
+  // Its offsets are committed outside the transaction.
+  [
+    "application-crash-before-commit",
+    ["EndTxn", "OffsetCommit"],
+    `SIGSTOP | blackhole 1 | ${KILL}`,
+  ],
   [
     "application-restart",
     ["Fetch"],
@@ -47,6 +52,13 @@ test("application-crash does not wait for a commit of an application that has lo
   const target = new FakeTarget(["Produce", "OffsetCommit"]);
   target.absenceMs = 60_000;
   await play("application-crash", target);
+  expect(target.calls).toContain("blackhole 0");
+});
+
+test("application-crash-before-commit takes the end of a transaction that has the offsets", async () => {
+  const target = new FakeTarget(["EndTxn"]);
+  target.absenceMs = 60_000;
+  await play("application-crash-before-commit", target);
   expect(target.calls).toContain("blackhole 0");
 });
 

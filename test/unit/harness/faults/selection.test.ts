@@ -46,6 +46,18 @@ describe("selectScenarios", () => {
       expect(names).not.toContain(name);
   });
 
+  test.for<[Situation["sink"], string[]]>([
+    [null, ["rebalance-storm"]],
+    ["topic", ["revocation"]],
+    ["other", ["revocation", "application-crash-after-early-commit"]],
+  ])("aims at the commits of a pipeline whose sink is %s", ([sink, expected]) => {
+    const names = namesOf(
+      { isService: true, survivesKill: true, hasTopicFeed: true, sink },
+      "default",
+    );
+    expect(names.filter((name) => /rebalance|revocation|early/.test(name))).toEqual(expected);
+  });
+
   test("rejects an unknown name", () => {
     expect(() => namesOf({}, "constructor")).toThrow('Unknown scenario "constructor"');
   });

@@ -8,6 +8,7 @@ export const COMMAND: Situation = {
   survivesKill: false,
   brokerCount: 3,
   hasTopicFeed: false,
+  sink: null,
   allowsUncleanElection: false,
   hasFixedAddresses: false,
   hasSasl: false,

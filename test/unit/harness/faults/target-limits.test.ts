@@ -34,6 +34,7 @@ test("a running cluster gets only the scenarios that leave its brokers and group
     "application-restart",
     "application-crash",
     "application-crash-before-commit",
+    "application-crash-after-early-commit",
   ]);
 });
 

@@ -37,6 +37,19 @@ test("passes a request on to the other session, unless it has got a fault", () =
   expect(gate.main.held).toMatchObject([{ holdId: 2 }]);
 });
 
+test("keeps the requests that are set aside, also later ones, while all others proceed", () => {
+  const { gate, sent, arrive } = setUp();
+  const filter = { api: "Produce", matches: ({ holdId }: { holdId: number }) => holdId % 2 === 1 };
+  gate.main.hold(["Produce"]);
+  for (const holdId of [1, 2]) arrive(holdId, "Produce");
+  gate.main.setAside(filter);
+  gate.main.open();
+  for (const holdId of [3, 4]) arrive(holdId, "Produce");
+  expect(sent.splice(0)).toEqual([{ apis: ["Produce"] }, { holdId: 2 }, { holdId: 4 }]);
+  for (const request of gate.main.takeBack(filter)) gate.main.release(request);
+  expect(sent).toEqual([{ apis: [] }, { holdId: 1 }, { holdId: 3 }]);
+});
+
 test("reports the requests that a node still held when its process ended", () => {
   const { gate, node, arrive } = setUp();
   gate.main.hold(["Produce"]);

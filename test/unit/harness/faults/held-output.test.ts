@@ -1,0 +1,170 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { ApplicationControl, OutputView } from "../../../../src/harness/faults/application.ts";
+import type { DependencyControl } from "../../../../src/harness/faults/dependency.ts";
+import { playScenario } from "../../../../src/harness/faults/play.ts";
+import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { FakeTarget } from "./fake-target.ts";
+
+const KILL = "application-crash of worker#2 | SIGKILL";
+const EARLY = { earlyCommit: { topic: "orders", partition: 0, offset: 7, clientPort: 40_000 } };
+const VIEW: OutputView = {
+  topics: ["invoices"],
+  earlyCommit: null,
+  hasCommittedEarly: false,
+  watchedMs: 0,
+  commitIntervalMs: 1_000,
+  carriesCommits: () => false,
+};
+
+beforeEach(
+  () =>
+    void vi.useFakeTimers({
+      toFake: ["setTimeout", "clearTimeout", "performance", "hrtime", "Date"],
+    }),
+);
+afterEach(() => void vi.useRealTimers());
+
+/** Plays a scenario, and returns the target's calls and the time that it has taken on the fake clock. */
+async function play(
+  name: ScenarioName,
+  target: FakeTarget,
+  view: Partial<OutputView> = {},
+  control: Partial<ApplicationControl> = {},
+) {
+  const session = await target.open({ scenario: name, apis: [] });
+  const application = {
+    ...target.application,
+    output: { ...VIEW, ...view },
+    survivesKill: true,
+    ...control,
+  };
+  const log = (_sentence: string, isSkipped?: boolean): void => {
+    if (isSkipped === true) target.calls.push("skip");
+  };
+  const startMs = Date.now();
+  const playing = playScenario(SCENARIOS[name], {}, { session, application, log });
+  await vi.runAllTimersAsync();
+  await playing;
+  const calls = target.calls.filter((call) => call !== "release all").join(" | ");
+  return { calls, seconds: Math.round((Date.now() - startMs) / 1_000) };
+}
+
+test.for<[string, Partial<OutputView>, number]>([
+  ["as soon as a commit has passed it", EARLY, 0],
+  ["after eight seconds", {}, 8],
+  ["after two commit intervals", { commitIntervalMs: 30_000 }, 60],
+])("application-crash discards the held output and kills %s", async ([, view, seconds]) => {
+  const result = await play("application-crash", new FakeTarget(["Fetch", "Produce"]), view);
+  expect(result.calls).toContain(`hold 1 | SIGSTOP | discard held 1 | ${KILL}`);
+  expect(result.seconds).toBe(seconds);
+});
+
+test("application-crash spares a write that would hold up the commits", async () => {
+  const carriesCommits = vi.fn<() => boolean>(() => false).mockReturnValueOnce(true);
+  const target = new FakeTarget(["Fetch", "Produce", "Produce"]);
+  expect((await play("application-crash", target, { carriesCommits })).calls).toContain(
+    "release 1 | hold 2",
+  );
+});
+
+test("application-crash prefers a write that is sent while a commit is held", async () => {
+  const target = new FakeTarget(["Fetch", "Produce", "OffsetCommit", "Produce"]);
+  const { calls } = await play("application-crash", target, { watchedMs: 1, ...EARLY });
+  expect(calls).toContain(
+    "release 1 | hold 2 | hold 3 | release held 2 | SIGSTOP | discard held 3",
+  );
+});
+
+test("application-crash first gives a sink with one leader a second", async () => {
+  const target = new FakeTarget(["Fetch", "Produce"]);
+  target.partitions = [0, 1].map((partition) => ({
+    topic: "invoices",
+    partition,
+    leader: 1,
+    isr: [1, 2],
+  }));
+  expect((await play("application-crash", target)).calls).toContain("move to 2 | hold 1");
+});
+
+test("application-crash stalls one input's calls to a dependency, and discards them", async () => {
+  const target = new FakeTarget(["Fetch"]);
+  const call = {
+    id: 0,
+    clientPort: 40_000,
+    endpoint: "db",
+    protocol: "postgresql",
+    operation: "INSERT",
+    inputs: [7],
+  } as const;
+  const dependencies: DependencyControl = {
+    list: () => [{ name: "db", protocol: "postgresql" }],
+    add: ({ input, fault }) => {
+      target.calls.push(`${fault.action} ${input}`);
+      return {
+        hits: [call],
+        waitForHit: () => Promise.resolve(call),
+        end: (fate) => void target.calls.push(`${fate} ${input}`),
+      };
+    },
+  };
+  const { calls } = await play("application-crash", target, { topics: [] }, { dependencies });
+  expect(calls).toContain(`stall any | stall 7 | SIGSTOP | discard any | discard 7 | ${KILL}`);
+});
+
+test("application-crash follows a commit if the output cannot be held", async () => {
+  const { calls } = await play("application-crash", new FakeTarget(["OffsetCommit"]), {
+    topics: [],
+  });
+  expect(calls).toContain(`SIGSTOP | delay-response 0 | ${KILL}`);
+});
+
+test.for<[string, number, boolean, string]>([
+  ["exits without it", 5_000, true, "discard"],
+  ["waits for it", 9_000, true, "release"],
+  ["cannot get its input again, and waits for a moment", 1_000, false, "release"],
+  ["cannot get its input again, and exits at once", 0, false, "discard"],
+])(
+  "application-restart ends the hold of an instance that %s",
+  async ([, exitMs, survivesKill, fate]) => {
+    const target = new FakeTarget(["Fetch", "OffsetCommit", "Produce"]);
+    const instanceAt: ApplicationControl["instanceAt"] = async (port) => ({
+      ...(await target.application.instanceAt(port))!,
+      interrupt: () => new Promise((resolve) => setTimeout(resolve, exitMs)),
+    });
+    const { calls } = await play(
+      "application-restart",
+      target,
+      { watchedMs: 1 },
+      { instanceAt, survivesKill },
+    );
+    expect(calls).toContain(`hold 2 | application-restart of worker#2 | ${fate} held 2`);
+  },
+);
+
+test.for<[Partial<OutputView>, string]>([
+  [EARLY, `SIGSTOP | discard held 3 | ${KILL}`],
+  [{}, "release held 3"],
+])(
+  "revocation holds the output between a commit and the news of the rebalance: %j",
+  async ([view, end]) => {
+    const target = new FakeTarget(["Heartbeat", "OffsetCommit", "Heartbeat", "Produce"]);
+    const { calls } = await play("revocation", target, { watchedMs: 1, ...view });
+    expect(calls).toContain(`hold 2 | hold 3 | release held 2 | ${end}`);
+    expect(calls.match(/rebalance/g)).toHaveLength(2);
+  },
+);
+
+test.for<[string, Partial<OutputView>, string, number]>([
+  ["kills at one", EARLY, KILL, 0],
+  ["watches for the rest of its time", { watchedMs: 20_000 }, "skip", 10],
+  ["takes no time after a long watch", { watchedMs: 60_000 }, "skip", 0],
+  ["waits for another", { watchedMs: 60_000, hasCommittedEarly: true }, "skip", 30],
+])("application-crash-after-early-commit %s", async ([, view, call, seconds]) => {
+  const target = new FakeTarget(["OffsetCommit"]);
+  const result = await play("application-crash-after-early-commit", target, {
+    topics: [],
+    ...view,
+  });
+  expect(result.calls).toContain(call);
+  expect(result.seconds).toBe(seconds);
+});
