@@ -20,6 +20,7 @@ import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
 import {
   type AnyScenario,
+  checkEndpoints,
   SCENARIO_SETS,
   type Scenarios,
   selectScenarios,
@@ -123,7 +124,11 @@ export function configOf(options: RunOptions): RunConfig {
     scenarios,
     own.map(([name]) => name),
   );
-  checkSkip(options, scenarios, requestedStepsOf({ schedule, scenarios }).map(stepNameOf));
+  const requested = requestedStepsOf({ schedule, scenarios });
+  checkSkip(options, scenarios, requested.map(stepNameOf));
+  const dependencies = dependencySpecsOf(options, process.env);
+  // A Compose project reveals its dependencies later.
+  if (options.compose === undefined) checkEndpoints(requested, scenarios, dependencies);
   const target = targetOf(options);
   return {
     options,
@@ -135,7 +140,7 @@ export function configOf(options: RunOptions): RunConfig {
     catchUp: schedule.kind === "plan" && schedule.plan.catchUp === true,
     isService: isService(options),
     situation: situationOf(options),
-    dependencies: dependencySpecsOf(options, process.env),
+    dependencies,
     durationMs,
     startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
     commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,

@@ -48,11 +48,10 @@ export async function playDependencyStep(
   step: DependencyStep,
   context: StepContext,
 ): Promise<boolean> {
-  const { trigger, fault } = step;
-  const calls = context.application?.calls?.get(trigger.endpoint);
-  const error = "error" in fault ? fault.error : undefined;
-  if (error !== undefined && calls !== undefined && calls.protocol !== protocolOfError(error)) {
-    context.log(`${calls.name} speaks ${calls.protocol}, which has no error ${error}.`, true);
+  const calls = context.application?.calls?.get(step.trigger.endpoint);
+  const obstacle = obstacleTo(step, context);
+  if (obstacle !== null) {
+    context.log(obstacle, true);
     return true;
   }
   for (const filter of filtersOf(step, calls)) {
@@ -62,6 +61,23 @@ export async function playDependencyStep(
     return true;
   }
   return false;
+}
+
+/** Returns why a step has nothing to test, or null. The protocol of a dependency is certain once it has had a call. */
+function obstacleTo(
+  { trigger: { endpoint }, fault }: DependencyStep,
+  { application }: StepContext,
+): string | null {
+  const { dependencies, calls } = application ?? {};
+  if (dependencies?.list().some(({ name }) => name === endpoint) !== true)
+    return `The application has no dependency ${endpoint}.`;
+  const [protocol, error] = [
+    calls?.get(endpoint)?.protocol,
+    "error" in fault ? fault.error : undefined,
+  ];
+  if (protocol === undefined || error === undefined || protocol === protocolOfError(error))
+    return null;
+  return `${endpoint} speaks ${protocol}, which has no error ${error}.`;
 }
 
 /**
@@ -185,7 +201,7 @@ async function disturb(
 }
 
 function add(rule: CallRule, { application }: StepContext): ActiveRule {
-  return must(application?.dependencies, "the player has checked the dependency").add(rule);
+  return must(application?.dependencies, "the step has checked its dependency").add(rule);
 }
 
 function describe({ fault, repeatMs, sameInput }: DependencyStep, call: DependencyCall): string {

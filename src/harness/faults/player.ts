@@ -93,7 +93,6 @@ export class PlanPlayer {
       );
     }
     checkOverlaps(steps, scenarios);
-    checkEndpoints(steps, scenarios, application?.dependencies?.list() ?? []);
     await checkNodeIds(target, steps);
   }
 
@@ -286,27 +285,6 @@ function checkOverlaps(steps: readonly PlanStep[], scenarios: Scenarios): void {
     throw new ClusterError(
       "INVALID_ARGUMENT",
       `${step.fault.kind} in step ${index + 1} of the plan cannot overlap with ${overlapped}, which also controls the application. Remove "during".`,
-    );
-  }
-}
-
-/** Throws INVALID_ARGUMENT if a step is for a dependency that the run does not have. */
-function checkEndpoints(
-  steps: readonly PlanStep[],
-  scenarios: Scenarios,
-  dependencies: readonly { readonly name: string }[],
-): void {
-  const names = dependencies.map(({ name }) => name);
-  for (const step of steps) {
-    if (isFaultStep(step)) continue;
-    const { endpoint } = "scenario" in step ? step : step.trigger;
-    const needsOne = "fault" in step || "outcomes" in (scenarios.get(step.scenario) ?? {});
-    if (!needsOne || names.some((name) => name === (endpoint ?? name))) continue;
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      names.length === 0
-        ? `${stepNameOf(step)} needs a dependency, but the run has none. Add --dependency.`
-        : `Unknown dependency "${endpoint}" in the plan. The dependencies are ${names.join(", ")}.`,
     );
   }
 }

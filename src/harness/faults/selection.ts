@@ -1,7 +1,7 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
 import type { DependencyProtocol } from "./dependency.ts";
-import type { DependencyStep } from "./plan.ts";
+import { type DependencyStep, isFaultStep, type PlanStep } from "./plan.ts";
 import type { CallSummary, Interval } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
@@ -121,4 +121,25 @@ export function writersFor(
 export function dependenciesFor(scenario: AnyScenario, traffic: TrafficView): CallSummary[] {
   if (!("outcomes" in scenario)) return [];
   return [...traffic.calls.values()].filter(({ protocol }) => protocol in scenario.outcomes);
+}
+
+/** Throws INVALID_ARGUMENT if a step is for a dependency that the run does not have. */
+export function checkEndpoints(
+  steps: readonly PlanStep[],
+  scenarios: Scenarios,
+  dependencies: readonly { readonly name: string }[],
+): void {
+  const names = dependencies.map(({ name }) => name);
+  for (const step of steps) {
+    if (isFaultStep(step)) continue;
+    const { endpoint } = "scenario" in step ? step : step.trigger;
+    const needsOne = "fault" in step || "outcomes" in (scenarios.get(step.scenario) ?? {});
+    if (!needsOne || names.some((name) => name === (endpoint ?? name))) continue;
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      names.length === 0
+        ? `${"scenario" in step ? step.scenario : step.fault.kind} needs a dependency, but the run has none. Add --dependency.`
+        : `Unknown dependency "${endpoint}" in the plan. The dependencies are ${names.join(", ")}.`,
+    );
+  }
 }

@@ -10,6 +10,14 @@ const mine: Scenario = { apis: ["Produce"], needs: [], play: () => Promise.resol
 describe("the options of run()", () => {
   test.for<[object, string | RegExp]>([
     [{ command: undefined }, "run: there is no application to run"],
+    [{ faults: ["dependency-down"] }, "dependency-down needs a dependency, but the run has none"],
+    [
+      {
+        dependencies: ["db=localhost:1"],
+        plan: { version: 1, steps: [{ scenario: "dependency-down", endpoint: "cache" }] },
+      },
+      'Unknown dependency "cache" in the plan. The dependencies are db.',
+    ],
     [{ processes: { a: { command } } }, "command and processes exclude each other"],
     [{ command: undefined, processes: { a: { command, driver: true } } }, "that is not a driver"],
     [

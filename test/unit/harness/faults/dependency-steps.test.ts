@@ -65,7 +65,7 @@ function setUp({
     onResult: (result) => results.push(result),
   });
   const play = (...steps: PlanStep[]) => player.play(steps, () => undefined);
-  return { target, rules, ends, results, player, play };
+  return { target, rules, ends, results, play };
 }
 
 const trigger = { endpoint: "db", timeoutMs: 1 };
@@ -141,12 +141,6 @@ describe("a fault on a dependency", () => {
     target.injectError = new Error("no cluster");
     await expect(play({ scenario: "dependency-hang-rebalance" })).rejects.toThrow("no cluster");
     expect(ends).toEqual(["release"]);
-  });
-
-  test("needs a dependency that the run has", async () => {
-    await expect(
-      setUp().player.check([{ trigger: { endpoint: "cache" }, fault: RESET }]),
-    ).rejects.toThrow('Unknown dependency "cache" in the plan. The dependencies are db.');
   });
 });
 

@@ -223,3 +223,25 @@ describe("splitting the work", () => {
     },
   );
 });
+
+test("a dependency gets each outcome of its protocol, and the pairs with Kafka's faults", async () => {
+  const call = {
+    kind: "dependency-call",
+    endpoint: "db",
+    protocol: "postgresql",
+    operation: "INSERT",
+    inputs: [0],
+    clientPort: 1,
+    startMs: 1,
+    status: "00000",
+    fault: null,
+    effect: "applied",
+  } as const;
+  const options = { dependencies: ["db=localhost:1"], env: { DB: "{db}" } };
+  const { report } = await exploreModel({ calls: [call, call] }, options);
+  const outcomes = report.points.flatMap((each) =>
+    each.subject === "Scenario for db" ? each.outcome : [],
+  );
+  expect(outcomes).toEqual(expect.arrayContaining(["dependency-down", "dependency-hang-restart"]));
+  expect(outcomes).not.toContain("http-429");
+});

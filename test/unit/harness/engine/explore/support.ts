@@ -33,6 +33,8 @@ const RUN_BEGIN: RunFact = {
 };
 
 export interface Model {
+  /** The calls to dependencies at the start of each run. */
+  readonly calls?: readonly RunFact[];
   /** Returns the harm that the last of these steps does, each of which is named as by `nameOf`. */
   readonly harm?: (history: readonly string[]) => Partial<Finding> | null;
   /** Whether a step finds no request. */
@@ -123,6 +125,7 @@ class World {
     await Promise.resolve();
     const hasStarted = this.#model.starts?.(this.#runningCount, this.runs.length) ?? true;
     if (hasStarted) send([...AT_START, "ListOffsets", ...STEADY, ...STEADY]);
+    for (const call of this.#model.calls ?? []) append(call);
     findings.push(...this.#harmOf(history));
     while (hasStarted && steps.length > 0) {
       parsePlan("point", { version: 1, steps });

@@ -1,0 +1,33 @@
+import { resolve } from "node:path";
+import { expect } from "vitest";
+import { run, test } from "./support.ts";
+
+test("a consumer that ignores a 503 loses that id, and one lost response repeats a call", async () => {
+  const report = await run({
+    nodes: 1,
+    config: { "group.initial.rebalance.delay.ms": 0 },
+    command: [process.execPath, resolve("test/e2e/run/sample-caller.mjs")],
+    feed: "topic:orders",
+    expect: ["webhook:PAYMENT_URL"],
+    faults: ["dependency-lost-response", "dependency-error-once"],
+    recoveryTimeoutMs: 10_000,
+  });
+  expect(report).toMatchObject({ verdict: "failed", doubts: [] });
+  expect(report.findings).toMatchObject([
+    {
+      kind: "missing",
+      count: 1,
+      causeCode: "call-abandoned",
+      fault: { scenario: "dependency-error-once" },
+    },
+    {
+      kind: "duplicated",
+      count: 1,
+      causeCode: "call-repeated",
+      fault: { kind: "dependency-lost-response" },
+    },
+  ]);
+  expect(report.findings[0]?.trace.outcome).toContain(
+    "POST at PAYMENT_URL failed with 503; the group committed past it",
+  );
+});
