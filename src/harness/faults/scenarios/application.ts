@@ -32,8 +32,8 @@ import type { Hold, Scenario, ScenarioRun, Situation } from "../types.ts";
 const SLOW_COMMIT_WAIT_MS = 35_000;
 /** How long to wait for output to hold. */
 const OUTPUT_WAIT_MS = 6_000;
-/** For how many commits, and for how long in all, to look for output that follows them within `waitMs`. */
-const LATE_OUTPUT = { commitCount: 4, maxMs: 4_500, waitMs: 500 };
+/** The max number of commits, and their max span, after which to look for output for `waitMs`. */
+const LATE_OUTPUT = { commitCount: 4, spanMs: 4_500, waitMs: 500 };
 /** How long commits are compared with the sinks, and how long to wait for another early one. */
 const WATCH_MS = 30_000;
 
@@ -188,8 +188,10 @@ async function lastOfCommit(run: ScenarioRun, first: HeldRequest): Promise<HeldR
  * commit may cover it, as when a timer sends the output and the flush before the commit has missed it.
  */
 async function crashBehindLateOutput(run: ScenarioRun): Promise<boolean> {
-  const endMs = run.elapsedMs() + LATE_OUTPUT.maxMs;
-  for (let count = 0; count < LATE_OUTPUT.commitCount && run.elapsedMs() < endMs; count += 1) {
+  const { commitCount, spanMs } = LATE_OUTPUT;
+  // It counts intervals and not the time, so that a slow machine gets as many tries.
+  const intervalMs = run.output?.commitIntervalMs ?? 0;
+  for (let count = 0; count < commitCount && count * intervalMs < spanMs; count += 1) {
     const commit = await periodicCommit(run);
     if (commit?.api !== "OffsetCommit") break;
     const pause = await run.keepHeld(commit);
