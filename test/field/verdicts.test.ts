@@ -41,9 +41,9 @@ describe.concurrent("the verdict", { timeout: 10 * 60_000 }, () => {
 
   test("is no pass for a failing suite, whether it ends or is cut off", async () => {
     const faults = ["lost-ack"];
-    expect((await runApp("failing_suite", { faults })).run).toMatchObject({
-      exitCode: 1,
-      failures: ["The command exited with code 1."],
+    expect(await runApp("failing_suite", { faults })).toMatchObject({
+      run: { exitCode: 1 },
+      doubts: [{ code: "run-broke", reason: "The command exited with code 1." }],
     });
     expect((await runApp("failing_suite", { faults, commandTimeoutMs: 0 })).summary).toMatch(
       /^inconclusive: The command was cut off/,
