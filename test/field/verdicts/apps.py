@@ -76,12 +76,13 @@ def pipeline(acks="all", work="0", reset="earliest"):
 
 
 def next_orders(consumer):
-    """Raises the errors that librdkafka does not retry. After one for OffsetFetch, it never starts the partition."""
+    """Raises the errors that librdkafka does not retry. After one for OffsetFetch, it never starts the partition (librdkafka#5586)."""
     final = [KafkaError.GROUP_AUTHORIZATION_FAILED, KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.UNKNOWN, KafkaError._FATAL]
     messages = consumer.consume(50, 0.2)
     for message in messages:
-        if message.error() and message.error().code() in final:
-            raise KafkaException(message.error())
+        error = message.error()
+        if error and (error.code() in final or "fetch committed offset" in error.str()):
+            raise KafkaException(error)
     return [message for message in messages if not message.error()]
 
 
@@ -89,8 +90,10 @@ def careful_pipeline(protocol="classic"):
     """Commits after each batch, and exits without a commit if a write has failed."""
     producer = Producer(SAFE)
     session = {"heartbeat.interval.ms": 500} if protocol == "classic" else {}
+    # If its first Metadata request is lost, the consumer joins only at the next refresh (docs/testing/faults.md).
     consumer = Consumer({**CLUSTER, **session, "group.id": "billing", "group.protocol": protocol,
-                         "auto.offset.reset": "earliest", "enable.auto.commit": False})
+                         "auto.offset.reset": "earliest", "enable.auto.commit": False,
+                         "topic.metadata.refresh.interval.ms": 10000})
     consumer.subscribe(["orders"])
     while not stopping.is_set():
         orders = next_orders(consumer)
