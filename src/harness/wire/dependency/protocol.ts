@@ -56,7 +56,7 @@ export interface Link {
   /** The port to which the client has connected. */
   readonly relayPort: number;
   inputsIn(bytes: Buffer): readonly number[];
-  /** Whether this call would get a fault. */
+  /** Whether this call would get a fault. It would not while that of the call in flight is in force. */
   isTargeted(request: Request): boolean;
   /** Sends the first bytes of a call to the server. */
   begin(request: Request, bytes: Buffer): Call;

@@ -24,6 +24,10 @@ export class Rule implements ActiveRule {
     this.#remaining = rule.times ?? Infinity;
   }
 
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
   /** Whether the rule keeps this dependency down. */
   isDown(endpoint: string): boolean {
     const { operation, input } = this.#rule;

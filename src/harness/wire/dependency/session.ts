@@ -78,7 +78,8 @@ export class Session implements Link {
   }
 
   isTargeted(request: Request): boolean {
-    return this.#endpoint.ruleFor(request) !== undefined;
+    const isFaulted = this.#oldest()?.rule?.isEnded === false;
+    return !isFaulted && this.#endpoint.ruleFor(request) !== undefined;
   }
 
   begin(request: Request, bytes: Buffer): Call {

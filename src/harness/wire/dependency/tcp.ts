@@ -12,8 +12,6 @@ export const TCP: Protocol = {
 class TcpFramer implements Framer {
   readonly #link: Link;
   #call: Call | null = null;
-  /** Whether the call has got a fault at its start. */
-  #isFaulted = false;
 
   constructor(link: Link) {
     this.#link = link;
@@ -21,11 +19,9 @@ class TcpFramer implements Framer {
 
   onRequest(bytes: Buffer): void {
     const request = { operation: "call", inputs: this.#link.inputsIn(bytes) };
-    const isTargeted = !this.#isFaulted && this.#link.isTargeted(request);
     // A client that streams to a silent server would never begin another call, and so escape every fault.
-    if (isTargeted) this.#end();
+    if (this.#link.isTargeted(request)) this.#end();
     if (this.#call === null) {
-      this.#isFaulted = isTargeted;
       this.#call = this.#link.begin(request, bytes);
       return;
     }
@@ -47,6 +43,5 @@ class TcpFramer implements Framer {
   #end(): void {
     if (this.#call !== null) this.#link.end(this.#call);
     this.#call = null;
-    this.#isFaulted = false;
   }
 }

@@ -88,6 +88,18 @@ test("a fault reaches a client that streams to a silent server", async () => {
   expect(await client.closed).toBe("reset");
 });
 
+test("so does a second fault, although the call of the first has no response", async () => {
+  const { client, server, relays } = await start();
+  const first = relays.add({ times: 1, fault: { action: "drop-response" } });
+  client.socket.write("quiet");
+  await spinUntil(() => server.received === "quiet");
+  first.end();
+  const second = relays.add({ fault: { action: "drop-request" } });
+  client.socket.write(ORDER);
+  await client.closed;
+  expect([first.hits.length, second.hits.length, server.received]).toEqual([1, 1, "quiet"]);
+});
+
 test("a delayed response arrives after its delay", async () => {
   const { client, clock, calls, relays } = await start();
   relays.add({ fault: { action: "delay-response", ms: 500 } });
