@@ -5,6 +5,8 @@ import type { CallEffect } from "../../timeline/run-events.ts";
 
 /** The bytes of a call that a framer holds back to find its ids. The rest of a larger call is streamed. */
 export const MAX_BUFFERED_BYTES = 1024 * 1024;
+/** The calls that may await their response on one connection. With more, a framer falls back to TCP, which keeps no list. */
+export const MAX_CALLS_IN_FLIGHT = 10_000;
 
 export interface Protocol {
   readonly name: DependencyProtocol;

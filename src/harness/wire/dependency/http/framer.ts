@@ -8,6 +8,7 @@ import {
   type Framer,
   type Link,
   MAX_BUFFERED_BYTES,
+  MAX_CALLS_IN_FLIGHT,
   type Protocol,
 } from "../protocol.ts";
 import {
@@ -61,6 +62,7 @@ class HttpFramer implements Framer {
     }
     const hasContent = this.#held.some(({ kind }) => kind === "content");
     if (hasContent && declaredLength(this.#requests.head) === "chunked") this.#begin();
+    if (this.#calls.length > MAX_CALLS_IN_FLIGHT) this.#link.fallBack();
   }
 
   onResponse(bytes: Buffer): void {

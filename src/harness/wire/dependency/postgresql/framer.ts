@@ -1,4 +1,10 @@
-import type { Call, Framer, Link, Protocol } from "../protocol.ts";
+import {
+  type Call,
+  type Framer,
+  type Link,
+  MAX_CALLS_IN_FLIGHT,
+  type Protocol,
+} from "../protocol.ts";
 import { MessageReader } from "./messages.ts";
 import { SHUTDOWN, SHUTTING_DOWN, TERMINATED } from "./outcomes.ts";
 import { Requests } from "./requests.ts";
@@ -51,6 +57,7 @@ class PostgresqlFramer implements Framer {
       this.#requests.read(next);
     }
     this.#requests.flush();
+    if (this.#responses.pendingCount > MAX_CALLS_IN_FLIGHT) this.#fallBack();
   }
 
   onResponse(bytes: Buffer): void {

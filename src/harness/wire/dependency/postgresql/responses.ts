@@ -38,6 +38,11 @@ export class Responses {
     this.#link = link;
   }
 
+  /** The number of round trips that await their response. */
+  get pendingCount(): number {
+    return this.#trips.length;
+  }
+
   /** Whether no transaction is open, not even an implicit one. */
   get isIdle(): boolean {
     return this.#isReady && this.#transactionStatus === "I" && this.#trips.length === 0;

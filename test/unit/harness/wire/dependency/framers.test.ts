@@ -7,7 +7,11 @@ import {
   encode,
 } from "../../../../../src/harness/wire/dependency/postgresql/messages.ts";
 import { statementsIn } from "../../../../../src/harness/wire/dependency/postgresql/sql.ts";
-import type { Link, Protocol } from "../../../../../src/harness/wire/dependency/protocol.ts";
+import {
+  type Link,
+  MAX_CALLS_IN_FLIGHT,
+  type Protocol,
+} from "../../../../../src/harness/wire/dependency/protocol.ts";
 import { TCP } from "../../../../../src/harness/wire/dependency/tcp.ts";
 import { fc } from "../../../../support/fast-check.ts";
 
@@ -31,9 +35,11 @@ const POSTGRESQL_PIECES = [
   "D\0\0\0\u0020",
 ];
 
+const STARTUP = "\0\0\0\u0009\0\u0003\0\0\0";
+
 describe.each([
   ["HTTP", HTTP, "", HTTP_PIECES],
-  ["PostgreSQL", POSTGRESQL, "\0\0\0\u0009\0\u0003\0\0\0", POSTGRESQL_PIECES],
+  ["PostgreSQL", POSTGRESQL, STARTUP, POSTGRESQL_PIECES],
 ])("%s", (_name, protocol, greeting, pieces) => {
   const piece = fc.oneof(
     { arbitrary: fc.constantFrom(...pieces), weight: 20 },
@@ -63,6 +69,18 @@ describe.each([
       { numRuns: 300 },
     );
   });
+});
+
+test.each([
+  ["HTTP", HTTP, "", "GET / HTTP/1.1\r\n\r\n"],
+  ["PostgreSQL", POSTGRESQL, STARTUP, message("S", "")],
+])("%s becomes TCP if its server never responds", (_name, protocol, greeting, call) => {
+  const { feed, passed, isTcp } = open(protocol);
+  const [first, last] = [greeting + call.repeat(MAX_CALLS_IN_FLIGHT), call + call.slice(0, 2)];
+  feed("requests", first);
+  expect(isTcp()).toBe(false);
+  feed("requests", last);
+  expect([isTcp(), passed.requests === first + last]).toEqual([true, true]);
 });
 
 test.each([
@@ -110,11 +128,12 @@ function open(protocol: Protocol) {
       framer = TCP.open(link);
     },
   };
-  let framer = protocol.open(link);
+  const first = protocol.open(link);
+  let framer = first;
   const finish = () => link.send(framer.takeUnsent?.() ?? Buffer.alloc(0));
   const feed = (side: keyof typeof passed, text: string) => {
     if (text !== "")
       framer[side === "requests" ? "onRequest" : "onResponse"](Buffer.from(text, "latin1"));
   };
-  return { feed, passed, finish };
+  return { feed, passed, finish, isTcp: () => framer !== first };
 }
