@@ -68,6 +68,8 @@ export interface Link {
   respond(bytes: Buffer, call?: Call): void;
   /** Reports that the response is complete. */
   end(call: Call): void;
+  /** Calls the function if the client sends nothing more for a while. It may be waiting for a response. */
+  whenClientPauses(action: () => void): void;
   /** Gives up reading the connection. The bytes that follow, beginning with `takeUnsent`, are plain TCP. */
   fallBack(): void;
 }

@@ -7,6 +7,8 @@ import type { Rule } from "./rule.ts";
 import { TCP } from "./tcp.ts";
 
 const BLOCKED = { isBlocked: true, latencyMs: 0 };
+/** The silence after which a client is taken to wait for the server. Nothing in its bytes shows that. */
+const PAUSE_MS = 500;
 
 /** What a session needs of the relay of its dependency. */
 export interface Endpoint {
@@ -52,6 +54,7 @@ export class Session implements Link {
   readonly #stalls = new Set<Rule>();
   /** The timers that hold the responses. */
   readonly #delays = new Set<Timer>();
+  #pause: Timer | undefined;
   #protocol = TCP;
   /** Null until either side has sent. */
   #framer: Framer | null = null;
@@ -120,7 +123,12 @@ export class Session implements Link {
     if (next !== undefined && isAnsweredByRelay(next)) this.#fail(next);
   }
 
+  whenClientPauses(action: () => void): void {
+    this.#pause = this.#endpoint.clock.after(PAUSE_MS, action);
+  }
+
   fallBack(): void {
+    this.#pause?.cancel();
     const unsent = this.#framer?.takeUnsent?.();
     this.#recordAll();
     if (this.#state === "closing") this.#reset();
@@ -158,11 +166,13 @@ export class Session implements Link {
 
   onClosed(): void {
     this.#state = "closed";
+    this.#pause?.cancel();
     for (const timer of this.#delays) timer.cancel();
     this.#recordAll();
   }
 
   #onRequest(segment: Segment): void {
+    this.#pause?.cancel();
     if (this.#state === "closed") return;
     if (typeof segment === "string") {
       this.send(this.#framer?.takeUnsent?.() ?? Buffer.alloc(0));

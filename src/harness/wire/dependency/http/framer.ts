@@ -30,7 +30,10 @@ export const HTTP: Protocol = {
   open: (link) => new HttpFramer(link),
 };
 
-/** A call is a request. It begins when its body is complete or, since chunks may be a stream, with the first chunk. */
+/**
+ * A call is a request. It begins when its body is complete or, since chunks may be a stream, with the first chunk. If
+ * the client pauses before that, the call begins with the bytes that have arrived.
+ */
 class HttpFramer implements Framer {
   readonly #link: Link;
   readonly #requests = new MessageReader("REQUEST", (head) => declaredLength(head) ?? 0);
@@ -63,6 +66,7 @@ class HttpFramer implements Framer {
     const hasContent = this.#held.some(({ kind }) => kind === "content");
     if (hasContent && declaredLength(this.#requests.head) === "chunked") this.#begin();
     if (this.#calls.length > MAX_CALLS_IN_FLIGHT) this.#link.fallBack();
+    else if (this.#held[0]?.kind === "head") this.#link.whenClientPauses(() => this.#begin());
   }
 
   onResponse(bytes: Buffer): void {

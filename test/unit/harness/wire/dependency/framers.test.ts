@@ -123,6 +123,7 @@ function open(protocol: Protocol) {
     send: (bytes) => (passed.requests += bytes.toString("latin1")),
     respond: (bytes) => (passed.responses += bytes.toString("latin1")),
     end: () => null,
+    whenClientPauses: () => null,
     fallBack: () => {
       finish();
       framer = TCP.open(link);

@@ -12,6 +12,7 @@ import {
   RawClient,
   startRelay,
 } from "../../../../support/dependency-relay.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
 import { spinUntil } from "../../../../support/until.ts";
 
 const ID = String(FIRST_ID + 3);
@@ -81,6 +82,23 @@ test("a chunked request begins with its first chunk, and collects the ids of the
   await once(server, "request");
   await client.exchange(`a;name=value\r\n${ID}\r\n0\r\nTrailer: yes\r\n\r\n`, "done");
   expect([bodies, calls()]).toEqual([[`[${ID}`], ["POST [3] 200 applied"]]);
+});
+
+test("passes on the head of a request whose client waits for the response before it sends a body", async () => {
+  const echo = createServer((request, response) => {
+    response.write("ready");
+    request.pipe(response);
+  });
+  const clock = new ManualClock();
+  const { port, calls } = await startRelay(await listening(echo), { clock });
+  const client = new RawClient(port);
+  const head = "POST / HTTP/1.1\r\nHost: shop\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const ready = client.exchange(head, "ready\r\n");
+  await spinUntil(() => clock.pendingCount > 0);
+  await clock.advance(500);
+  await ready;
+  await client.exchange(`a\r\n${ID}\r\n0\r\n\r\n`, "\r\n0\r\n\r\n");
+  expect([calls(), clock.pendingCount]).toEqual([["POST [3] 200 applied"], 0]);
 });
 
 test("asks for the body of a request that expects 100 Continue, and aims at its id", async () => {
