@@ -16,6 +16,9 @@ import { definitionOf, protocolOfError } from "./table.ts";
 const POLL_MS = 100;
 /** The HTTP methods and SQL statements that store nothing by themselves. */
 const NON_WRITES = /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK)$/;
+/** The SQL statements that take row locks as a rule. */
+const ROW_LOCKERS = /^(INSERT|UPDATE|DELETE|MERGE|WITH|COPY|CALL)$/;
+const DEADLOCK = "40P01";
 const STALL = { action: "stall" } as const;
 
 const clock = new SystemClock();
@@ -36,11 +39,28 @@ export async function playDependencyScenario(
   const { application, log } = context;
   for (const { name, protocol } of application?.dependencies?.list() ?? []) {
     const outcome = outcomes[protocol];
-    if (outcome !== undefined && name === (endpoint ?? name))
-      return playDependencyStep({ trigger: { endpoint: name, timeoutMs }, ...outcome }, context);
+    if (outcome === undefined || name !== (endpoint ?? name)) continue;
+    const trigger = { endpoint: name, timeoutMs };
+    return playOutcome({ trigger, ...outcome }, outcomes.tcp, context);
   }
   log(`The scenario is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`, true);
   return true;
+}
+
+/** An application that only reads or calls functions has no statement that can deadlock, so it gets the outcome for TCP. */
+async function playOutcome(
+  step: DependencyStep,
+  forTcp: DependencyScenario["outcomes"]["tcp"],
+  context: StepContext,
+): Promise<boolean> {
+  const { trigger, fault } = step;
+  const isDeadlock = "error" in fault && fault.error === DEADLOCK;
+  if (!isDeadlock || forTcp === undefined) return playDependencyStep(step, context);
+  const calls = context.application?.calls?.get(trigger.endpoint);
+  const mayLock =
+    calls === undefined || calls.operations.some(({ name }) => ROW_LOCKERS.test(name));
+  if (mayLock && (await playDependencyStep(step, context))) return true;
+  return playDependencyStep({ trigger, ...forTcp }, context);
 }
 
 /** Plays a validated step. Resolves with whether a call has got its fault, which has ended by then. */

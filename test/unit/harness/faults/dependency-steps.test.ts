@@ -117,6 +117,17 @@ describe("a fault on a dependency", () => {
     ]);
   });
 
+  test.for<[string, string[], string[]]>([
+    ["only reads", ["SELECT+"], []],
+    ["wrote only at its start", ["SELECT+", "INSERT"], ["error", "error"]],
+  ])("is a reset instead of a deadlock if the application %s", async ([, operations, misses]) => {
+    const isHit = ({ fault }: CallRule) => fault.action !== "error";
+    const { rules, results, play } = setUp({ operations, isHit });
+    await play({ scenario: "dependency-error-once", timeoutMs: 1 });
+    expect(rules.map(({ fault }) => fault.action)).toEqual([...misses, "drop-request"]);
+    expect(results).toMatchObject([{ metTraffic: true }]);
+  });
+
   test("has nothing to test in a protocol that lacks its error", async () => {
     const { rules, results, play } = setUp({ protocol: "tcp" });
     await play(
