@@ -50,11 +50,12 @@ export async function detoursOf({
       for (const each of ports) taken.add(each);
     }
   }
-  const dependencies = relayed.map(({ service, ports }): DependencySpec => ({
+  const dependencies = relayed.map(({ service, ports, opaquePorts }): DependencySpec => ({
     kind: "compose",
     name: service,
     routes: ports.map((port) => ({
       listen: listenAt(port),
+      protocol: opaquePorts.includes(port) ? "tcp" : undefined,
       upstream: () => {
         const host = addressOf(service);
         // Nothing listens on port 0, so the connection fails as it would without the relay.

@@ -1,6 +1,6 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
-import { type Address, parseAddress } from "../../../base/address.ts";
-import { parseLocation } from "../dependencies/location.ts";
+import { parseAddress } from "../../../base/address.ts";
+import { type Location, parseLocation } from "../dependencies/location.ts";
 import {
   commandLineOf,
   extraHostsOf,
@@ -17,6 +17,8 @@ export interface Server {
   readonly hosts: readonly string[];
   /** The TCP ports that it exposes, and those at which the application's variables and commands name it. */
   readonly ports: readonly number[];
+  /** Those that the relay must not read, as when a client requires the TLS that PostgreSQL's relay would decline. */
+  readonly opaquePorts: readonly number[];
 }
 
 /** How the application's containers reach the relays. */
@@ -38,7 +40,7 @@ export function serversOf(
 ): Server[] {
   const all = Object.entries(project.services);
   const named = all.flatMap(([name, each]) =>
-    roles.get(name) === "application" ? addressesIn(each) : [],
+    roles.get(name) === "application" ? locationsIn(each) : [],
   );
   const servers = all.flatMap(([service, each]) => {
     if (roles.get(service) === "job" || needsApplication({ project, roles }, service)) return [];
@@ -47,13 +49,17 @@ export function serversOf(
     if (replicasOf(each) !== 1 || each.network_mode !== undefined) return [];
     if (exposed.some((port) => !port.endsWith("/tcp"))) return [];
     const hosts = hostNamesOf(project, service);
-    const namedPorts = named.filter(({ host }) => hosts.includes(host)).map(({ port }) => port);
+    const own = named.filter(({ address }) => hosts.includes(address.host));
+    const namedPorts = own.map(({ address }) => address.port);
+    const opaquePorts = own.flatMap(({ address, protocol }) =>
+      protocol === "tcp" ? address.port : [],
+    );
     const ports = [
       ...new Set([...namedPorts, ...exposed.map((port) => Number.parseInt(port, 10))]),
     ];
     return ports.length === 0
       ? []
-      : { server: { service, hosts, ports }, rank: namedPorts.length > 0 ? 0 : 1 };
+      : { server: { service, hosts, ports, opaquePorts }, rank: namedPorts.length > 0 ? 0 : 1 };
   });
   return servers.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
 }
@@ -89,7 +95,7 @@ export function withDetour(
 }
 
 /** Finds URLs, `HOST:PORT`, and pairs of variables such as `PGHOST` and `PGPORT`. */
-function addressesIn(service: Service): Address[] {
+function locationsIn(service: Service): Pick<Location, "address" | "protocol">[] {
   const { environment = {} } = service;
   const pairs = Object.entries(environment).flatMap(
     ([name, host]) =>
@@ -101,10 +107,10 @@ function addressesIn(service: Service): Address[] {
     ([each]) => each,
   );
   return [
-    ...pairs,
+    ...pairs.map((address) => ({ address, protocol: null })),
     ...locations.flatMap((location) => {
       try {
-        return parseLocation(location).address;
+        return parseLocation(location);
       } catch {
         // Not every URL names a server.
         return [];

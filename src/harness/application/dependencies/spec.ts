@@ -21,7 +21,7 @@ export type DependencySpec = { readonly name: string; readonly listen?: Address 
   /** Its host names resolve to the relay, which listens on each of its ports. */
   | {
       readonly kind: "compose";
-      readonly routes: readonly Pick<Dependency, "listen" | "upstream">[];
+      readonly routes: readonly Pick<Dependency, "listen" | "upstream" | "protocol">[];
     }
 );
 

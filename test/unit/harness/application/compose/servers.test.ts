@@ -11,7 +11,7 @@ const services: Project["services"] = {
     image: "shop",
     environment: {
       BROKERS: "kafka:9092",
-      DB: "postgres://a:b@shop-db/x",
+      DB: "postgres://a:b@shop-db/x?sslmode=require",
       API_HOST: "api",
       API_PORT: "81",
     },
@@ -48,9 +48,9 @@ const servers = serversOf(plan, (service) => EXPOSED[service] ?? []);
 
 test("the servers are the services with known TCP ports, first those that the application names", () => {
   expect(servers).toEqual([
-    { service: "db", hosts: ["db", "shop-db"], ports: [5432] },
-    { service: "api", hosts: ["api"], ports: [81, 80] },
-    { service: "cache", hosts: ["cache"], ports: [6379] },
+    { service: "db", hosts: ["db", "shop-db"], ports: [5432], opaquePorts: [5432] },
+    { service: "api", hosts: ["api"], ports: [81, 80], opaquePorts: [] },
+    { service: "cache", hosts: ["cache"], ports: [6379], opaquePorts: [] },
   ]);
 });
 
@@ -71,16 +71,16 @@ test("only the application takes the detour, and a published port leaves the gat
 
 test("a server that cannot have all of its ports gets no relay", async () => {
   const [port = 0, other = 0] = await freePorts(2);
-  const first = { service: "a", hosts: ["a"], ports: [port] };
+  const first = { service: "a", hosts: ["a"], ports: [port], opaquePorts: [port] };
   const detours = await detoursOf({
     route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
-    servers: [first, { service: "b", hosts: ["b"], ports: [other, port] }],
+    servers: [first, { service: "b", hosts: ["b"], ports: [other, port], opaquePorts: [] }],
     webhooks: [],
     addressOf: () => undefined,
   });
   expect(detours).toMatchObject({
     servers: [first],
-    dependencies: [{ name: "a" }],
+    dependencies: [{ name: "a", routes: [{ protocol: "tcp" }] }],
     blocked: [{ service: "b", port }],
   });
 });
