@@ -1,6 +1,7 @@
 import type { CallSummary } from "../faults/traffic-summary.ts";
 import type { DependencyCallEvent, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
+import { Starts } from "./liveness/starts.ts";
 import { Occurrences } from "./occurrences.ts";
 
 /** A call to a dependency, with the time of its end. */
@@ -39,14 +40,20 @@ class DependencyTraffic implements CallSummary {
 /** Learns from a timeline which calls the application makes to each dependency. */
 export class Calls implements EventReader {
   readonly byEndpoint = new Map<string, DependencyTraffic>();
-  /** Whether the application has started, and no process has started again since. */
+  readonly #starts = new Starts();
+  /** Whether no process is starting or stopping. A start may make calls until the first step after its end. */
   #isRunning = false;
 
   read(event: RunEvent): void {
-    if (event.kind === "phase" && event.phase === "faults") this.#isRunning = true;
-    if (event.kind === "process-start") this.#isRunning = false;
-    if (event.kind !== "dependency-call" || event.operation === "connect") return;
-    const { endpoint, protocol, operation: name, inputs, startMs } = event;
+    this.#starts.read(event);
+    const phase = event.kind === "phase" ? event.phase : null;
+    if (phase === "faults") this.#isRunning = true;
+    else if (phase === "stopping" || event.kind === "process-start") this.#isRunning = false;
+    else if (event.kind === "step-begin") this.#isRunning ||= this.#starts.open.size === 0;
+    else if (event.kind === "dependency-call" && event.operation !== "connect") this.#add(event);
+  }
+
+  #add({ endpoint, protocol, operation: name, inputs, startMs }: Call): void {
     const traffic = this.byEndpoint.get(endpoint) ?? new DependencyTraffic(endpoint);
     const operation = traffic.byOperation.get(name) ?? { name, count: 0, carriesInput: false };
     this.byEndpoint.set(endpoint, traffic);

@@ -174,6 +174,26 @@ describe("a dependency", () => {
     expect([rounds.planned(), finishRound("missed")]).toEqual([[], ["dependency-error"]]);
   });
 
+  test.for([false, true])(
+    "without ids in its calls is planned if a restart has ended: %j",
+    (hasEnded) => {
+      const run = setUp("default", options);
+      run.append({ kind: "phase", phase: "faults" });
+      run.append({ kind: "process-start", process: "application" });
+      if (hasEnded) run.send("Fetch");
+      run.append({ kind: "step-begin", names: [] });
+      for (let count = 0; count < 2; count += 1) run.append(callTo("db", []));
+      expect(run.rounds.planned().some(({ id }) => id.endsWith("at db"))).toBe(hasEnded);
+    },
+  );
+
+  test("that is only called at the final shutdown is not planned", () => {
+    const { append, rounds } = setUp("default", options);
+    for (const phase of ["faults", "stopping"] as const) append({ kind: "phase", phase });
+    for (let count = 0; count < 2; count += 1) append(callTo("db", []));
+    expect(rounds.planned()).toEqual([]);
+  });
+
   test("is needed for its scenarios to be in a set", () => {
     expect(setUp("all").rounds.fromSets).not.toContain("dependency-down");
   });
