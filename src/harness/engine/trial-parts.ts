@@ -111,6 +111,7 @@ export function partsOf(
             ? undefined
             : timeline.follow(new EarlyCommits(tracker.deliveries, state.traffic)),
         survivesKill,
+        warn: (sentence) => announcer.notify(sentence),
       },
       onNext: (names) => announcer.reporters.emit((each) => each.onNextSteps?.(names)),
       onResult: (result) => announcer.reporters.emit((each) => each.onStepEnd?.(result)),

@@ -27,6 +27,8 @@ export interface ApplicationControl {
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Returns false if the run knows that all input so far has arrived. */
   hasPendingInput?: (() => boolean) | undefined;
+  /** Adds a sentence to the warnings of the report. */
+  warn?: ((sentence: string) => void) | undefined;
 }
 
 /** The run's producer of the application's input. */

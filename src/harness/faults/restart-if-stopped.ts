@@ -25,6 +25,9 @@ export async function restartIfStopped(
   await session.releaseAll(null);
   if (instance === null || !(await hasStopped(context, instance, request, timeoutMs))) return;
   log(`The process "${instance.name}" neither went on nor exited, so it needed a restart.`);
+  application?.warn?.(
+    `The process "${instance.name}" was restarted, because its client ${JSON.stringify(request.clientId)} sent no further ${request.api} request for ${request.topic} after an error that clients do not retry. If it cannot go on, it should exit or fail its health check.`,
+  );
   const only = { instanceAt: () => Promise.resolve(instance) };
   await restartApplication({ ...context, application: only });
 }

@@ -15,7 +15,11 @@ async function play(name: ScenarioName, target: FakeTarget, feedTopic = "inputs"
     (await instant.next(query)) ?? new Promise((end) => setTimeout(end, query.timeoutMs, null));
   const context = {
     session: { ...instant, next },
-    application: { ...target.application, feed: { topic: feedTopic } as FeedControl },
+    application: {
+      ...target.application,
+      feed: { topic: feedTopic } as FeedControl,
+      warn: (sentence: string) => void target.calls.push(sentence),
+    },
     log: (sentence: string, isSkipped = false) => {
       if (isSkipped) target.calls.push(sentence);
     },
@@ -36,11 +40,12 @@ describe("record-too-large", () => {
   });
 
   test.for([false, true])(
-    "restarts a silent process unless it has exited: %s",
+    "restarts a silent process with a warning, unless it has exited: %s",
     async (hasExited) => {
       const target = Object.assign(new FakeTarget(["Produce"]), { hasExited });
       const calls = await play("record-too-large", target);
       expect(calls.includes("application-restart of worker#2")).toBe(!hasExited);
+      expect(calls.includes('The process "worker#2" was restarted')).toBe(!hasExited);
     },
   );
 
