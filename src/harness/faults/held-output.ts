@@ -92,10 +92,23 @@ export async function crashAndDiscard(
   hold: Hold,
   commit: EarlyCommit | null,
 ): Promise<void> {
-  await run.crashApplicationAt(commit?.clientPort ?? hold.clientPort, async () => {
+  await crashSender(run, commit?.clientPort ?? hold.clientPort, async () => {
     await hold.end("discard");
     run.log(`Its output was held and then discarded: ${hold.subject}.`);
   });
+}
+
+/**
+ * Kills the owner of a connection. An application may exit when its held output times out, so if the owner is not
+ * running, this waits for an instance that is, and kills that.
+ */
+export async function crashSender(
+  run: ScenarioRun,
+  clientPort: number,
+  whileFrozen: () => Promise<void>,
+): Promise<void> {
+  if (!(await run.crashApplicationAt(clientPort, whileFrozen)))
+    await run.crashApplicationAt(null, whileFrozen);
 }
 
 async function holdOutput(run: ScenarioRun, timeoutMs: number): Promise<Hold | null> {

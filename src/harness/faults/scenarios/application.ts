@@ -2,6 +2,7 @@
 import {
   canHoldOutput,
   crashAndDiscard,
+  crashSender,
   HOLD_MS,
   periodicCommit,
   spreadLeaders,
@@ -153,7 +154,7 @@ async function crashBehind(run: ScenarioRun, hold: Hold): Promise<void> {
   const commit = await waitForEarlyCommit(run, holdMs);
   if (commit !== null || hold.api !== "EndTxn") return crashAndDiscard(run, hold, commit);
   // application-crash-before-commit discards the end of a transaction, so this one takes effect unnoticed.
-  await run.crashApplicationAt(hold.clientPort, async () => {
+  await crashSender(run, hold.clientPort, async () => {
     await hold.end("release");
     run.log("Just before the kill, the application's transaction ended.");
   });

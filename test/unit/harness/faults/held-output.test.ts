@@ -59,6 +59,15 @@ test.for<[string, Partial<OutputView>, number]>([
   expect(result.seconds).toBe(seconds);
 });
 
+test("application-crash kills the next process if the sender has exited during the hold", async () => {
+  const target = new FakeTarget(["Fetch", "Produce"]);
+  const instanceAt: ApplicationControl["instanceAt"] = (port) =>
+    port === null ? target.application.instanceAt(port) : Promise.resolve(null);
+  expect((await play("application-crash", target, {}, { instanceAt })).calls).toContain(
+    "discard held 1 | application-crash of worker#1 | SIGKILL",
+  );
+});
+
 test("application-crash spares a write that would hold up the commits", async () => {
   const carriesCommits = vi.fn<() => boolean>(() => false).mockReturnValueOnce(true);
   const target = new FakeTarget(["Fetch", "Produce", "Produce"]);
