@@ -21,13 +21,18 @@ export class DependencyUse implements EventReader {
   readonly #called = new Set<string>();
   readonly #broken = new Set<string>();
   readonly #undescribed: string[] = [];
+  /** Whether the latest steps let a call hang. Others stall a call only to aim a kill, which breaks no dependency. */
+  #isHangPlaying = false;
 
   read(event: RunEvent): void {
     if (event.kind === "run-begin") this.#described = event.dependencies ?? [];
     else if (event.kind === "other-server") this.#undescribed.push(event.address);
+    else if (event.kind === "step-begin")
+      this.#isHangPlaying = event.names.some((name) => name.startsWith("dependency-hang"));
     else if (event.kind === "dependency-call") {
       this.#called.add(event.endpoint);
-      if (event.fault !== null) this.#broken.add(event.endpoint);
+      if (event.fault === "stall" ? this.#isHangPlaying : event.fault !== null)
+        this.#broken.add(event.endpoint);
     }
   }
 

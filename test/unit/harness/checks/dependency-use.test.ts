@@ -57,9 +57,11 @@ test("the scope tells the broken servers from the others", () => {
   const other = { kind: "other-server", address: "127.0.0.1:5432" } as const;
   const use = useOf(
     { a: "compose", b: "compose", c: "compose" },
+    { kind: "step-begin", names: ["dependency-hang-restart"] },
     call("a", "stall"),
     call("a"),
-    call("b"),
+    { kind: "step-begin", names: ["application-crash"] },
+    call("b", "stall"),
     other,
   );
   expect(use.scope).toEqual({
