@@ -14,6 +14,7 @@ import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import { longFormOf } from "../../harness/application/dependencies/option.ts";
+import { withHostOnly } from "../../harness/application/dependencies/spec.ts";
 import { readJsonFile } from "../../harness/engine/config.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
@@ -122,12 +123,7 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     expect,
     "or-expect": orExpect,
     ready: checks,
-    // The address may have a login.
-    dependency: options.dependencies
-      ?.map(longFormOf)
-      .map(({ name, address }) =>
-        address === undefined ? name : `${name}=${address.replace(/(?<=\/\/).*@|[?;].*/g, "")}`,
-      ),
+    dependency: options.dependencies?.map(withHostOnly),
   }))
     for (const value of [values].flat())
       if (value !== undefined) lines.push(`With ${name}: ${value}`);

@@ -4,6 +4,7 @@ import { parseLocation } from "../../../../../src/harness/application/dependenci
 import {
   dependencySpecsOf,
   describeDependency,
+  withHostOnly,
 } from "../../../../../src/harness/application/dependencies/spec.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 
@@ -30,6 +31,16 @@ describe("a location", () => {
       template.replace("HOST", "127.0.0.1:7"),
     );
   });
+});
+
+test.for([
+  ["db=jdbc:postgresql://db/shop?user=app@corp&password=open-sesame", "db=db:5432"],
+  ["db=jdbc:sqlserver://db:1433;user=app;password=open@sesame", "db=db:1433"],
+  ["db=postgres://app:open;sesame@db/shop", "db=db:5432"],
+  ["db=host=db password=open-sesame", "db"],
+  ["DATABASE_URL", "DATABASE_URL"],
+] as const)("%s is printed without its login", ([option, printed]) => {
+  expect(withHostOnly(option)).toBe(printed);
 });
 
 describe("the dependencies of a run", () => {
