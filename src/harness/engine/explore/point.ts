@@ -106,6 +106,7 @@ export function scenarioPointOf(
     description,
     topic,
     endpoint,
+    isOptional = false,
     isDefault,
     hitsApplication,
     estimatedMs,
@@ -131,7 +132,7 @@ export function scenarioPointOf(
     estimatedMs,
     hitsApplication,
     isAtFirstStart: false,
-    isRequired: true,
+    isRequired: !isOptional,
     isRoutine,
     shardKey: isRoutine ? null : id,
   };

@@ -1,5 +1,7 @@
 // The requests of an application, as an exploration has observed them. A survey is plain JSON, and part of the saved state.
 import { groupBy } from "../../../base/group-by.ts";
+import { getOrCreate } from "../../checks/evidence/collections.ts";
+import { Occurrences } from "../../checks/occurrences.ts";
 import { Traffic } from "../../checks/traffic.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { EventReader } from "../../timeline/writer.ts";
@@ -66,6 +68,8 @@ export interface SurveyedScenario {
   readonly topic?: string | undefined;
   /** The name of the dependency, for a scenario on one. */
   readonly endpoint?: string | undefined;
+  /** Whether the calls that it aims at may be those of a start, so that it need not hit. */
+  readonly isOptional?: boolean | undefined;
   readonly isDefault: boolean;
   readonly hitsApplication: boolean;
   readonly estimatedMs: number;
@@ -155,11 +159,15 @@ export class SurveyReader implements EventReader {
   /** The requests before and after the application was told to stop. */
   readonly #running = new RequestSample();
   readonly #stopping = new RequestSample();
+  /** The calls to each dependency. The trial ends with its baseline, so only their span shows that calls without an id recur. */
+  readonly #calls = new Map<string | undefined, Occurrences>();
   #stopMs = Infinity;
 
   read(event: RunEvent): void {
     this.#traffic.read(event);
     if (event.kind === "phase" && event.phase === "stopping") this.#stopMs = event.timeMs;
+    if (event.kind === "dependency-call")
+      getOrCreate(this.#calls, event.endpoint, () => new Occurrences()).add(event.startMs);
     if (event.kind !== "request") return;
     (event.request.timestampMs < this.#stopMs ? this.#running : this.#stopping).add(event.request);
   }
@@ -183,6 +191,10 @@ export class SurveyReader implements EventReader {
         .filter(([, scenario]) => isExplored(scenario, situation))
         .flatMap(([name, scenario]) =>
           aimsOf(name, scenario, this.#traffic, situation, options.outageMs),
+        )
+        .filter(
+          ({ isOptional, endpoint }) =>
+            isOptional !== true || this.#calls.get(endpoint)?.isSteady === true,
         ),
     };
   }
@@ -212,9 +224,11 @@ function aimsOf(
       topic: hasTopic ? writer?.topic : undefined,
       timeoutMs: requestTimeoutOf(traffic, apis),
     })),
-    ...dependenciesFor(scenario, traffic)
-      .filter(({ interval }) => interval.isSteady)
-      .map((calls) => ({ endpoint: calls.name, timeoutMs: timeoutOf(calls.interval) })),
+    ...dependenciesFor(scenario, traffic).map((calls) => ({
+      endpoint: calls.name,
+      isOptional: !calls.interval.isSteady,
+      timeoutMs: timeoutOf(calls.interval),
+    })),
   ];
   return aims.map((aim) => ({
     name,

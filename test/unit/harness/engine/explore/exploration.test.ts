@@ -224,7 +224,7 @@ describe("splitting the work", () => {
   );
 });
 
-test("a dependency gets each outcome of its protocol, and the pairs with Kafka's faults", async () => {
+describe("a dependency", () => {
   const call = {
     kind: "dependency-call",
     endpoint: "db",
@@ -238,10 +238,37 @@ test("a dependency gets each outcome of its protocol, and the pairs with Kafka's
     effect: "applied",
   } as const;
   const options = { dependencies: ["db=localhost:1"], env: { DB: "{db}" } };
-  const { report } = await exploreModel({ calls: [call, call] }, options);
-  const outcomes = report.points.flatMap((each) =>
-    each.subject === "Scenario for db" ? each.outcome : [],
-  );
-  expect(outcomes).toEqual(expect.arrayContaining(["dependency-down", "dependency-hang-restart"]));
-  expect(outcomes).not.toContain("http-429");
+
+  test("gets each outcome of its protocol, and the pairs with Kafka's faults", async () => {
+    const { report } = await exploreModel({ calls: [call, call] }, options);
+    const outcomes = report.points.flatMap((each) =>
+      each.subject === "Scenario for db" ? each.outcome : [],
+    );
+    expect(outcomes).toEqual(
+      expect.arrayContaining(["dependency-down", "dependency-hang-restart"]),
+    );
+    expect(outcomes).not.toContain("http-429");
+  });
+
+  const withoutIds = (...timesMs: number[]) =>
+    timesMs.map((startMs) => ({ ...call, inputs: [], startMs }));
+  const stateAfter = async (model: Model) => {
+    const { report } = await exploreModel(model, options);
+    return [
+      report.verdict,
+      report.points.find(({ id }) => id === "Scenario for db: dependency-down")?.state,
+    ];
+  };
+
+  test("whose calls show no id, as under TLS, gets faults if they recur", async () => {
+    const calls = withoutIds(0, 500, 1_000, 1_500, 2_000);
+    expect(await stateAfter({ calls })).toEqual(["passed", "survived"]);
+    // They were those of a long migration.
+    const misses = (step: string) => step.startsWith("dependency-");
+    expect(await stateAfter({ calls, misses })).toEqual(["passed", "not-reached"]);
+  });
+
+  test("that is called only briefly at the start gets none", async () => {
+    expect(await stateAfter({ calls: withoutIds(0, 1, 2, 3, 4) })).toEqual(["passed", undefined]);
+  });
 });
