@@ -60,21 +60,26 @@ export const ADDED_INPUT_PARTITION: Scenario = {
     await disconnectConsumers(run, topic);
     // Only a consumer that looks up the partition's offset is known to read it. Feeding it any earlier would make
     // one that refreshes its metadata every five minutes look stalled.
-    const feedAtLookup = async (): Promise<void> => {
+    const feedAtLookup = async (): Promise<boolean> => {
       const lookup = await run.next(["ListOffsets"], DISCOVERY_MS, { topic, partition });
-      if (lookup === null) run.log(`No consumer has found ${topic}-${partition} yet.`);
-      else if (run.feed?.topic === topic) {
+      if (lookup !== null && run.feed?.topic === topic) {
         run.feed.usePartitions(partition + 1);
         if (await run.feed.waitForInputs(partition, 1, INPUT_WAIT_MS))
           run.log("The feed wrote to it before a consumer had looked up where to start.");
       }
       await run.allowTraffic();
+      return lookup !== null;
     };
     // Other clients refresh their metadata when they compute an assignment.
     const rebalanceAll = async (): Promise<void> => {
       for (const group of overview.groups) await rebalance(run, group);
     };
-    await Promise.all([feedAtLookup(), rebalanceAll()]);
+    const [isFound] = await Promise.all([feedAtLookup(), rebalanceAll()]);
+    if (isFound) return;
+    // If the change has stopped the consumers, it has hit, and a replay needs this step.
+    if ((await run.next(FETCHES, INPUT_WAIT_MS, { topic })) === null)
+      run.log(`No consumer fetches from topic ${topic} any more.`);
+    else run.skip(`No consumer has found ${topic}-${partition} yet, so it got no input.`);
   },
 };
 

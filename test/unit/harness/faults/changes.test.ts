@@ -18,7 +18,10 @@ async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
     whileDrained: (action) => action(),
   };
   const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
-  const context = { session, application: { ...target.application, feed }, log: () => undefined };
+  const log = (_sentence: string, isSkipped?: boolean): void => {
+    if (isSkipped === true) target.calls.push("skip");
+  };
+  const context = { session, application: { ...target.application, feed }, log };
   const playing = playScenario(SCENARIOS[name], {}, context);
   await vi.runAllTimersAsync();
   await playing;
@@ -40,7 +43,7 @@ test("reassignment replaces the leader with a spare broker, or else only removes
 
 test("reassignment does not go below min.insync.replicas", async () => {
   const target = withTopics(new FakeTarget(["Produce"]), { minInsyncReplicas: 3 });
-  expect(await play("reassignment", target)).toBe("open reassignment");
+  expect(await play("reassignment", target)).toBe("open reassignment | skip");
 });
 
 test("the feed uses a new partition only if a consumer looks up its offset", async () => {
@@ -49,6 +52,13 @@ test("the feed uses a new partition only if a consumer looks up its offset", asy
   const target = new FakeTarget(["Fetch", "ListOffsets", "ListOffsets"]);
   expect(await play(name, target)).toContain("feed 2 partitions");
   expect(await play(name, new FakeTarget(["Fetch"]))).not.toContain("feed");
+});
+
+test("a new partition that no consumer finds is not tested, unless the consumers have stopped", async () => {
+  const name = "added-input-partition";
+  const fetching = new FakeTarget(Array.from({ length: 10 }, () => "Fetch"));
+  expect(await play(name, fetching)).toMatch(/add-partitions.*skip$/);
+  expect(await play(name, new FakeTarget(["Fetch"]))).not.toContain("skip");
 });
 
 test.for<Partial<TopicOverview>[]>([
