@@ -11,7 +11,7 @@ import type { Hold } from "./types.ts";
 /** How long a write stays held before the signal, so that more records queue up behind it. */
 const BACKLOG_MS = 500;
 /** How long requests stay held after SIGTERM. An instance that does not flush exits in that time. */
-const FLUSH_DELAY_MS = 500;
+export const FLUSH_DELAY_MS = 500;
 /** How long the other instances work on a frozen instance's partitions before it continues. */
 const TAKEOVER_WORK_MS = 1_500;
 /** How long an instance may take from its start to its first request as a group member. */

@@ -1,7 +1,7 @@
 // Plays a fault on the calls to a dependency. The steps of plans and the scenarios on dependencies both end here.
 import { must } from "../../base/assert.ts";
 import { delay, SystemClock } from "../../base/clock.ts";
-import { restartApplication } from "./application-faults.ts";
+import { FLUSH_DELAY_MS, restartApplication } from "./application-faults.ts";
 import type { ActiveRule, CallFilter, CallRule, DependencyCall } from "./dependency.ts";
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
 import type { DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
@@ -171,7 +171,7 @@ async function sustain(step: DependencyStep, hit: Hit, context: StepContext): Pr
     await context.beforePhase?.("recovery");
     // A shutdown or a rebalance may wait for the call, so the fault does not wait for them.
     await Promise.all([
-      session.failRequestsFor(durationOf(step), []).then(end),
+      session.failRequestsFor(durationOf(step, context), []).then(end),
       "meanwhile" in fault && disturb(fault, hit, context),
     ]);
   } finally {
@@ -189,7 +189,10 @@ function repeat(
   return add({ ...filter, input, fault: definitionOf(fault).action(fault) }, context);
 }
 
-function durationOf({ fault, repeatMs = 0 }: DependencyStep): number {
+function durationOf({ fault, repeatMs = 0 }: DependencyStep, { application }: StepContext): number {
+  // Input that cannot be delivered again would be lost to any time limit of a shutdown, as to SIGKILL.
+  const isShutdown = "meanwhile" in fault && fault.meanwhile === "application-restart";
+  if (isShutdown && application?.survivesKill !== true) return Math.min(fault.ms, FLUSH_DELAY_MS);
   return Math.max(repeatMs, "ms" in fault ? fault.ms : 0);
 }
 

@@ -18,6 +18,7 @@ interface Setup {
   readonly operations?: readonly string[];
   readonly isHit?: (rule: CallRule) => boolean;
   readonly hasPendingInput?: boolean;
+  readonly survivesKill?: boolean;
 }
 
 /** Returns a player for an application with the dependency "db", at which each rule meets a call with input 7. */
@@ -26,6 +27,7 @@ function setUp({
   operations = ["INSERT+"],
   isHit = () => true,
   hasPendingInput = true,
+  survivesKill = true,
 }: Setup = {}) {
   const target = new FakeTarget([]);
   const [rules, ends, results]: [CallRule[], string[], ScenarioResult[]] = [[], [], []];
@@ -58,6 +60,7 @@ function setUp({
     application: {
       ...target.application,
       dependencies,
+      survivesKill,
       calls: new Map([["db", summary]]),
       hasPendingInput: () => hasPendingInput,
     },
@@ -145,6 +148,16 @@ describe("a fault on a dependency", () => {
     const { target, play } = setUp();
     await play({ scenario });
     expect(target.calls).toContain(expected);
+  });
+
+  test.for([
+    ["dependency-hang-restart", true, 12_000],
+    ["dependency-hang-restart", false, 500],
+    ["dependency-hang", false, 12_000],
+  ] as const)("%s with survivesKill %s lasts %i ms", async ([scenario, survivesKill, ms]) => {
+    const { target, play } = setUp({ survivesKill });
+    await play({ scenario });
+    expect(target.calls).toContain(`[] for ${ms} ms`);
   });
 
   test("ends if the fault that is paired with it fails", async () => {
