@@ -53,7 +53,7 @@ export async function playScenario(
     context.log(sentence, isSkipped);
   };
   const run = scenarioRunOf({ ...context, log }, aim);
-  const request = await run.next(scenario.apis, aim.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  const request = await run.next(scenario.apis);
   if (request !== null) await scenario.play(run, request);
   return hasLogged;
 }
@@ -61,6 +61,7 @@ export async function playScenario(
 /** Builds the steps of a scenario from the operations of a session. */
 export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioRun {
   const { topic, group, seed = 1, outageMs = DEFAULT_OUTAGE_MS } = aim;
+  const stepTimeoutMs = aim.timeoutMs ?? DEFAULT_TIMEOUT_MS;
   const { session, log } = context;
   const random = new SeededRandom(seed);
   const startMs = clock.nowMs();
@@ -76,7 +77,8 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
     wait: (durationMs) => delay(clock, durationMs),
-    next: (apis, timeoutMs, only) => session.next({ apis, topic, group, timeoutMs, ...only }),
+    next: (apis, timeoutMs = stepTimeoutMs, only) =>
+      session.next({ apis, topic, group, timeoutMs, ...only }),
     async keepHeld(request) {
       await session.keepHeld(request);
       const { clientPort, api } = request;
@@ -96,7 +98,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     timeOutTransaction: (request) => expire(context, "expire-transaction", request),
     timeOutSession: (request) => expire(context, "expire-member", request),
     restartIfStopped: (request, inject) =>
-      restartIfStopped(context, request, inject, aim.timeoutMs ?? DEFAULT_TIMEOUT_MS),
+      restartIfStopped(context, request, inject, stepTimeoutMs),
     crashApplication: (request, action) => crashApplication(context, request, action),
     crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
     restartApplication: (request) => restartApplication(context, request),

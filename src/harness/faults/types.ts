@@ -91,10 +91,13 @@ export interface ScenarioRun extends SessionSteps {
   elapsedMs(): number;
   /** Resolves after `durationMs`. The requests that are held stay so. */
   wait(durationMs: number): Promise<void>;
-  /** Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time. */
+  /**
+   * Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time.
+   * By default, it waits as long as for the request that has triggered the scenario.
+   */
   next(
     apis: readonly TriggerApi[],
-    timeoutMs: number,
+    timeoutMs?: number,
     only?: { readonly topic: string; readonly partition?: number },
   ): Promise<HeldRequest | null>;
   /** Keeps a request held while all others may proceed. For a write, the later ones to its partition are held too. */

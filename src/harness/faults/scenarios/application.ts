@@ -74,7 +74,7 @@ export const APPLICATION_CRASH: Scenario = {
     await withHeldOutput(run, OUTPUT_WAIT_MS, async (hold) => {
       if (hold !== null) return crashBehind(run, hold);
       // The search has released the first request.
-      const request = await run.next(APPLICATION_CRASH.apis, COMMIT_WAIT_MS);
+      const request = await run.next(APPLICATION_CRASH.apis);
       if (request !== null) await crashAtRequest(run, request);
     });
   },

@@ -3,6 +3,7 @@ import type { ApplicationControl, OutputView } from "../../../../src/harness/fau
 import type { DependencyControl } from "../../../../src/harness/faults/dependency.ts";
 import { playScenario } from "../../../../src/harness/faults/play.ts";
 import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import type { TargetSession } from "../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 const KILL = "application-crash of worker#2 | SIGKILL";
@@ -66,6 +67,18 @@ test("application-crash kills the next process if the sender has exited during t
   expect((await play("application-crash", target, {}, { instanceAt })).calls).toContain(
     "discard held 1 | application-crash of worker#1 | SIGKILL",
   );
+});
+
+test("application-crash waits for a rare write as long as its step allows", async () => {
+  const target = new FakeTarget(["Produce", "Produce"]);
+  const instant = await target.open({ scenario: null, apis: [] });
+  const next: TargetSession["next"] = (query) =>
+    query.timeoutMs < 20_000 ? Promise.resolve(null) : instant.next(query);
+  const application = { ...target.application, output: VIEW };
+  const context = { session: { ...instant, next }, application, log: () => undefined };
+  const playing = playScenario(SCENARIOS["application-crash"], { timeoutMs: 40_000 }, context);
+  await vi.runAllTimersAsync();
+  expect([await playing, target.calls.includes("SIGKILL")]).toEqual([true, true]);
 });
 
 test("application-crash spares a write that would hold up the commits", async () => {
