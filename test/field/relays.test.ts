@@ -99,8 +99,10 @@ describe("PostgreSQL", () => {
     const { client, connect, relays, stored, calls } = await start();
     await client.query("begin");
     await client.query(INSERT, [id(0)]);
+    const other = await connect();
     const failure = new Promise((resolve) => client.once("error", resolve));
     const rule = relays.add({ fault: { action: "down", error: "57P01" } });
+    await expect(other.query("select 1")).rejects.toMatchObject({ code: "57P01" });
     expect(await failure).toMatchObject({ severity: "FATAL", code: "57P01" });
     await expect(connect()).rejects.toMatchObject({ severity: "FATAL", code: "57P03" });
     rule.end();

@@ -45,7 +45,7 @@ export interface CallFilter {
 export interface CallRule extends CallFilter {
   /**
    * `down` also resets the open connections and each new one. With `error`, a PostgreSQL dependency first sends
-   * them that error, as a server does when it shuts down. With `operation` or `input`, the dependency goes down at
+   * them that error, as a server does when it shuts down. The dependency goes down at
    * the first call that matches. The hits are the calls in flight, and each new connection as the operation `connect`.
    *
    * A call that cannot get an error does not match: `BEGIN` cannot deadlock, and TCP has no errors.

@@ -89,7 +89,6 @@ export class DependencyRelays implements DependencyControl {
       for (const session of this.#sessions.keys()) session.onRuleEnded(rule, stalled);
     });
     this.#rules = [...this.#rules, rule];
-    this.#goDown(rule);
     return rule;
   }
 

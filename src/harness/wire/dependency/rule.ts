@@ -28,11 +28,9 @@ export class Rule implements ActiveRule {
     return this.#isEnded;
   }
 
-  /** Whether the rule keeps this dependency down. */
+  /** Whether the rule keeps this dependency down. An outage begins with a hit, so that the run records each. */
   isDown(endpoint: string): boolean {
-    const { operation, input } = this.#rule;
-    const hasBegun = (operation === undefined && input === undefined) || this.hits.length > 0;
-    return this.fault.action === "down" && hasBegun && this.#covers(endpoint);
+    return this.fault.action === "down" && this.hits.length > 0 && this.#covers(endpoint);
   }
 
   matches(endpoint: string, request: Request): boolean {

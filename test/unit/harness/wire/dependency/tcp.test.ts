@@ -113,10 +113,19 @@ test("a delayed response arrives after its delay", async () => {
 test("a dependency that is down resets its open and new connections, until the rule ends", async () => {
   const { client, port, open, calls, relays } = await start();
   const rule = relays.add({ fault: { action: "down" } });
+  client.socket.write(ORDER);
   expect([await client.closed, await new RawClient(port).closed]).toEqual(["reset", "reset"]);
   rule.end();
   await (await open()).exchange(ORDER, "ok");
-  expect(calls()).toEqual(["connect [] down none", "call [3] applied"]);
+  expect(calls()).toEqual(["call [3] down none", "connect [] down none", "call [3] applied"]);
+});
+
+test("a dependency that gets no call does not go down", async () => {
+  const { client, relays } = await start();
+  await client.exchange("ping", "ok");
+  relays.add({ fault: { action: "down" } }).end();
+  await client.exchange(ORDER, "ok");
+  expect(client.received).toBe("hellookok");
 });
 
 test("with a filter, the dependency goes down at the first call that matches", async () => {
