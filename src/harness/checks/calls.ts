@@ -19,7 +19,7 @@ class DependencyTraffic implements CallSummary {
   readonly name: string;
   protocol: CallSummary["protocol"] = "tcp";
   readonly all = new Occurrences();
-  /** The number of calls that cannot belong to a start, as those of a schema migration do. */
+  /** The number of calls that cannot belong to a start or a shutdown, as those of a schema migration do. */
   workCount = 0;
   readonly byOperation = new Map<string, { name: string; count: number; carriesInput: boolean }>();
 
@@ -43,14 +43,26 @@ export class Calls implements EventReader {
   readonly #starts = new Starts();
   /** Whether no process is starting or stopping. A start may make calls until the first step after its end. */
   #isRunning = false;
+  /** The number of steps that have begun and not ended. */
+  #openStepCount = 0;
+  /** The dependency of each call without an id in the current step. If a process exits, they may be its shutdown's. */
+  #undecided: DependencyTraffic[] = [];
 
   read(event: RunEvent): void {
     this.#starts.read(event);
     const phase = event.kind === "phase" ? event.phase : null;
     if (phase === "faults") this.#isRunning = true;
     else if (phase === "stopping" || event.kind === "process-start") this.#isRunning = false;
-    else if (event.kind === "step-begin") this.#isRunning ||= this.#starts.open.size === 0;
-    else if (event.kind === "dependency-call" && event.operation !== "connect") this.#add(event);
+    else if (event.kind === "process-exit") {
+      this.#isRunning = false;
+      this.#undecided = [];
+    } else if (event.kind === "step-begin") {
+      this.#isRunning ||= this.#starts.open.size === 0;
+      this.#openStepCount = event.names.length;
+    } else if (event.kind === "step-end") {
+      this.#openStepCount -= 1;
+      for (const traffic of this.#undecided.splice(0)) traffic.workCount += 1;
+    } else if (event.kind === "dependency-call" && event.operation !== "connect") this.#add(event);
   }
 
   #add({ endpoint, protocol, operation: name, inputs, startMs }: Call): void {
@@ -62,6 +74,7 @@ export class Calls implements EventReader {
     operation.carriesInput ||= inputs.length > 0;
     if (protocol !== "tcp") traffic.protocol = protocol;
     traffic.all.add(startMs);
-    if (this.#isRunning || inputs.length > 0) traffic.workCount += 1;
+    if (inputs.length > 0 || (this.#isRunning && this.#openStepCount <= 0)) traffic.workCount += 1;
+    else if (this.#isRunning) this.#undecided.push(traffic);
   }
 }

@@ -187,6 +187,21 @@ describe("a dependency", () => {
     },
   );
 
+  test.for([false, true])(
+    "whose calls have no ids is not planned if a process exits in their step: %j",
+    (hasExited) => {
+      const { append, rounds } = setUp("default", options);
+      const name = "application-restart";
+      append({ kind: "phase", phase: "faults" });
+      append({ kind: "step-begin", names: [name] });
+      for (let count = 0; count < 2; count += 1) append(callTo("db", []));
+      expect(rounds.planned()).toEqual([]);
+      if (hasExited) append({ kind: "process-exit", process: "application" });
+      append({ kind: "step-end", name, steps: [], outcome: "hit" });
+      expect(rounds.planned().length === 0).toBe(hasExited);
+    },
+  );
+
   test("that is only called at the final shutdown is not planned", () => {
     const { append, rounds } = setUp("default", options);
     for (const phase of ["faults", "stopping"] as const) append({ kind: "phase", phase });
