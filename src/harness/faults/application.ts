@@ -1,6 +1,6 @@
 // What scenarios need of the application's processes. src/harness/application/processes implements it.
 import type { DependencyControl } from "./dependency.ts";
-import type { CallSummary } from "./traffic-summary.ts";
+import type { CallSummary, WriteSummary } from "./traffic-summary.ts";
 import type { HeldRequest } from "./target.ts";
 
 /** The application, as the target of faults. */
@@ -25,6 +25,8 @@ export interface ApplicationControl {
   waitUntilServed?: ((request: HeldRequest) => Promise<boolean>) | undefined;
   /** Its calls so far, by the name of the dependency. */
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
+  /** Its writes so far, by the name of the instance. */
+  readonly writes?: ReadonlyMap<string, WriteSummary> | undefined;
   /** Returns false if the run knows that all input so far has arrived. */
   hasPendingInput?: (() => boolean) | undefined;
   /** Adds a sentence to the warnings of the report. */

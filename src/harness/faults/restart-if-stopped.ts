@@ -3,11 +3,14 @@ import { restartApplication } from "./application-faults.ts";
 import type { InstanceControl } from "./application.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldRequest } from "./target.ts";
+import type { WriteSummary } from "./traffic-summary.ts";
 
 /** How long a client that stops may still send the requests that it had queued. */
 const REACTION_MS = 2_000;
-/** How often the wait for a request checks whether the process has exited. */
-const EXIT_POLL_MS = 250;
+/** How long the run may take to read a response from a broker's request log. */
+const REQUEST_LOG_WAIT_MS = 1_000;
+/** How often a wait checks that log, or whether the process has exited. */
+const POLL_MS = 250;
 
 const clock = new SystemClock();
 
@@ -21,8 +24,15 @@ export async function restartIfStopped(
   const { session, application, log } = context;
   // A client that has stopped has no connection by which its process could be found.
   const instance = (await application?.instanceAt(request.clientPort)) ?? null;
+  const startMs = clock.wallMs();
   await inject();
+  const writes = instance === null ? undefined : application?.writes?.get(instance.name);
+  const errors = writes === undefined ? null : await errorsOfWrite(writes, startMs);
   await session.releaseAll(null);
+  if (errors?.length === 0) {
+    log("The write succeeded all the same, so the application got no error.", true);
+    return;
+  }
   if (instance === null || !(await hasStopped(context, instance, request, timeoutMs))) return;
   log(`The process "${instance.name}" neither went on nor exited, so it needed a restart.`);
   application?.warn?.(
@@ -30,6 +40,20 @@ export async function restartIfStopped(
   );
   const only = { instanceAt: () => Promise.resolve(instance) };
   await restartApplication({ ...context, application: only });
+}
+
+/** Returns the errors of the one write that has been released since `startMs`, or null if no response is seen. */
+async function errorsOfWrite(
+  writes: WriteSummary,
+  startMs: number,
+): Promise<readonly string[] | null> {
+  const endMs = clock.nowMs() + REQUEST_LOG_WAIT_MS;
+  while (clock.nowMs() < endMs) {
+    const { timestampMs = 0, errors = null } = writes.lastWrite ?? {};
+    if (timestampMs >= startMs && errors !== null) return errors;
+    await delay(clock, POLL_MS);
+  }
+  return null;
 }
 
 /** Whether the process stays alive while its client sends no other request like this one. */
@@ -43,7 +67,7 @@ async function hasStopped(
   await delay(clock, REACTION_MS);
   while (!instance.hasExited() && !(await session.isCancelled())) {
     if (clock.nowMs() > endMs) return true;
-    const next = await session.next({ apis: [api], topic, timeoutMs: EXIT_POLL_MS });
+    const next = await session.next({ apis: [api], topic, timeoutMs: POLL_MS });
     if (next === null) continue;
     await session.release(next);
     if (next.clientId !== clientId) continue;

@@ -16,3 +16,12 @@ export interface Interval {
   /** Whether the requests have recurred, unlike those of a start-up. */
   readonly isSteady: boolean;
 }
+
+/** The Produce requests of one instance. A held request is among them only once it has been released. */
+export interface WriteSummary {
+  /** `errors` is null without a response. */
+  readonly lastWrite: {
+    readonly timestampMs: number;
+    readonly errors: readonly string[] | null;
+  } | null;
+}

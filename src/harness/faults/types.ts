@@ -115,6 +115,7 @@ export interface ScenarioRun extends SessionSteps {
   /**
    * Calls `inject`, which gives a held request an error at which an application may stop on purpose, and lets all
    * requests proceed. If the sender then neither exits nor sends another such request, restarts it as an operator would.
+   * If the request is a write that succeeds, the scenario has nothing to test.
    */
   restartIfStopped(request: HeldRequest, inject: () => Promise<void>): Promise<void>;
   /**

@@ -73,6 +73,7 @@ export class FaultPhase {
       application: dependencies.application && {
         ...dependencies.application,
         calls: dependencies.state.traffic.calls,
+        writes: dependencies.state.traffic.processes,
         waitUntilServed: (request) =>
           dependencies.recovery.waitUntilServed(request, this.#stopped.signal),
       },

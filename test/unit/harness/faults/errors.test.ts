@@ -3,13 +3,19 @@ import type { FeedControl } from "../../../../src/harness/faults/application.ts"
 import { playScenario } from "../../../../src/harness/faults/play.ts";
 import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import type { TargetSession } from "../../../../src/harness/faults/target.ts";
+import type { WriteSummary } from "../../../../src/harness/faults/traffic-summary.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Plays a scenario with a feed into `feedTopic`, and returns the calls and the reason for a skip. */
-async function play(name: ScenarioName, target: FakeTarget, feedTopic = "inputs"): Promise<string> {
+async function play(
+  name: ScenarioName,
+  target: FakeTarget,
+  feedTopic = "inputs",
+  writes?: WriteSummary,
+): Promise<string> {
   const instant = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
   const next: TargetSession["next"] = async (query) =>
     (await instant.next(query)) ?? new Promise((end) => setTimeout(end, query.timeoutMs, null));
@@ -18,6 +24,7 @@ async function play(name: ScenarioName, target: FakeTarget, feedTopic = "inputs"
     application: {
       ...target.application,
       feed: { topic: feedTopic } as FeedControl,
+      writes: writes && new Map([["worker#2", writes]]),
       warn: (sentence: string) => void target.calls.push(sentence),
     },
     log: (sentence: string, isSkipped = false) => {
@@ -48,6 +55,16 @@ describe("record-too-large", () => {
       expect(calls.includes('The process "worker#2" was restarted')).toBe(!hasExited);
     },
   );
+
+  test.for<[string, WriteSummary["lastWrite"], boolean]>([
+    ["its write succeeds", { timestampMs: Infinity, errors: [] }, true],
+    ["its write is rejected", { timestampMs: Infinity, errors: ["MESSAGE_TOO_LARGE"] }, false],
+    ["only an earlier write has succeeded", { timestampMs: 1, errors: [] }, false],
+  ])("has nothing to test only without an error: %s", async ([, lastWrite, isSkipped]) => {
+    const target = new FakeTarget(["Produce", "Produce"]);
+    const calls = await play("record-too-large", target, "inputs", { lastWrite });
+    expect(calls.includes("got no error")).toBe(isSkipped);
+  });
 
   test("spares the feed's topic", async () => {
     const calls = await play("record-too-large", new FakeTarget(["Produce"]), "orders");
