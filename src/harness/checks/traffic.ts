@@ -23,6 +23,8 @@ export interface ProcessTraffic {
   /** The Produce requests that have succeeded, by their arrival. */
   readonly writes: Occurrences;
   readonly fetches: Occurrences;
+  /** The client ids that have sent a Produce request since its last start. */
+  readonly writerIds: Set<string | null>;
   lastWrite: RequestLogEntry | null;
   lastRequest: RequestLogEntry;
   /** Its first Fetch request since it was restarted or has joined its group again, or Infinity if it has sent none. */
@@ -110,6 +112,7 @@ export class Traffic implements TrafficView {
     else if (event.kind === "process-start") {
       const process = this.processes.get(event.process);
       if (process !== undefined) process.assignedMs = Infinity;
+      process?.writerIds.clear();
     } else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
       this.#addWriter(event);
@@ -154,6 +157,7 @@ export class Traffic implements TrafficView {
       name: processName,
       writes: new Occurrences(),
       fetches: new Occurrences(),
+      writerIds: new Set(),
       lastWrite: null,
       lastRequest: request,
       assignedMs: -Infinity,
@@ -168,6 +172,7 @@ export class Traffic implements TrafficView {
 
   #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
     const { timestampMs, errors, sender, fault } = request;
+    process.writerIds.add(request.clientId);
     if (timestampMs >= (process.lastWrite?.timestampMs ?? 0)) process.lastWrite = request;
     if (sender.acks === 0 ? fault === null : errors?.length === 0) process.writes.add(timestampMs);
     if (errors === null)

@@ -27,13 +27,15 @@ export async function restartIfStopped(
   const startMs = clock.wallMs();
   await inject();
   const writes = instance === null ? undefined : application?.writes?.get(instance.name);
-  const errors = writes === undefined ? null : await errorsOfWrite(writes, startMs);
+  const errors = await errorsOfWrite(writes, startMs);
+  const isSender = senderTest(request, writes);
   await session.releaseAll(null);
   if (errors?.length === 0) {
     log("The write succeeded all the same, so the application got no error.", true);
     return;
   }
-  if (instance === null || !(await hasStopped(context, instance, request, timeoutMs))) return;
+  if (instance === null || !(await hasStopped(context, instance, request, isSender, timeoutMs)))
+    return;
   log(`The process "${instance.name}" neither went on nor exited, so it needed a restart.`);
   application?.warn?.(
     `The process "${instance.name}" was restarted, because its client ${JSON.stringify(request.clientId)} sent no further ${request.api} request for ${request.topic} after an error that clients do not retry. If it cannot go on, it should exit or fail its health check.`,
@@ -44,9 +46,10 @@ export async function restartIfStopped(
 
 /** Returns the errors of the one write that has been released since `startMs`, or null if no response is seen. */
 async function errorsOfWrite(
-  writes: WriteSummary,
+  writes: WriteSummary | undefined,
   startMs: number,
 ): Promise<readonly string[] | null> {
+  if (writes === undefined) return null;
   const endMs = clock.nowMs() + REQUEST_LOG_WAIT_MS;
   while (clock.nowMs() < endMs) {
     const { timestampMs = 0, errors = null } = writes.lastWrite ?? {};
@@ -56,11 +59,24 @@ async function errorsOfWrite(
   return null;
 }
 
-/** Whether the process stays alive while its client sends no other request like this one. */
+/**
+ * Returns a test for the client id of the request's sender, or of a later producer that replaces it. Those that the
+ * process has now do not count, because they may go on although the sender has stopped.
+ */
+function senderTest(
+  request: HeldRequest,
+  writes: WriteSummary | undefined,
+): (clientId: string | null) => boolean {
+  const known = writes && new Set(writes.writerIds);
+  return (clientId) => clientId === request.clientId || known?.has(clientId) === false;
+}
+
+/** Whether the process stays alive while neither its client nor a new one sends another request like this one. */
 async function hasStopped(
   { session, application }: StepContext,
   instance: InstanceControl,
-  { api, topic, clientId }: HeldRequest,
+  { api, topic }: HeldRequest,
+  isSender: (clientId: string | null) => boolean,
   timeoutMs: number,
 ): Promise<boolean> {
   const endMs = clock.nowMs() + REACTION_MS + timeoutMs;
@@ -70,7 +86,7 @@ async function hasStopped(
     const next = await session.next({ apis: [api], topic, timeoutMs: POLL_MS });
     if (next === null) continue;
     await session.release(next);
-    if (next.clientId !== clientId) continue;
+    if (!isSender(next.clientId)) continue;
     if ((await application?.instanceAt(next.clientPort))?.name === instance.name) break;
   }
   return false;

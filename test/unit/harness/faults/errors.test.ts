@@ -62,9 +62,25 @@ describe("record-too-large", () => {
     ["only an earlier write has succeeded", { timestampMs: 1, errors: [] }, false],
   ])("has nothing to test only without an error: %s", async ([, lastWrite, isSkipped]) => {
     const target = new FakeTarget(["Produce", "Produce"]);
-    const calls = await play("record-too-large", target, "inputs", { lastWrite });
+    const calls = await play("record-too-large", target, "inputs", {
+      lastWrite,
+      writerIds: new Set(),
+    });
     expect(calls.includes("got no error")).toBe(isSkipped);
   });
+
+  test.for([
+    ["a new producer", ["app"], false],
+    ["a producer that it had before", ["app", "other"], true],
+  ] as const)(
+    "restarts a process unless it has recovered: %s writes",
+    async ([, ids, isRestarted]) => {
+      const target = new FakeTarget(["Produce", "Produce"], ["app", "other"]);
+      const writes = { lastWrite: null, writerIds: new Set(ids) };
+      const calls = await play("record-too-large", target, "inputs", writes);
+      expect(calls.includes("SIGTERM")).toBe(isRestarted);
+    },
+  );
 
   test("spares the feed's topic", async () => {
     const calls = await play("record-too-large", new FakeTarget(["Produce"]), "orders");

@@ -41,15 +41,21 @@ export class FakeTarget implements Target {
   readonly #mutex = new KeyedMutex();
   #isCancelled = false;
 
-  constructor(apis: readonly TriggerApi[]) {
+  constructor(apis: readonly TriggerApi[], clientIds: readonly string[] = []) {
     const location = { topic: "orders", partition: 0, node: 2, leader: 2, replicas: [1, 2, 3] };
     const names = {
-      clientId: "app",
       clientPort: 40_000,
       groups: ["billing"],
       transactionalIds: [],
     };
-    this.#requests = apis.map((api, id) => ({ id, api, isAcksAll: true, ...names, ...location }));
+    this.#requests = apis.map((api, id) => ({
+      id,
+      api,
+      isAcksAll: true,
+      clientId: clientIds[id] ?? "app",
+      ...names,
+      ...location,
+    }));
   }
 
   capabilities(): Promise<readonly Capability[]> {
