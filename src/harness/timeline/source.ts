@@ -109,6 +109,11 @@ export interface LedgerFault {
   readonly startMs: number;
   /** Null if it was still in force at the audit. */
   readonly endMs: number | null;
+  /** What a `configure-topic` fault has set. Null removes a config. */
+  readonly change?: {
+    readonly topic: string;
+    readonly config: Readonly<Record<string, string | null>>;
+  };
 }
 
 /** The committed records of a partition, as its leader served them. */

@@ -6,6 +6,9 @@ import type { Send } from "../evidence/sends.ts";
 import type { Explanation } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
+/** Kafka's default for a topic without a `max.message.bytes` of its own. */
+const DEFAULT_MAX_MESSAGE_BYTES = 1_048_588;
+
 /** Returns the fault that made a send fail, or that may have kept its response from the client. */
 export function faultBehindFailure(
   { cluster, producers }: Evidence,
@@ -29,14 +32,20 @@ export function faultBehindFailure(
 }
 
 /**
- * Rule `too-large-may-be-dropped`: explains the loss of a record whose last send was rejected for its size between a
- * change of a topic's configs and its undo. Returns null for any other send.
+ * Rule `too-large-may-be-dropped`: explains the loss of a record whose last send was rejected for its size while a
+ * fault had lowered its topic's limit, which was raised again later. Returns null for any other send.
  */
 export function explainTooLarge({ cluster }: Evidence, send: Send): Explanation | null {
   if (send.error !== "MESSAGE_TOO_LARGE") return null;
-  const fault = cluster.lastFault(["configure-topic"], -Infinity, send.resultMs);
-  if (fault === null || cluster.lastFault(["configure-topic"], send.resultMs, Infinity) === null)
-    return null;
+  const limits = cluster.faults.flatMap((fault) => {
+    const value =
+      fault.change?.topic === send.topic ? fault.change.config["max.message.bytes"] : undefined;
+    return value === undefined ? [] : { fault, bytes: Number(value ?? DEFAULT_MAX_MESSAGE_BYTES) };
+  });
+  const low = limits.findLast(({ fault }) => fault.startMs <= send.resultMs);
+  const next = limits.find(({ fault }) => fault.startMs > send.resultMs);
+  if (low === undefined || next === undefined || low.bytes >= next.bytes) return null;
+  const { fault } = low;
   return { fault, cause: { code: "dropped-too-large" }, fix: generalFix("keep-rejected") };
 }
 

@@ -53,6 +53,16 @@ export class FaultHistory {
     );
   }
 
+  /** Records a change of a topic's configs, which has no duration either. */
+  onConfigChange({ topic, config }: NonNullable<LedgerFault["change"]>): void {
+    const [kind, change] = ["configure-topic", { topic, config }] as const;
+    const startMs = this.#dependencies.nowMs();
+    this.#add(
+      { kind, description: sentenceOf(kind, change), nodeIds: [] },
+      { startMs, endMs: startMs, change },
+    );
+  }
+
   /** Records a network fault, which lasts until `onHeal`. */
   onLinkFault(kind: FaultKind, description: string, nodes: Nodes): void {
     this.#begin("network", { kind, description, nodeIds: nodes.map(({ id }) => id) });

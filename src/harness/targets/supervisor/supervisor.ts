@@ -401,10 +401,12 @@ export class Supervisor implements Operations {
     }));
   }
 
-  configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
-    return this.#injectByAdmin("configure-topic", input, async (admin) => ({
-      previous: await topicChanges.configureTopic(admin, input.topic, input.config),
-    }));
+  async configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
+    this.#capabilities.checkFault("configure-topic");
+    return this.#administer({ timeoutMs: input.timeoutMs }, async (admin) => {
+      this.#history.onConfigChange(input);
+      return { previous: await topicChanges.configureTopic(admin, input.topic, input.config) };
+    });
   }
 
   reassign(input: InputOf<"reassign">): Promise<OutputOf<"reassign">> {

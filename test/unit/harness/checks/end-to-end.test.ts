@@ -25,13 +25,15 @@ function pipeline(): Script {
 }
 
 describe("too-large-may-be-dropped", () => {
+  const [LOW, UNDO] = [{ "max.message.bytes": "78" }, { "max.message.bytes": null }];
+
   /** The write of 102 fails, during or after the time in which a topic's configs are changed. */
   function rejected(result: "MESSAGE_TOO_LARGE" | "INVALID_RECORD", isDuring: boolean): Script {
     const script = new Script();
     script.send(["101"]);
-    script.fault("configure-topic");
+    script.configure(LOW);
     if (isDuring) script.send(["102"], { result });
-    script.fault("configure-topic");
+    script.configure(UNDO);
     if (!isDuring) script.send(["102"], { result });
     script.send(["103", "104"]);
     return script;
@@ -53,6 +55,20 @@ describe("too-large-may-be-dropped", () => {
   ] as const)("does not excuse %s", async ([, error, isDuring, arrived]) => {
     const report = await rejected(error, isDuring).audit(delivered([...arrived]));
     expect(report.verdict).toBe("failed");
+  });
+
+  test.for([
+    ["between two faults", UNDO, LOW, "orders"],
+    ["during a fault on another topic", LOW, UNDO, "invoices"],
+    ["during a fault on another config", { "flush.ms": "5" }, { "flush.ms": null }, "orders"],
+  ] as const)("does not excuse a rejection %s", async ([, before, after, topic]) => {
+    const script = new Script();
+    script.send(["101"]);
+    script.configure(before, topic);
+    script.send(["102"], { result: "MESSAGE_TOO_LARGE" });
+    script.configure(after, topic);
+    script.send(["103", "104"]);
+    expect((await script.audit(delivered([0, 2, 3]))).verdict).toBe("failed");
   });
 });
 

@@ -210,6 +210,11 @@ export class Script {
     });
   }
 
+  configure(config: Record<string, string | null>, topic = "orders"): void {
+    this.fault("configure-topic");
+    this.#faults.push({ ...this.#faults.pop()!, change: { topic, config } });
+  }
+
   /** Elects a leader of partition 0 that has the first `keep` records. */
   elect(leader: number, { keep = Infinity, isUnclean = false } = {}): void {
     const state = this.#state(0);
