@@ -19,7 +19,7 @@ import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
 import type { RunOptionDefinition } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
-import { commandConfigRedactorOf } from "./secrets.ts";
+import { credentialRedactorOf } from "./secrets.ts";
 
 const FORMAT = "holdfast-run";
 /** The version of run.json. Raise it when an earlier build would misread it. */
@@ -29,7 +29,7 @@ const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
 /** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
-const CREDENTIALS = "the credentials of commandConfig in other options";
+const CREDENTIALS = "the credentials of commandConfig or dependencies in other options";
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
@@ -204,7 +204,7 @@ function savedOptionsOf({ options }: RunConfig) {
         definition.save(given.get(name), (part) => omitted.push(name + part)),
       ]),
   );
-  const redact = commandConfigRedactorOf(options);
+  const redact = credentialRedactorOf(options, process.env);
   const withoutCredentials: unknown = JSON.parse(
     JSON.stringify(saved, encodeInfinity),
     (name, value: unknown) => {

@@ -4,7 +4,7 @@ import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
-import { passwordsIn } from "../application/dependencies/location.ts";
+import { secretsInUrl } from "../application/dependencies/location.ts";
 import { longFormOf } from "../application/dependencies/option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
@@ -22,6 +22,8 @@ const SECRET_OPTION = String.raw`--?(?:[\w.-]{0,40}(?:${SECRET_WORD})|pass)`;
 const INLINE_SECRETS = [
   // postgres://app:SECRET@db
   String.raw`(://[^\s/:@]*:)[^\s/]+(?=@)`,
+  // nats://SECRET@bus
+  String.raw`(://)[^\s/:@?#"']+(?=@)`,
   // password=SECRET, password = "SECRET", "password": "SECRET", Authorization: Bearer SECRET
   String.raw`((?:${SECRET_WORD}|(?<=;)pwd)(?:\\?["'])?(?: ?[=:] *))(?:${QUOTED}|(?:${SCHEME})?[^\s"'&;,]+)`,
   // --password SECRET
@@ -42,8 +44,7 @@ export function redactorOf(options: RunOptions, inherited: Environment): Redact 
       SECRET_NAME.test(name) && value.length >= MIN_SECRET_LENGTH ? value : [],
     );
   const commands = processesOf(options).flatMap(([, { command }]) => secretArgumentsOf(command));
-  const logins = dependencyPasswordsOf(options, [inherited, options.env, ...ofProcesses]);
-  const hide = hiderOf([...secrets, ...commands, ...logins, ...commandConfigSecretsOf(options)]);
+  const hide = hiderOf([...secrets, ...commands, ...credentialsOf(options, inherited)]);
   return (text) => {
     let result = hide(text);
     for (const pattern of INLINE_SECRETS)
@@ -54,9 +55,9 @@ export function redactorOf(options: RunOptions, inherited: Environment): Redact 
   };
 }
 
-/** Returns a function that hides only the secrets of `commandConfig`. */
-export function commandConfigRedactorOf(options: RunOptions): Redact {
-  return hiderOf(commandConfigSecretsOf(options));
+/** Returns a function that hides only the secrets of `commandConfig` and of the dependencies' addresses. */
+export function credentialRedactorOf(options: RunOptions, inherited: Environment): Redact {
+  return hiderOf(credentialsOf(options, inherited));
 }
 
 /** Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote. */
@@ -101,19 +102,15 @@ function secretArgumentsOf(command: readonly string[]): string[] {
   );
 }
 
-function dependencyPasswordsOf(
-  { dependencies = [] }: RunOptions,
-  environments: readonly (Environment | undefined)[],
-): string[] {
-  return dependencies
+function credentialsOf(options: RunOptions, inherited: Environment): string[] {
+  const { commandConfig, dependencies = [], processes = {} } = options;
+  const environments = [inherited, options.env, ...Object.values(processes).map(({ env }) => env)];
+  const ofDependencies = dependencies
     .map(longFormOf)
     .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []))
-    .flatMap(passwordsIn)
+    .flatMap(secretsInUrl)
     .filter(({ length }) => length >= MIN_SECRET_LENGTH);
-}
-
-function commandConfigSecretsOf({ commandConfig }: RunOptions): readonly string[] {
-  return commandConfig === undefined ? [] : secretsIn(commandConfig);
+  return [...ofDependencies, ...(commandConfig === undefined ? [] : secretsIn(commandConfig))];
 }
 
 function hiderOf(secrets: readonly string[]): Redact {

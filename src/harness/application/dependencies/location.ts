@@ -11,6 +11,9 @@ const URL_PARTS =
   /^((?:(?:jdbc|r2dbc|r2dbc:pool|vertx-reactive):)?([a-z][\w+.-]*)[\w:@]*?:@?\/\/(?:(?![^@]*;\w+=)[^/?#]*@)?)([^/?#;]*)(.*)$/is;
 /** The relay cannot read a connection that insists on TLS. */
 const REQUIRES_TLS = /[?&](?:ssl(?:mode)?=(?:require|verify|true|no-verify))/i;
+const PASSWORDS = [/\/\/[^/:@;]*:([^/?#]+)@/, /[?&;]password=([^&;]+)/i];
+/** A generated token. The name of a database or a user is shorter, or has neither digits nor two capitals in a row. */
+const TOKEN = /^(?=.*(?:\d|[A-Z]{2})).{16,}$/;
 
 /** The default port and the protocol of each scheme, without the driver that may follow a `+`. */
 const SCHEMES: ReadonlyMap<string, readonly [number, DependencyProtocol]> = new Map([
@@ -53,11 +56,23 @@ export function parseLocation(text: string): Location {
   };
 }
 
-/** Returns the passwords in the userinfo and the parameters of a URL, as they are written and decoded. */
-export function passwordsIn(text: string): string[] {
-  return [/\/\/[^/:@;]*:([^/?#]+)@/, /[?&;]password=([^&;]+)/i]
-    .flatMap((pattern) => pattern.exec(text)?.[1] ?? [])
-    .flatMap((password) => [password, unescape(password)]);
+/** Returns the part of a URL or `HOST:PORT` that cannot hold a secret: its scheme, host and port. */
+export function originOf(text: string): string {
+  const [, before = "", , hosts = text] = URL_PARTS.exec(text.trim()) ?? [];
+  return before.replace(/(?<=\/\/).*/s, "") + hosts;
+}
+
+/** Returns the passwords of a URL and the tokens in its login, path and parameters, as they are written and decoded. */
+export function secretsInUrl(text: string): string[] {
+  const [, before = "", , , after = ""] = URL_PARTS.exec(text.trim()) ?? [];
+  const passwords = PASSWORDS.flatMap((pattern) => pattern.exec(text)?.[1] ?? []);
+  const words = (before + after).split(/[/:@?&;=#]/);
+  const countOf = (word: string): number => words.filter((each) => each === word).length;
+  return [
+    // In postgres://postgres:postgres@db, the password is a name too, and the commands of the run need that name.
+    ...passwords.filter((password) => countOf(password) <= 1),
+    ...words.filter((word) => TOKEN.test(word)),
+  ].flatMap((secret) => [secret, unescape(secret)]);
 }
 
 function addressIn(authority: string, defaultPort: number): Address {

@@ -1,5 +1,6 @@
 // What a run saves of an option: the values of `RunOptionDefinition.save`.
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
+import { originOf } from "../../application/dependencies/location.ts";
 import { longFormOf } from "../../application/dependencies/option.ts";
 import type { Config } from "../../control/api/types.ts";
 import type { RunOptions } from "../options.ts";
@@ -37,11 +38,11 @@ export function withoutEnv(processes: Value<"processes">, withhold: Withhold): V
   );
 }
 
-/** The userinfo and the parameters of a URL may hold a password. */
+/** The userinfo, the path and the parameters of a URL may hold a password or a token. */
 export function withoutLogins(dependencies: Value<"dependencies">, withhold: Withhold) {
   return dependencies.map((each) => {
     const { address = "", ...rest } = longFormOf(each);
-    if (!/[@?;]/.test(address)) return each;
+    if (originOf(address) === address.replace(/\/$/, "")) return each;
     withhold(` ${rest.name}`);
     return { ...rest, address: "" };
   });

@@ -39,6 +39,19 @@ describe("the saved options", () => {
     expect(omitted).toEqual(["commandConfig"]);
   });
 
+  test("have only the origins of dependencies, and their passwords nowhere", async () => {
+    const { path } = await save({
+      dependencies: ["DB", "hook=https://hooks/SECRET", "search=http://search:9200/"],
+      env: { DB: "postgres://app:SECRET@db/shop" },
+      feed: "stdin",
+      expect: ["exec:PGPASSWORD=SECRET psql"],
+    });
+    expect(readSavedRun(path).options).toMatchObject({
+      dependencies: ["DB", { name: "hook", address: "" }, "search=http://search:9200/"],
+      expect: ["exec:PGPASSWORD=[hidden] psql"],
+    });
+  });
+
   test("come with the kinds of the report's errors", async () => {
     const { path } = await save();
     await writeReports(

@@ -87,3 +87,21 @@ test.for(['p"a\\ss wörd', "pw1"])(
     expect(hide(propertiesText(properties))).toContain('password = "[hidden]";');
   },
 );
+
+test.for([
+  [
+    "https://hooks/services/T0/x7Kq2mPz9LwB4nRt",
+    "404 for /services/T0/x7Kq2mPz9LwB4nRt",
+    "404 for /services/T0/[hidden]",
+  ],
+  ["https://hooks/?sig=x7Kq2mPz9LwB4nRt%3D", "bad x7Kq2mPz9LwB4nRt=", "bad [hidden]"],
+  ["nats://x7Kq2mPz9LwB4nRt@bus:4222", "sent x7Kq2mPz9LwB4nRt", "sent [hidden]"],
+  ["nats://s3cr3t@bus:4222", "nats://s3cr3t@127.0.0.1:7", "nats://[hidden]@127.0.0.1:7"],
+  [
+    "postgres://postgres:postgres@db/orders_of_the_shop",
+    "postgres has orders_of_the_shop",
+    "postgres has orders_of_the_shop",
+  ],
+] as const)("with the dependency %s, %s becomes %s", ([address, text, expected]) => {
+  expect(redactorOf({ dependencies: ["SERVER"] }, { SERVER: address })(text)).toBe(expected);
+});
