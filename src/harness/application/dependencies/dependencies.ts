@@ -55,7 +55,7 @@ export class Dependencies implements Routes {
   }
 
   /** Returns the growing list of the requests that have taken effect at a webhook. */
-  requestsTo(variable: string): readonly string[] {
+  requestsTo(variable: string): readonly (string | Error)[] {
     return must(this.#webhooks.get(variable), "each webhook sink has a dependency").requests;
   }
 

@@ -1,9 +1,11 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
+import { unescape } from "node:querystring";
 import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
 import type { Address } from "../../../base/address.ts";
+import { decompressSync, loadCodec } from "../../../protocol/records/compression.ts";
 import { textOfRecord } from "../../checks/evidence/id-matcher.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 
@@ -13,9 +15,10 @@ const MAX_DECOMPRESSED_BYTES = 256 * 1024 ** 2;
 export class Webhook {
   /**
    * The URL and the body of each request that has taken effect. Headers are left out: they differ between the
-   * attempts of one call, and a number in them, such as a length, could be taken for an id.
+   * attempts of one call, and a number in them, such as a length, could be taken for an id. An Error stands for a
+   * request whose body cannot be decoded, and so may hold any id.
    */
-  readonly requests: string[] = [];
+  readonly requests: (string | Error)[] = [];
   readonly #idempotencyKeys = new Set<string>();
   readonly #server = createServer(
     { keepAliveTimeout: 0, requestTimeout: 0 },
@@ -37,22 +40,39 @@ export class Webhook {
     this.#server.close().closeAllConnections();
   }
 
-  /** Rejects, without an effect, if the body is incomplete or corrupt. */
+  /** Rejects, without an effect, if the body is incomplete. */
   async #apply(request: IncomingMessage): Promise<void> {
-    const { method, url, headers } = request;
-    const body = decompress(await buffer(request), headers["content-encoding"]);
+    const { method, url = "", headers } = request;
+    const body = await buffer(request);
     const key = headers["idempotency-key"];
     if (key !== undefined) {
       const scopedKey = `${method} ${url} ${String(key)}`;
       if (this.#idempotencyKeys.has(scopedKey)) return;
       this.#idempotencyKeys.add(scopedKey);
     }
-    this.requests.push(textOfRecord([url, body.toString()]));
+    const encoding = headers["content-encoding"]?.toLowerCase() ?? "identity";
+    try {
+      const text = (await decompress(body, encoding)).toString();
+      const isForm = /urlencoded/i.test(headers["content-type"] ?? "");
+      this.requests.push(textOfRecord([...decoded(url), ...(isForm ? decoded(text) : [text])]));
+    } catch (cause) {
+      const message = `a request has a body that cannot be decoded as Content-Encoding ${encoding}`;
+      this.requests.push(new Error(message, { cause }));
+    }
   }
 }
 
-function decompress(body: Buffer, encoding: string | undefined): Buffer {
+/** Percent-decodes a text. A plus sign is a space in a form, but not in a path, nor in JSON that is labelled as a form. */
+function decoded(text: string): string[] {
+  return [...new Set([text, text.replaceAll("+", " ")])].map((each) => unescape(each));
+}
+
+async function decompress(body: Buffer, encoding: string): Promise<Buffer> {
+  if (body.length === 0 || encoding === "identity" || encoding === "") return body;
   const options = { maxOutputLength: MAX_DECOMPRESSED_BYTES };
-  if (encoding === "gzip" || encoding === "deflate") return unzipSync(body, options);
-  return encoding === "br" ? brotliDecompressSync(body, options) : body;
+  if (encoding === "br") return brotliDecompressSync(body, options);
+  if (encoding !== "zstd" && encoding !== "snappy" && encoding !== "lz4")
+    return unzipSync(body, options);
+  await loadCodec(encoding);
+  return decompressSync(encoding, body, MAX_DECOMPRESSED_BYTES);
 }

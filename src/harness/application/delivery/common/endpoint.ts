@@ -35,8 +35,8 @@ export interface EndpointContext {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The number of instances of the application, without its drivers. */
   readonly instanceCount: number;
-  /** Returns the growing list of the requests that have taken effect at the webhook in a variable. */
-  readonly requestsTo: (variable: string) => readonly string[];
+  /** Returns the growing list of the requests that have taken effect at the webhook in a variable, with an Error for each unreadable one. */
+  readonly requestsTo: (variable: string) => readonly (string | Error)[];
   /** Writes a line, given without a line break, to the stdin of a running instance. Resolves with whether it was written. */
   readonly writeStdin: (line: string) => Promise<boolean>;
 }

@@ -20,17 +20,21 @@ export const WEBHOOK_SINK: EndpointKind<SinkSpec> = {
 
 /** The requests that have taken effect at an HTTP service of the run's. They are read from memory, so past all faults. */
 class WebhookSink implements Sink {
-  readonly #requests: readonly string[];
+  readonly #requests: readonly (string | Error)[];
+  #error: Error | null = null;
   #position = 0;
 
-  constructor(requests: readonly string[]) {
+  constructor(requests: readonly (string | Error)[]) {
     this.#requests = requests;
   }
 
   read(visit: Visit): Promise<void> {
-    for (const text of this.#requests.slice(this.#position)) visit(text, 0);
+    for (const request of this.#requests.slice(this.#position)) {
+      if (typeof request === "string") visit(request, 0);
+      else this.#error ??= request;
+    }
     this.#position = this.#requests.length;
-    return Promise.resolve();
+    return this.#error === null ? Promise.resolve() : Promise.reject(this.#error);
   }
 
   rewind(): void {

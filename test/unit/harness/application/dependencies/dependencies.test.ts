@@ -6,6 +6,7 @@ import { Dependencies } from "../../../../../src/harness/application/dependencie
 import { dependencySpecsOf } from "../../../../../src/harness/application/dependencies/spec.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf } from "../delivery/support.ts";
 
@@ -73,6 +74,7 @@ describe("a webhook", () => {
       fetch(urlOf(dependencies) + path, { method: "POST", body, headers }).then(
         ({ status }) => status,
       );
+    await loadCodec("zstd");
     const key = { "Idempotency-Key": "k" };
     expect([
       await post("/a", "plain"),
@@ -81,16 +83,36 @@ describe("a webhook", () => {
       await post("/a", "again", key),
       await post("/b", "other", key),
       await post("/a", gzipSync("small"), { "Content-Encoding": "gzip" }),
-      await post("/a", "corrupt", { "Content-Encoding": "gzip" }),
-    ]).toEqual([200, 200, 200, 200, 200, 200, 400]);
-    expect(dependencies.requestsTo("URL").map((text) => text.replace("\uFFFF", " "))).toEqual([
+      await post("/a", compressSync("zstd", Buffer.from("zstd")), { "Content-Encoding": "zstd" }),
+      await post("/a", compressSync("snappy", Buffer.from("s")), { "Content-Encoding": "Snappy" }),
+      await post("/order%3A3", "100%25"),
+      await post("/a", "id=a+b%3A3", { "Content-Type": "application/x-www-form-urlencoded" }),
+    ]).toEqual(Array.from({ length: 10 }, () => 200));
+    expect(
+      dependencies.requestsTo("URL").map((text) => String(text).replaceAll("\uFFFF", " ")),
+    ).toEqual([
       "/a plain",
       "/a plain",
       "/a first",
       "/b other",
       "/a small",
+      "/a zstd",
+      "/a s",
+      "/order:3 100%25",
+      "/a id=a+b:3 id=a b:3",
     ]);
   });
+
+  test.for(["gzip", "unknown"])(
+    "is unreadable after a body that is not in the encoding %s",
+    async (encoding) => {
+      const { dependencies, tracker } = await setUp(options);
+      const headers = { "Content-Encoding": encoding };
+      await fetch(urlOf(dependencies), { method: "POST", body: "corrupt", headers });
+      const { sinks } = await finish(tracker);
+      expect(sinks[0]?.error).toContain(`cannot be decoded as Content-Encoding ${encoding}`);
+    },
+  );
 
   test("is called with an id before the feed has its response, and the event names that input if it is accepted", async () => {
     let callCount = 0;
