@@ -50,19 +50,22 @@ export async function detoursOf({
       for (const each of ports) taken.add(each);
     }
   }
-  const dependencies = relayed.map(({ service, ports, opaquePorts }): DependencySpec => ({
-    kind: "compose",
-    name: service,
-    routes: ports.map((port) => ({
-      listen: listenAt(port),
-      protocol: opaquePorts.includes(port) ? "tcp" : undefined,
-      upstream: () => {
-        const host = addressOf(service);
-        // Nothing listens on port 0, so the connection fails as it would without the relay.
-        return host === undefined ? listenAt(0) : { host, port };
-      },
-    })),
-  }));
+  const dependencies = relayed.map(
+    ({ service, ports, opaquePorts, requiresTls }): DependencySpec => ({
+      kind: "compose",
+      name: service,
+      requiresTls,
+      routes: ports.map((port) => ({
+        listen: listenAt(port),
+        protocol: opaquePorts.includes(port) ? "tcp" : undefined,
+        upstream: () => {
+          const host = addressOf(service);
+          // Nothing listens on port 0, so the connection fails as it would without the relay.
+          return host === undefined ? listenAt(0) : { host, port };
+        },
+      })),
+    }),
+  );
   const variables: Record<string, string> = {};
   const candidates = Array.from(
     { length: MAX_PORT_ATTEMPTS },

@@ -1,6 +1,6 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
 import { parseAddress } from "../../../base/address.ts";
-import { type Location, parseLocation } from "../dependencies/location.ts";
+import { type Location, parseLocation, requiresTls } from "../dependencies/location.ts";
 import {
   commandLineOf,
   extraHostsOf,
@@ -19,6 +19,8 @@ export interface Server {
   readonly ports: readonly number[];
   /** Those that the relay must not read, as when a client requires the TLS that PostgreSQL's relay would decline. */
   readonly opaquePorts: readonly number[];
+  /** Whether the application's variables require TLS of every PostgreSQL. */
+  readonly requiresTls?: boolean;
 }
 
 /** How the application's containers reach the relays. */
@@ -39,9 +41,13 @@ export function serversOf(
   exposedPortsOf: (service: string) => readonly string[],
 ): Server[] {
   const all = Object.entries(project.services);
-  const named = all.flatMap(([name, each]) =>
-    roles.get(name) === "application" ? locationsIn(each) : [],
+  const applications = all.flatMap(([name, each]) =>
+    roles.get(name) === "application" ? [each] : [],
   );
+  const named = applications.flatMap(locationsIn);
+  const tls = applications.some(({ environment = {} }) => requiresTls(environment)) && {
+    requiresTls: true,
+  };
   const servers = all.flatMap(([service, each]) => {
     if (roles.get(service) === "job" || needsApplication({ project, roles }, service)) return [];
     const exposed = exposedPortsOf(service);
@@ -59,7 +65,10 @@ export function serversOf(
     ];
     return ports.length === 0
       ? []
-      : { server: { service, hosts, ports, opaquePorts }, rank: namedPorts.length > 0 ? 0 : 1 };
+      : {
+          server: { service, hosts, ports, opaquePorts, ...tls },
+          rank: namedPorts.length > 0 ? 0 : 1,
+        };
   });
   return servers.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
 }

@@ -62,9 +62,9 @@ export class Dependencies implements Routes {
   /** Opens the relays. Rejects with INVALID_ARGUMENT if a server cannot be reached, or a fixed port is in use. */
   async open(): Promise<void> {
     for (const spec of this.#specs) {
-      const { name } = spec;
+      const { name, requiresTls } = spec;
       if (spec.kind === "compose") {
-        for (const route of spec.routes) await this.#listen({ name, ...route });
+        for (const route of spec.routes) await this.#listen({ name, requiresTls, ...route });
         continue;
       }
       const { address: real, protocol } =
@@ -75,6 +75,7 @@ export class Dependencies implements Routes {
         name,
         upstream: real,
         protocol: protocol ?? undefined,
+        requiresTls,
         listen,
       });
       this.#addresses.set(name, { real, relay: { ...listen, port } });

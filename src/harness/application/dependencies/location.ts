@@ -56,6 +56,11 @@ export function parseLocation(text: string): Location {
   };
 }
 
+/** Whether a process with these variables insists on TLS for PostgreSQL, which libpq and most drivers read from `PGSSLMODE`. */
+export function requiresTls(env: Readonly<Record<string, string | null | undefined>>): boolean {
+  return REQUIRES_TLS.test(`?sslmode=${env["PGSSLMODE"]}`);
+}
+
 /** Returns the part of a URL or `HOST:PORT` that cannot hold a secret: its scheme, host and port. */
 export function originOf(text: string): string {
   const [, before = "", , hosts = text] = URL_PARTS.exec(text.trim()) ?? [];

@@ -1,5 +1,5 @@
 // Turns the options of a run into the list of its dependencies.
-import { type Address, addressText } from "../../../base/address.ts";
+import { addressText } from "../../../base/address.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../timeline/run-events.ts";
@@ -7,23 +7,24 @@ import type { Dependency } from "../../wire/dependency/relays.ts";
 import { type DeliveryOptions, deliverySpecOf } from "../delivery/spec.ts";
 import type { ApplicationOptions, DependencyOptions } from "../options.ts";
 import { type Environment, processesOf } from "../processes/spec.ts";
-import { type Location, parseLocation } from "./location.ts";
+import { type Location, parseLocation, requiresTls } from "./location.ts";
 import { longFormOf } from "./option.ts";
 
 const NAME = /^[A-Za-z_][\w.-]*$/;
 
 /** A server besides Kafka that the application calls. Its `kind` says how the application learns its address. */
-export type DependencySpec = { readonly name: string; readonly listen?: Address | undefined } & (
-  | { readonly kind: "variable"; readonly location: Location }
-  | { readonly kind: "placeholder"; readonly location: Location; readonly text: string }
-  /** The run itself is the server, and sets the variable. */
-  | { readonly kind: "webhook" }
-  /** Its host names resolve to the relay, which listens on each of its ports. */
-  | {
-      readonly kind: "compose";
-      readonly routes: readonly Pick<Dependency, "listen" | "upstream" | "protocol">[];
-    }
-);
+export type DependencySpec = Pick<Dependency, "name" | "listen" | "requiresTls"> &
+  (
+    | { readonly kind: "variable"; readonly location: Location }
+    | { readonly kind: "placeholder"; readonly location: Location; readonly text: string }
+    /** The run itself is the server, and sets the variable. */
+    | { readonly kind: "webhook" }
+    /** Its host names resolve to the relay, which listens on each of its ports. */
+    | {
+        readonly kind: "compose";
+        readonly routes: readonly Pick<Dependency, "listen" | "upstream" | "protocol">[];
+      }
+  );
 
 /** `inherited` has the variables that every process inherits. Throws INVALID_ARGUMENT. */
 export function dependencySpecsOf(
@@ -45,7 +46,9 @@ export function dependencySpecsOf(
 export function describeDependency(spec: DependencySpec): DependencyDescription {
   const { name, kind: origin } = spec;
   if (spec.kind === "compose") return { name, origin, protocol: null };
-  return { name, origin, protocol: spec.kind === "webhook" ? "http" : spec.location.protocol };
+  const protocol = spec.kind === "webhook" ? "http" : spec.location.protocol;
+  const isOpaque = protocol === "postgresql" && spec.requiresTls === true;
+  return { name, origin, protocol: isOpaque ? "tcp" : protocol };
 }
 
 /** Returns an element of the option `dependencies` as `NAME=HOST:PORT`, without the rest of its address, which may have a password. */
@@ -70,21 +73,20 @@ function specOf(
   if (address === "")
     fail(`The address of ${name} is empty, or was not saved. Pass --dependency ${name}=ADDRESS.`);
   const listen = listenPort === undefined ? undefined : { host: LOOPBACK, port: listenPort };
+  const environments = processesOf(options)
+    .filter(([, { driver }]) => driver !== true)
+    .map(([, { env }]) => ({ ...inherited, ...options.env, ...env }));
+  const common = { name, listen, requiresTls: environments.some(requiresTls) };
   if (address !== undefined) {
     const location = locationOf(`--dependency ${name}`, address);
-    return { kind: "placeholder", name, listen, location, text: address };
+    return { kind: "placeholder", ...common, location, text: address };
   }
-  return { kind: "variable", name, listen, location: locationInVariable(name, options, inherited) };
+  return { kind: "variable", ...common, location: locationInVariable(name, environments) };
 }
 
-function locationInVariable(
-  name: string,
-  options: ApplicationOptions,
-  inherited: Environment,
-): Location {
-  const [location, ...others] = processesOf(options)
-    .filter(([, { driver }]) => driver !== true)
-    .flatMap(([, { env }]) => env?.[name] ?? options.env?.[name] ?? inherited[name] ?? [])
+function locationInVariable(name: string, environments: readonly Environment[]): Location {
+  const [location, ...others] = environments
+    .flatMap((env) => env[name] ?? [])
     .map((value) => locationOf(`The variable ${name} of --dependency`, value));
   if (location === undefined) {
     fail(

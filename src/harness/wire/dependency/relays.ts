@@ -34,6 +34,8 @@ export interface Dependency {
   readonly upstream: Address | (() => Address);
   /** Default: the first bytes of each connection decide. */
   readonly protocol?: DependencyProtocol | undefined;
+  /** Whether its clients insist on TLS for PostgreSQL. Reading that protocol would decline it, so it is relayed as TCP. */
+  readonly requiresTls?: boolean | undefined;
   /** Default: a free port of 127.0.0.1. */
   readonly listen?: Address | undefined;
 }
@@ -61,7 +63,10 @@ export class DependencyRelays implements DependencyControl {
   listen(dependency: Dependency): Promise<number> {
     const { name, upstream, listen = { host: "127.0.0.1", port: 0 } } = dependency;
     const endpoint = this.#endpointOf(dependency);
-    this.#learn(name, PROTOCOLS.find((each) => each.name === dependency.protocol) ?? TCP);
+    this.#learn(
+      name,
+      candidatesOf(dependency).find((each) => each.name === dependency.protocol) ?? TCP,
+    );
     return this.#relay.listen(listen, (client, connection) => {
       const session = new Session(endpoint, connection, {
         clientPort: client.remotePort ?? 0,
@@ -98,8 +103,8 @@ export class DependencyRelays implements DependencyControl {
     await this.#relay.close();
   }
 
-  #endpointOf({ name, protocol }: Dependency): Endpoint {
-    const candidates = PROTOCOLS.filter((each) => each.name === (protocol ?? each.name));
+  #endpointOf(dependency: Dependency): Endpoint {
+    const [{ name }, candidates] = [dependency, candidatesOf(dependency)];
     return {
       name,
       clock: this.#clock,
@@ -134,4 +139,11 @@ export class DependencyRelays implements DependencyControl {
     this.#recent.counts.set(key, count + 1);
     this.#options.timeline.append(event);
   }
+}
+
+/** Returns the protocols that the relay of a dependency may read. */
+function candidatesOf({ protocol, requiresTls = false }: Dependency): Protocol[] {
+  return PROTOCOLS.filter(
+    (each) => each.name === (protocol ?? each.name) && !(requiresTls && each === POSTGRESQL),
+  );
 }

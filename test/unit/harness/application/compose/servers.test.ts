@@ -84,3 +84,16 @@ test("a server that cannot have all of its ports gets no relay", async () => {
     blocked: [{ service: "b", port }],
   });
 });
+
+test("PGSSLMODE in a container of the application reaches the relays", async () => {
+  const [port = 0] = await freePorts(1);
+  const app = { image: "shop", environment: { PGHOST: "db", PGSSLMODE: "require" } };
+  const project = { ...plan.project, services: { ...plan.project.services, app } };
+  const { dependencies } = await detoursOf({
+    route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
+    servers: serversOf({ ...plan, project }, (name) => (name === "db" ? [`${port}/tcp`] : [])),
+    webhooks: [],
+    addressOf: () => undefined,
+  });
+  expect(dependencies).toMatchObject([{ name: "db", requiresTls: true }]);
+});

@@ -7,6 +7,7 @@ import { dependencySpecsOf } from "../../../../../src/harness/application/depend
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
+import { listening, RawClient } from "../../../../support/dependency-relay.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf } from "../delivery/support.ts";
 
@@ -47,6 +48,26 @@ describe("the addresses", () => {
     expect(dependencies.relayed(program)).toEqual(at(db!, search!));
     expect(dependencies.direct(program)).toEqual(at(real, real));
   });
+
+  test.for([
+    ["postgres://127.0.0.1", "require", "S"],
+    ["127.0.0.1", "verify-full", "S"],
+    ["postgres://127.0.0.1", "prefer", "N"],
+  ] as const)(
+    "at %s with PGSSLMODE=%s respond to a request for TLS with %s",
+    async ([host, PGSSLMODE, response]) => {
+      const { port } = await listening(
+        createServer((socket) => socket.once("data", () => socket.write("S"))),
+      );
+      const { dependencies } = await setUp({
+        env: { PGSSLMODE },
+        dependencies: [`db=${host}:${port}`],
+      });
+      const client = new RawClient(dependencies.relayPorts[0]!);
+      await client.exchange(Buffer.from("0000000804d2162f", "hex"), "");
+      expect(client.received).toBe(response);
+    },
+  );
 
   test("must be reachable", async () => {
     await expect(setUp({ dependencies: ["db=postgres://app:secret@127.0.0.1:1"] })).rejects.toThrow(
