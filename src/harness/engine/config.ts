@@ -105,6 +105,8 @@ export function configOf(options: RunOptions): RunConfig {
   // These are called for their errors, which must come before anything starts.
   if (traitsOf(targetOf(options)).isShared) bootstrapServersOf(options);
   checkComposeOptions(options);
+  // The sinks may name the dependencies, whose errors therefore come first.
+  const dependencies = dependencySpecsOf(options, process.env);
   deliverySpecOf(options);
   instancesOf(options, "", {});
   const { durationMs = 0, scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default } = options;
@@ -126,7 +128,6 @@ export function configOf(options: RunOptions): RunConfig {
   );
   const requested = requestedStepsOf({ schedule, scenarios });
   checkSkip(options, scenarios, requested.map(stepNameOf));
-  const dependencies = dependencySpecsOf(options, process.env);
   // A Compose project reveals its dependencies later.
   if (options.compose === undefined) checkEndpoints(requested, scenarios, dependencies);
   const target = targetOf(options);

@@ -1,5 +1,7 @@
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import type { Guarantee } from "../../checks/types.ts";
+import { withAddresses } from "../dependencies/option.ts";
+import type { ApplicationOptions } from "../options.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
 import type { Endpoint, EndpointKind } from "./common/endpoint.ts";
 import { ID, type Templates } from "./common/templates.ts";
@@ -57,12 +59,17 @@ export interface DeliverySpec {
 }
 
 /** Parses the options that describe input and output. Throws ClusterError INVALID_ARGUMENT. */
-export function deliverySpecOf(options: DeliveryOptions): DeliverySpec {
+export function deliverySpecOf(
+  options: DeliveryOptions & Pick<ApplicationOptions, "dependencies">,
+): DeliverySpec {
   const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee } = options;
   // Rule `order-per-key`: inputs that each have their own key have no order.
   const key = options.key ?? (guarantee?.includes("ordered") ? null : ID);
   const sinksOf = (option: string, names: readonly string[] = [], isAlternative = false) =>
-    names.map((name) => ({ ...endpointOf(option, name, SINKS), isAlternative }));
+    names.map((name) => ({
+      ...endpointOf(option, name, SINKS, withAddresses(name, options.dependencies)),
+      isAlternative,
+    }));
   const spec: DeliverySpec = {
     feed: feedSpecOf(options),
     templates: { key, value, headers },
@@ -86,12 +93,14 @@ export function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | 
   return feed === undefined ? null : endpointOf("--feed", feed, FEEDS);
 }
 
+/** `text` is the name without placeholders. It may have a password, so messages and events quote the name. */
 function endpointOf<Parsed extends Endpoint>(
   option: string,
   name: string,
   kinds: readonly EndpointKind<Parsed>[],
+  text = name,
 ): Omit<Parsed, "name"> & { readonly name: string } {
-  const kind = kinds.find(({ prefix }) => prefix.test(name));
+  const kind = kinds.find(({ prefix }) => prefix.test(text));
   if (kind === undefined) {
     const forms = kinds.map(({ form }) => form);
     fail(
@@ -99,7 +108,7 @@ function endpointOf<Parsed extends Endpoint>(
     );
   }
   try {
-    const argument = name.replace(kind.prefix, "");
+    const argument = text.replace(kind.prefix, "");
     if (argument.trim() === "") fail(`Use ${kind.form}`);
     return { ...kind.parse(argument), name };
   } catch (error) {

@@ -11,6 +11,7 @@ import { type Dependency, DependencyRelays } from "../../wire/dependency/relays.
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import type { Program, Routes } from "../processes/spec.ts";
 import { parseLocation } from "./location.ts";
+import { withPlaceholder } from "./option.ts";
 import type { DependencySpec } from "./spec.ts";
 import { Webhook } from "./webhook.ts";
 
@@ -115,7 +116,7 @@ export class Dependencies implements Routes {
     const setVariable = (value: string) => ({ ...program, env: { ...program.env, [name]: value } });
     if (spec.kind === "placeholder") {
       const text = end === "real" || address === undefined ? spec.text : spec.location.at(address);
-      return withPlaceholder(program, name, text);
+      return withAddress(program, name, text);
     }
     if (address === undefined) return program;
     if (spec.kind === "webhook") return setVariable(`http://${addressText(address)}`);
@@ -146,12 +147,8 @@ export class Dependencies implements Routes {
   }
 }
 
-/** Replaces `{name}`, but not the `${name}` of a shell. */
-function withPlaceholder({ command, env }: Program, name: string, value: string): Program {
-  const replace = (text: string): string =>
-    text.replaceAll(`{${name}}`, (match, index: number) =>
-      text[index - 1] === "$" ? match : value,
-    );
+function withAddress({ command, env }: Program, name: string, value: string): Program {
+  const replace = (text: string): string => withPlaceholder(text, name, value);
   return {
     command: command.map(replace),
     env: Object.fromEntries(Object.entries(env).map(([key, text]) => [key, text && replace(text)])),

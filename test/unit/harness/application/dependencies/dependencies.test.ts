@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
 import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -68,6 +69,24 @@ describe("the addresses", () => {
       expect(client.received).toBe(response);
     },
   );
+
+  test("are the real ones in the sinks, whose names keep the placeholder", async () => {
+    const paths: unknown[] = [];
+    const server = createHttpServer((request, response) =>
+      response.end(String(paths.push(request.url))),
+    );
+    const real = `http://127.0.0.1:${(await listening(server)).port}`;
+    const sinks = ["{search}/orders", `exec:test {search} = ${real}`];
+    const { tracker } = await setUp({
+      feed: "stdin",
+      expect: sinks,
+      dependencies: [`search=${real}`],
+    });
+    expect((await finish(tracker)).sinks).toMatchObject(
+      sinks.map((name) => ({ name, error: null })),
+    );
+    expect(paths).toContain("/orders");
+  });
 
   test("must be reachable", async () => {
     await expect(setUp({ dependencies: ["db=postgres://app:secret@127.0.0.1:1"] })).rejects.toThrow(
