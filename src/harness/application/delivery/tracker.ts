@@ -118,7 +118,13 @@ export class DeliveryTracker {
    */
   inputsIn(text: string): readonly number[] {
     if (this.#feeder === null) return this.#matcher.find(text);
-    return this.#feeder.positionsIn(text).map((position) => this.#numberOf(~position));
+    return this.#feeder.positionsIn(text).map((position) => this.numberOf(~position));
+  }
+
+  /** Returns the final number of a result of `inputsIn` if it has been accepted by now, and else the same number. */
+  numberOf(input: number): number {
+    if (input >= 0 || this.#feeder === null) return input;
+    return this.#matcher.indexOf(this.#feeder.idAt(~input)) ?? input;
   }
 
   /** Resolves when each of these results of `inputsIn` has been accepted or has failed. */
@@ -128,7 +134,7 @@ export class DeliveryTracker {
 
   /** Returns the final numbers of those results of `inputsIn` that have been accepted by now. */
   acceptedOf(inputs: readonly number[]): number[] {
-    return [...new Set(inputs.map((input) => this.#numberOf(input)))].filter((input) => input >= 0);
+    return [...new Set(inputs.map((input) => this.numberOf(input)))].filter((input) => input >= 0);
   }
 
   /** Starts the feed, if there is one. An input that fails is just not accepted. */
@@ -211,11 +217,6 @@ export class DeliveryTracker {
   #accept(id: string, receipt: Receipt): void {
     if (this.#matcher.add(id))
       this.#dependencies.timeline.append({ kind: "input", id, ...receipt });
-  }
-
-  #numberOf(input: number): number {
-    if (input >= 0 || this.#feeder === null) return input;
-    return this.#matcher.indexOf(this.#feeder.idAt(~input)) ?? input;
   }
 
   #noteInputError(error: string | null): void {

@@ -20,7 +20,10 @@ const CONNECT_TIMEOUT_MS = 5_000;
 export interface DependenciesContext {
   readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
   /** Not called before `open`. */
-  readonly inputs: () => Pick<DeliveryTracker, "inputsIn" | "whenDecided" | "acceptedOf">;
+  readonly inputs: () => Pick<
+    DeliveryTracker,
+    "inputsIn" | "numberOf" | "whenDecided" | "acceptedOf"
+  >;
 }
 
 /** The servers besides Kafka that the application calls, each behind a relay that can give its calls faults. */
@@ -41,6 +44,7 @@ export class Dependencies implements Routes {
     this.#relays = new DependencyRelays({
       timeline: { append: (fact) => this.#record(fact) },
       inputsIn: (bytes) => context.inputs().inputsIn(bytes.toString()),
+      numberOf: (input) => context.inputs().numberOf(input),
     });
     for (const { kind, name } of specs)
       if (kind === "webhook") this.#webhooks.set(name, new Webhook());

@@ -25,6 +25,8 @@ export interface RelayOptions {
   readonly timeline: EventSink;
   /** Returns the numbers of the inputs whose ids occur in the bytes. */
   readonly inputsIn: (bytes: Buffer) => readonly number[];
+  /** Returns the current number of an input, if an earlier result of `inputsIn` can be provisional. */
+  readonly numberOf?: ((input: number) => number) | undefined;
   readonly clock?: Clock | undefined;
 }
 
@@ -105,6 +107,7 @@ export class DependencyRelays implements DependencyControl {
 
   #endpointOf(dependency: Dependency): Endpoint {
     const [{ name }, candidates] = [dependency, candidatesOf(dependency)];
+    const { numberOf = (input: number) => input } = this.#options;
     return {
       name,
       clock: this.#clock,
@@ -114,7 +117,7 @@ export class DependencyRelays implements DependencyControl {
         this.#learn(name, found);
         return found;
       },
-      ruleFor: (request) => this.#rules.find((rule) => rule.matches(name, request)),
+      ruleFor: (request) => this.#rules.find((rule) => rule.matches(name, request, numberOf)),
       goDown: (rule) => this.#goDown(rule),
       nextCallId: () => (this.#callCount += 1),
       record: (event) => this.#record(event),

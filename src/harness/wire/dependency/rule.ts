@@ -33,12 +33,14 @@ export class Rule implements ActiveRule {
     return this.fault.action === "down" && this.hits.length > 0 && this.#covers(endpoint);
   }
 
-  matches(endpoint: string, request: Request): boolean {
+  matches(endpoint: string, request: Request, numberOf: (input: number) => number): boolean {
     if (this.isDown(endpoint)) return true;
     const { operation = request.operation, input } = this.#rule;
     const hasInput =
       input === undefined ||
-      (input === "any" ? request.inputs.length > 0 : request.inputs.includes(input));
+      (input === "any"
+        ? request.inputs.length > 0
+        : request.inputs.some((each) => numberOf(each) === numberOf(input)));
     return (
       this.#covers(endpoint) && operation === request.operation && hasInput && this.#suits(request)
     );

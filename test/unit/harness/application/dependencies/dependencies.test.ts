@@ -154,6 +154,26 @@ describe("a webhook", () => {
     },
   );
 
+  test("gives the fault for one input to a retry after the feed has its response", async () => {
+    const post = (body: string) =>
+      fetch(urlOf(dependencies), { method: "POST", body }).then(({ status }) => status);
+    const fault = { action: "error", error: "503" } as const;
+    let first: string | undefined;
+    const gateway = async (line: string): Promise<boolean> => {
+      if (first !== undefined) return false;
+      first = line;
+      const { hits } = dependencies.control!.add({ times: 1, fault });
+      await post(line);
+      dependencies.control!.add({ input: hits[0]!.inputs[0]!, fault });
+      return true;
+    };
+    const { dependencies, tracker } = await setUp(options, gateway);
+    tracker.startFeed();
+    await until(() => tracker.deliveries.ids.length > 0, "the input is accepted");
+    await finish(tracker);
+    expect([await post(first!), await post("other")]).toEqual([503, 200]);
+  });
+
   test("is called with an id before the feed has its response, and the event names that input if it is accepted", async () => {
     let callCount = 0;
     const gateway = async (line: string): Promise<boolean> => {
