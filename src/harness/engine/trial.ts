@@ -129,6 +129,7 @@ async function prepare(
   await faults.check();
   await application.reset();
   // A reset may have started the dependencies, and recreated topics.
+  await stack?.locateSupport();
   await dependencies.open();
   shared?.begin(await owned.startOffsets({ relists: config.options.reset !== undefined }));
   await tracker.prepare();

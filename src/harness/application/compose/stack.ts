@@ -61,7 +61,11 @@ export class ComposeStack implements Deployment {
   readonly #plan: ComposePlan;
   readonly #relay = new Relay((address) => this.#clientNameAt(address));
   readonly #closed = new AbortController();
+  /** The ids of each service's containers. */
+  readonly #ids = new Map<string, readonly string[]>();
   #containers: readonly Container[] = [];
+  /** The path of the run's copy of the project. */
+  #file = "";
   /** The contents of the project's `secrets`. */
   #secrets: readonly string[] = [];
   #detours: Detours | null = null;
@@ -148,13 +152,12 @@ export class ComposeStack implements Deployment {
     this.#remove = scheduleRemoval(this.#name, directory);
     const network = (this.#network = await KafkaNetwork.create(this.#name));
     const advertise = await this.#listen(network);
-    const file = join(directory, "compose.json");
+    const file = (this.#file = join(directory, "compose.json"));
     const route = { networkName: network.name, address: network.route.address };
     const complete = await withFiles(project, directory, { ...process.env, ...options.env });
     this.#secrets = await secretsOf(complete);
     const { dependencies } = await this.#createContainers(
       withKafkaAt(complete, kafka.hosts, route),
-      file,
       network,
     );
     const replicas = Object.entries(project.services)
@@ -186,7 +189,20 @@ export class ComposeStack implements Deployment {
     const startup = must(this.#startup, "the containers have been created");
     await startup.startIndependent(AbortSignal.any([this.#closed.signal, signal ?? []].flat()));
     signal?.throwIfAborted();
-    this.#addresses = await must(this.#network, "the containers have a network").addresses();
+  }
+
+  /** Finds the containers that the application needs. Call it after the option `reset`, which may have replaced them. */
+  async locateSupport(): Promise<void> {
+    const network = must(this.#network, "the containers have a network");
+    if (this.#config.options.reset !== undefined) {
+      const byService = await this.#list();
+      // The instances keep their containers.
+      this.#register(
+        [...byService].filter(([name]) => this.#plan.roles.get(name) !== "application"),
+      );
+      network.forgetAddresses();
+    }
+    this.#addresses = await network.addresses();
   }
 
   clientAt(clientPort: number): string | null {
@@ -243,8 +259,8 @@ export class ComposeStack implements Deployment {
   }
 
   /** Only a container tells the ports that its image exposes, so those of the application are created twice. */
-  async #createContainers(project: Project, file: string, network: KafkaNetwork): Promise<Detours> {
-    const created = await this.#compose(project, file);
+  async #createContainers(project: Project, network: KafkaNetwork): Promise<Detours> {
+    const created = await this.#create(project);
     const exposedPortsOf = (service: string): string[] =>
       Object.keys(created.get(service)?.[0]?.Config.ExposedPorts ?? {});
     const detours = (this.#detours = await detoursOf({
@@ -257,40 +273,54 @@ export class ComposeStack implements Deployment {
     const byService =
       detours.dependencies.length === 0
         ? created
-        : await this.#compose(withDetour(project, this.#plan.roles, detours), file, "--no-build");
+        : await this.#create(withDetour(project, this.#plan.roles, detours), "--no-build");
     this.#adopt(byService, network);
     return detours;
   }
 
   /** Creates the containers that are missing or have changed. Resolves with all of them, by service. */
-  async #compose(
-    project: Project,
-    file: string,
-    ...flags: string[]
-  ): Promise<Map<string, ContainerInfo[]>> {
-    const { signal } = this.#config.options;
-    const compose = (...args: string[]): Promise<string> =>
-      docker(["compose", "-p", this.#name, "-f", file, ...args], { signal });
-    await writeFile(file, JSON.stringify(project));
+  async #create(project: Project, ...flags: string[]): Promise<Map<string, ContainerInfo[]>> {
+    await writeFile(this.#file, JSON.stringify(project));
     await explaining(
-      compose("create", ...flags),
+      this.#compose("create", ...flags),
       (reason) =>
         `Cannot create the containers (${reason}). Check that "docker compose create --build" works.`,
     );
-    const all = await inspect(
-      (await compose("ps", "--all", "--quiet")).split("\n").filter(Boolean),
+    return this.#list();
+  }
+
+  /** Resolves with the containers by service, without those that `docker compose run` has left. */
+  async #list(): Promise<Map<string, ContainerInfo[]>> {
+    const ids = (await this.#compose("ps", "--all", "--quiet")).split("\n").filter(Boolean);
+    return groupBy(
+      (await inspect(ids)).filter(
+        ({ Config }) => Config.Labels["com.docker.compose.oneoff"] !== "True",
+      ),
+      ({ Config }) => Config.Labels["com.docker.compose.service"] ?? "",
     );
-    return groupBy(all, ({ Config }) => Config.Labels["com.docker.compose.service"] ?? "");
+  }
+
+  #compose(...args: string[]): Promise<string> {
+    const { signal } = this.#config.options;
+    return docker(["compose", "-p", this.#name, "-f", this.#file, ...args], { signal });
+  }
+
+  #register(byService: Iterable<readonly [string, readonly ContainerInfo[]]>): void {
+    for (const [service, each] of byService)
+      this.#ids.set(
+        service,
+        each.map(({ Id }) => Id),
+      );
+    this.#containers = [...this.#ids].flatMap(([service, each]) =>
+      each.map((id, index) => ({ id, service, name: instanceNameOf(service, index, each.length) })),
+    );
   }
 
   #adopt(byService: ReadonlyMap<string, readonly ContainerInfo[]>, network: KafkaNetwork): void {
-    const ids = new Map([...byService].map(([name, each]) => [name, each.map(({ Id }) => Id)]));
-    this.#containers = [...ids].flatMap(([service, each]) =>
-      each.map((id, index) => ({ id, service, name: instanceNameOf(service, index, each.length) })),
-    );
+    this.#register(byService);
     const startup = (this.#startup = new Startup({
       plan: this.#plan,
-      containers: ids,
+      containers: this.#ids,
       timeoutMs: this.#config.startTimeoutMs,
       onStart: () => network.forgetAddresses(),
     }));

@@ -12,7 +12,7 @@ const clock = new SystemClock();
 
 export interface StartupDependencies {
   readonly plan: ComposePlan;
-  /** The ids of each service's containers. */
+  /** The ids of each service's containers. They change if the option `reset` replaces a container. */
   readonly containers: ReadonlyMap<string, readonly string[]>;
   /** How long one service may take to meet a condition. */
   readonly timeoutMs: number;

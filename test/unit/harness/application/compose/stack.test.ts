@@ -1,0 +1,68 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import { ignore } from "../../../../../src/base/ignore.ts";
+import { ComposeStack } from "../../../../../src/harness/application/compose/stack.ts";
+import { configOf } from "../../../../../src/harness/engine/config.ts";
+import { freePorts } from "../../../../support/ports.ts";
+
+const engine = vi.hoisted(() => ({
+  services: {},
+  exposedPort: 0,
+  /** The address of each container by its id, which is its service, a hyphen and any word. */
+  containers: new Map<string, string>(),
+}));
+
+vi.mock("../../../../../src/harness/application/compose/docker.ts", async () => {
+  const { rm } = await import("node:fs/promises");
+  const outputOf = (args: readonly string[]): string => {
+    if (args.includes("config")) return JSON.stringify({ services: engine.services });
+    if (args.includes("ps")) return [...engine.containers.keys()].join("\n");
+    const running = [...engine.containers].map(
+      ([id, IPv4Address]) => [id, { IPv4Address }] as const,
+    );
+    const IPAM = { Config: [{ Subnet: "127.0.0.0/8", Gateway: "127.0.0.1" }] };
+    return JSON.stringify([{ IPAM, Containers: Object.fromEntries(running) }]);
+  };
+  const infoOf = (Id: string) => {
+    const [service, word] = Id.split("-");
+    const Labels = {
+      "com.docker.compose.service": service,
+      "com.docker.compose.oneoff": word === "run" ? "True" : "False",
+    };
+    return { Id, Config: { Labels, ExposedPorts: { [`${engine.exposedPort}/tcp`]: {} } } };
+  };
+  return {
+    docker: (args: readonly string[]) => Promise.resolve(outputOf(args)),
+    inspect: (ids: readonly string[]) => Promise.resolve(ids.map(infoOf)),
+    scheduleRemoval: (_project: string, directory: string) => () =>
+      rm(directory, { recursive: true }),
+  };
+});
+
+test("a relay leads to the container that the reset command has put in the place of a server", async () => {
+  const [kafkaPort = 0, port = 0] = await freePorts(2);
+  const brokers = `kafka:${kafkaPort}`;
+  engine.exposedPort = port;
+  engine.services = {
+    kafka: {
+      image: "apache/kafka:4.1.0",
+      environment: { KAFKA_ADVERTISED_LISTENERS: `PLAINTEXT://${brokers}` },
+    },
+    app: { image: "shop", environment: { BROKERS: brokers } },
+    db: { image: "postgres" },
+  };
+  engine.containers.set("app-1", "127.0.0.2/8").set("db-old", "127.0.0.3/8");
+  const stack = await ComposeStack.load(
+    configOf({ compose: [import.meta.dirname], reset: "true" }),
+  );
+  onTestFinished(() => stack.close(ignore));
+  const { dependencies } = await stack.create(ignore);
+
+  engine.containers.delete("db-old");
+  engine.containers.set("db-run", "127.0.0.3/8").set("db-new", "127.0.0.4/8");
+  await stack.locateSupport();
+
+  const upstreams = dependencies
+    .flatMap((each) => (each.kind === "compose" ? each.routes : []))
+    .map(({ upstream }) => (typeof upstream === "function" ? upstream() : upstream));
+  expect(upstreams).toEqual([{ host: "127.0.0.4", port }]);
+});
