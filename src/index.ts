@@ -65,11 +65,8 @@ export type {
   RunProgress,
 } from "./harness/report/reporter.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
-export type {
-  ApplicationOptions,
-  DependencyOptions,
-  ProcessOptions,
-} from "./harness/application/options.ts";
+export type { DependencyOptions } from "./harness/application/dependency-option.ts";
+export type { ApplicationOptions, ProcessOptions } from "./harness/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./harness/faults/disk-faults.ts";
 export type { ScenarioName } from "./harness/faults/scenarios/table.ts";

@@ -39,7 +39,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < security < nodes < holdfast, kafka, external < supervisor",
-  "src/harness/application": "execution < delivery < . < processes < dependencies < compose",
+  "src/harness/application":
+    "execution, dependency-option.ts < delivery < . < processes < dependencies < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
   "src/harness/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",

@@ -13,7 +13,7 @@ import { type Terminal, terminalReporter } from "../../harness/report/terminal.t
 import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
-import { longFormOf } from "../../harness/application/dependencies/option.ts";
+import { longFormOf } from "../../harness/application/dependency-option.ts";
 import { withHostOnly } from "../../harness/application/dependencies/spec.ts";
 import { readJsonFile } from "../../harness/engine/config.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";

@@ -1,4 +1,5 @@
 import type { DeliveryOptions } from "./delivery/spec.ts";
+import type { DependencyOptions } from "./dependency-option.ts";
 
 /** The options of {@link run} that say how to start and stop the application. */
 export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
@@ -43,16 +44,6 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
    * such as `"SIGINT"`, or else SIGTERM. While the cluster is starting, `run` rejects with the reason.
    */
   readonly signal?: AbortSignal | undefined;
-}
-
-/** A server besides Kafka that the application calls. */
-export interface DependencyOptions {
-  /** The variable that has its address or, with `address`, the name of its placeholder. */
-  readonly name: string;
-  /** A URL or `HOST:PORT`. */
-  readonly address?: string | undefined;
-  /** The port of its relay on 127.0.0.1, for an application whose config file has the address. Default: a free port. */
-  readonly listen?: number | undefined;
 }
 
 /** One of the processes of an application. */

@@ -5,7 +5,7 @@ import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
 import { secretsInUrl } from "../application/dependencies/location.ts";
-import { longFormOf } from "../application/dependencies/option.ts";
+import { longFormOf } from "../application/dependency-option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
 const HIDDEN = "[hidden]";

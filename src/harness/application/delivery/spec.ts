@@ -1,7 +1,6 @@
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import type { Guarantee } from "../../checks/types.ts";
-import { withAddresses } from "../dependencies/option.ts";
-import type { ApplicationOptions } from "../options.ts";
+import { type DependencyOptions, withAddresses } from "../dependency-option.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
 import type { Endpoint, EndpointKind } from "./common/endpoint.ts";
 import { ID, type Templates } from "./common/templates.ts";
@@ -60,7 +59,9 @@ export interface DeliverySpec {
 
 /** Parses the options that describe input and output. Throws ClusterError INVALID_ARGUMENT. */
 export function deliverySpecOf(
-  options: DeliveryOptions & Pick<ApplicationOptions, "dependencies">,
+  options: DeliveryOptions & {
+    readonly dependencies?: readonly (string | DependencyOptions)[] | undefined;
+  },
 ): DeliverySpec {
   const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee } = options;
   // Rule `order-per-key`: inputs that each have their own key have no order.

@@ -11,7 +11,7 @@ import { type Dependency, DependencyRelays } from "../../wire/dependency/relays.
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import type { Program, Routes } from "../processes/spec.ts";
 import { parseLocation } from "./location.ts";
-import { withPlaceholder } from "./option.ts";
+import { withPlaceholder } from "../dependency-option.ts";
 import type { DependencySpec } from "./spec.ts";
 import { Webhook } from "./webhook.ts";
 

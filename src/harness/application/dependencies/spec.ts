@@ -5,10 +5,10 @@ import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../timeline/run-events.ts";
 import type { Dependency } from "../../wire/dependency/relays.ts";
 import { type DeliveryOptions, deliverySpecOf } from "../delivery/spec.ts";
-import type { ApplicationOptions, DependencyOptions } from "../options.ts";
+import { type DependencyOptions, longFormOf } from "../dependency-option.ts";
+import type { ApplicationOptions } from "../options.ts";
 import { type Environment, processesOf } from "../processes/spec.ts";
 import { type Location, parseLocation, requiresTls } from "./location.ts";
-import { longFormOf } from "./option.ts";
 
 const NAME = /^[A-Za-z_][\w.-]*$/;
 

@@ -5,7 +5,7 @@ import type { core, ZodType } from "zod";
 import { unknownName } from "../../../base/unknown-name.ts";
 import { messageOf } from "../../../client/errors.ts";
 import { SHELL } from "../../application/execution/process-tree.ts";
-import type { DependencyOptions } from "../../application/options.ts";
+import type { DependencyOptions } from "../../application/dependency-option.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
 

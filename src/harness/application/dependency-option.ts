@@ -1,5 +1,14 @@
 // The CLI loads this file when it starts, so it imports no code.
-import type { DependencyOptions } from "../options.ts";
+
+/** A server besides Kafka that the application calls. */
+export interface DependencyOptions {
+  /** The variable that has its address or, with `address`, the name of its placeholder. */
+  readonly name: string;
+  /** A URL or `HOST:PORT`. */
+  readonly address?: string | undefined;
+  /** The port of its relay on 127.0.0.1, for an application whose config file has the address. Default: a free port. */
+  readonly listen?: number | undefined;
+}
 
 /** Returns an element of the option `dependencies` in its long form. */
 export function longFormOf(option: string | DependencyOptions): DependencyOptions {
