@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import type { AuditReport } from "../../../src/harness/report/types.ts";
-import { startCluster } from "../../../src/index.ts";
+import { type RunOptions, startCluster } from "../../../src/index.ts";
 import { CliProcess } from "../../support/cli.ts";
 import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { outputOf } from "../../support/programs.ts";
@@ -72,7 +72,7 @@ export async function runInCopy(
   const reportFile = join(folder, "holdfast-report/report.json");
   expect(existsSync(reportFile), `the run exited with ${code}:\n${stderr.slice(-4000)}`).toBe(true);
   const report = JSON.parse(readFileSync(reportFile, "utf8")) as AuditReport;
-  const truth = await truthOf(observer, join(folder, "cluster"));
+  const truth = await truthOf(observer, folder);
   console.info(
     `${folder}: ${report.verdict} in ${seconds} s; the truth is ${JSON.stringify(truth)}`,
   );
@@ -107,7 +107,10 @@ export function expectTrueCounts({ report, truth }: Outcome): void {
 }
 
 /** Starts the run's cluster again, so that kcat can read the committed records of its topics. */
-async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
+async function truthOf(observer: Observer, folder: string): Promise<Truth> {
+  const saved = readFileSync(join(folder, "holdfast-report/run.json"), "utf8");
+  const { topics = {} } = (JSON.parse(saved) as { options: RunOptions }).options;
+  const dataDir = join(folder, "cluster");
   const cluster = await startCluster({ dataDir, ledger: false, timeoutMs: START_TIMEOUT_MS });
   try {
     const kcat = [
@@ -119,6 +122,7 @@ async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
       "isolation.level=read_committed",
     ];
     const partitions = new Map<readonly string[], readonly string[]>();
+    const initialCounts = new Map<readonly string[], number | undefined>();
     const ids = await observer.read(async (topic) => {
       const output = await outputOf("kcat", [...kcat, "-f", String.raw`%p %s\n`, "-t", topic]);
       const lines = output.split("\n");
@@ -127,12 +131,14 @@ async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
         found,
         lines.flatMap((line) => idsInText(line).map(() => line.split(" ")[0]!)),
       );
+      initialCounts.set(found, topics[topic]?.partitions);
       return found;
     });
     const accepted = withoutProbes(
       ids.accepted,
       partitions.get(ids.accepted),
       new Set(ids.arrived),
+      initialCounts.get(ids.accepted),
     );
     const arrivals = ids.arrived.filter((id) => accepted.has(id));
     const arrived = new Set(arrivals).size;
@@ -148,12 +154,13 @@ async function truthOf(observer: Observer, dataDir: string): Promise<Truth> {
 
 /**
  * Leaves out the inputs of each partition before the first that has arrived: the application had not started yet.
- * A partition of which nothing has arrived keeps all of its inputs.
+ * A partition keeps all of its inputs if nothing has arrived from it, or if a scenario has added it to the initial ones.
  */
 function withoutProbes(
   inputs: readonly string[],
   partitions: readonly string[] | undefined,
   arrived: ReadonlySet<string>,
+  initialCount = Infinity,
 ): Set<string> {
   const waiting = new Set(
     inputs.flatMap((id, index) => (arrived.has(id) ? [partitions?.[index]] : [])),
@@ -161,7 +168,7 @@ function withoutProbes(
   return new Set(
     inputs.filter((id, index) => {
       if (arrived.has(id)) waiting.delete(partitions?.[index]);
-      return !waiting.has(partitions?.[index]);
+      return !waiting.has(partitions?.[index]) || Number(partitions?.[index]) >= initialCount;
     }),
   );
 }
