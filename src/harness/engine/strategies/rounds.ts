@@ -41,8 +41,10 @@ export class Rounds implements Strategy {
   readonly #begun = new Set<string>();
   /** For the sources whose traffic has ceased, its last time. Waiting for them again is of no use. */
   readonly #ceased = new Map<string, number>();
-  /** The latest step of each scenario. */
-  readonly #latest = new Map<string, ScenarioStep>();
+  /** The latest point of each scenario. */
+  readonly #latest = new Map<string, ScenarioPoint>();
+  /** The ids of the planned points that have missed, and have got a second try. */
+  readonly #retried = new Set<string>();
 
   /** `names` may be those of sets. */
   constructor(names: readonly string[], seed: number, config: RunConfig) {
@@ -69,8 +71,14 @@ export class Rounds implements Strategy {
   read(event: RunEvent): void {
     this.#traffic.read(event);
     if (event.kind !== "step-end" || event.outcome !== "missed") return;
-    const step = this.#latest.get(event.name) ?? { scenario: event.name };
+    const point = this.#latest.get(event.name);
+    const step = point?.steps[0] ?? { scenario: event.name };
     for (const [source, lastMs] of this.#sourcesOf(step)) this.#ceased.set(source, lastMs);
+    // The traffic may only have paused: a consumer sends no fetch while it works through a long batch.
+    const id = this.planned().find((each) => each.id === point?.id)?.id;
+    if (id === undefined || this.#retried.has(id)) return;
+    this.#retried.add(id);
+    this.#begun.delete(id);
   }
 
   /**
@@ -99,7 +107,7 @@ export class Rounds implements Strategy {
     const { minMs, maxMs } = this.count === 0 ? FIRST_ROUND_PAUSE : LATER_PAUSE;
     return points.map(({ id, steps: [aim] }, index) => {
       this.#begun.add(id);
-      this.#latest.set(aim.scenario, aim);
+      this.#latest.set(aim.scenario, { id, steps: [aim] });
       const timeoutMs = timeoutOf(this.#intervalOf(aim));
       const step = {
         ...aim,

@@ -115,6 +115,15 @@ describe("a round", () => {
     expect(rounds.planned()).toHaveLength(2);
   });
 
+  test("gives a scenario that has missed one more try when its requests resume", () => {
+    const { send, finishRound } = setUp("lost-ack");
+    const tries = [1, 2, 3].map(() => {
+      send("Produce");
+      return finishRound("missed");
+    });
+    expect(tries).toEqual([["lost-ack orders"], ["lost-ack orders"], []]);
+  });
+
   test("after the first has every scenario once, in an order that the seed determines", () => {
     const secondRoundOf = (seed: number): string[] => {
       const { send, rounds, finishRound } = setUp("all", {}, seed);
