@@ -9,6 +9,7 @@ import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
 import { clientFix } from "./fix.ts";
+import { isOnApplication, mainFaultOf } from "./nearby-fault.ts";
 import type { ClientChange, Cause, Library } from "../cause.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
@@ -155,7 +156,11 @@ function explain(
     fix: clientFix(evidence, last.clientId, [...changes, "check-results"]),
   });
   if (!isRetriable(last)) return because({ code: "not-retriable", error });
-  const exit = evidence.cluster.applicationFault(last.arrivalMs, last.resultMs + MAX_BACKOFF_MS);
+  // A write may also be sent during the shutdown that ends its process.
+  const main = mainFaultOf(evidence, fault);
+  const exit =
+    evidence.cluster.applicationFault(last.arrivalMs, last.resultMs + MAX_BACKOFF_MS) ??
+    (main !== null && isOnApplication(main) ? main : null);
   if (exit !== null)
     return {
       ...because({ code: "interrupted-before-retry", error }, "flush-on-exit"),

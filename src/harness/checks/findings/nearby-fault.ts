@@ -9,10 +9,16 @@ const REACH_MS = 10_000;
 /** A fault on a single request has no duration. The fault that it prepares follows within this time. */
 const PREPARATION_MS = 1000;
 
+/** Whether a fault stops, kills or freezes a process of the application. */
+export function isOnApplication({ kind }: LedgerFault): boolean {
+  return kind.startsWith("application-");
+}
+
 /** Whether a fault makes the application drop the work that it holds in memory. */
-export function isInterruption({ kind }: LedgerFault): boolean {
+export function isInterruption(fault: LedgerFault): boolean {
+  const { kind } = fault;
   return (
-    kind.startsWith("application-") ||
+    isOnApplication(fault) ||
     kind === "rebalance" ||
     kind === "expire-member" ||
     kind === "expire-transaction"
@@ -55,8 +61,9 @@ export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | nul
 }
 
 /**
- * Returns the fault that another one has prepared, or else that one. A scenario prepares a fault by another
- * that lasts until it begins, as when it discards a write and then kills the application.
+ * Returns the fault that another one has prepared or completed, or else that one. A scenario prepares a fault by
+ * another that lasts until it begins, as when it discards a write and then kills the application. It completes a
+ * fault on the application by one within it, as when it discards the writes of a process that has exited.
  */
 export function mainFaultOf({ cluster }: Evidence, fault: LedgerFault | null): LedgerFault | null {
   if (fault === null || fault.scenario === null) return fault;
@@ -64,7 +71,13 @@ export function mainFaultOf({ cluster }: Evidence, fault: LedgerFault | null): L
   const isPrepared = (later: LedgerFault): boolean =>
     later.scenario === scenario &&
     later.kind !== fault.kind &&
+    (isOnApplication(later) || !isOnApplication(fault)) &&
     startMs < later.startMs &&
     later.startMs <= (endMs ?? Infinity) + PREPARATION_MS;
-  return cluster.faults.findLast(isPrepared) ?? fault;
+  const isCompleted = (outer: LedgerFault): boolean =>
+    outer.scenario === scenario &&
+    isOnApplication(outer) &&
+    outer.startMs <= startMs &&
+    startMs <= (outer.endMs ?? Infinity);
+  return cluster.faults.findLast(isPrepared) ?? cluster.faults.findLast(isCompleted) ?? fault;
 }

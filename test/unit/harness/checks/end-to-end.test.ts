@@ -184,6 +184,21 @@ describe("missing", () => {
     },
   );
 
+  test("blames a shutdown, and not the discarding of the write that it has not waited for", async () => {
+    const [script, scenario] = [new Script(), "application-restart"];
+    script.send(["101", "102"]);
+    script.fault("application-restart", [], { scenario, durationMs: 3_000 });
+    script.wait(100);
+    script.fault("drop-request", [1], { id: 1, durationMs: 0, scenario });
+    script.send(["103"], { result: "no-response", faultId: 1 });
+    script.send(["without an id"], { connection: "second" });
+    const { findings } = await script.audit(delivered([0, 1]));
+    expect(findings.filter(({ kind }) => kind === "missing")).toMatchObject([
+      { fault: { kind: scenario }, causeCode: "unsent-at-interruption" },
+      { fault: { kind: scenario }, causeCode: "interrupted-before-retry" },
+    ]);
+  });
+
   test.each([
     ["before", "committed-before-interruption", "Commit only after the output is acknowledged"],
     ["after", "dropped-after-restart", "mark a record as seen only after"],
