@@ -13,7 +13,7 @@ export type CodedDoubt =
       readonly code: "unsupported-faults";
       readonly target: TargetInfo;
       readonly limit: TargetLimit;
-      /** What has named them. `whole-plan` is a plan or a replay that has no other step. */
+      /** The source that has named the faults. `whole-plan` is a plan or a replay that has no other step. */
       readonly origin: "option" | "plan" | "replay" | "whole-plan";
     }
   | { readonly code: "fault-missed"; readonly names: readonly string[] }

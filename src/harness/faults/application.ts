@@ -14,7 +14,7 @@ export interface ApplicationControl {
   readonly feed?: FeedControl | undefined;
   /** Absent unless the run has a sink. */
   readonly output?: OutputView | undefined;
-  /** As in `Situation`. */
+  /** Whether the source of the input can deliver it again, or has got a response, so that SIGKILL need lose none. */
   readonly survivesKill?: boolean | undefined;
   /** Absent unless the application has dependencies. */
   readonly dependencies?: DependencyControl | undefined;
@@ -46,7 +46,7 @@ export interface FeedControl {
   whileDrained(action: () => Promise<void>): Promise<void>;
 }
 
-/** What the timeline shows so far about the application's output, and about the commits of its input. */
+/** The application's output so far, and the commits of its input, according to the timeline. */
 export interface OutputView {
   /** The expected sinks that are topics. */
   readonly topics: readonly string[];

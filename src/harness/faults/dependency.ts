@@ -1,4 +1,4 @@
-// What faults need of the systems that the application calls besides Kafka. src/harness/wire/dependency implements it.
+// The interface through which faults reach the application's dependencies. src/harness/wire/dependency implements it.
 import type { HeldCall } from "./target.ts";
 
 /** The protocol in which a relay reads the calls to a dependency. With `tcp`, it knows only who is sending. */

@@ -295,7 +295,7 @@ export interface OtherServerEvent {
   readonly address: string;
 }
 
-/** What a call has done in the dependency, whatever the application was told. */
+/** The effect of a call on the dependency, regardless of the response that the application got. */
 export type CallEffect =
   /** The dependency has reported success or, with TCP, has responded. */
   | "applied"

@@ -109,7 +109,7 @@ export interface LedgerFault {
   readonly startMs: number;
   /** Null if it was still in force at the audit. */
   readonly endMs: number | null;
-  /** What a `configure-topic` fault has set. Null removes a config. */
+  /** The configs that a `configure-topic` fault has set. Null removes a config. */
   readonly change?: {
     readonly topic: string;
     readonly config: Readonly<Record<string, string | null>>;

@@ -23,7 +23,7 @@ export interface Route {
   readonly responseFault?: () => TcpFault | undefined;
 }
 
-/** What travels in one direction of a connection: bytes, and last a FIN or a reset. */
+/** A unit that travels in one direction of a connection: bytes, and last a FIN or a reset. */
 export type Segment = Buffer | "end" | "reset";
 
 /** One direction of a relayed connection. */

@@ -1,4 +1,4 @@
-// What the Node applications share: the kafkajs client, and a retry loop.
+// The kafkajs client and the retry loop that the Node applications share.
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Kafka, logLevel } = require("kafkajs");
 

@@ -67,7 +67,7 @@ function specOf(
   options: ApplicationOptions,
   inherited: Environment,
 ): DependencySpec {
-  // What stands in the place of the name may be a URL with a password.
+  // The text in the place of the name may be a URL with a password.
   if (!NAME.test(name))
     fail("A --dependency has no name. Use VARIABLE or NAME=ADDRESS, as in db=localhost:5432.");
   if (address === "")

@@ -8,7 +8,7 @@ import type { Work } from "./work.ts";
 const MAX_REPLAY_COUNT = 10;
 
 /**
- * What the application has done since a wait began. Input is old or new by that time. Only finitely many events
+ * The application's progress since a wait began. Input is old or new by that time. Only finitely many events
  * move the deadline, so that the healthy partitions cannot prolong the wait for a stuck one.
  */
 export class Progress {

@@ -1,4 +1,4 @@
-// What a dependency, or the network before it, can do to the application's calls: one scenario for each outcome.
+// One scenario for each outcome that a dependency, or the network before it, can give to the application's calls.
 // The policies follow Rainmaker (Chen et al., NSDI 2023).
 import type { DependencyProtocol } from "../dependency.ts";
 import type { DependencyFault, DependencyStep, HangFault } from "../plan.ts";

@@ -3,7 +3,7 @@ import type { Evidence } from "../../checks/evidence/evidence.ts";
 import { type Call, hasFailed } from "../../checks/calls.ts";
 import type { TraceStep } from "../types.ts";
 
-/** Of an id's calls, a trace shows this many of the first, and the last. */
+/** The number of an id's first calls that a trace shows. It also shows the last one. */
 const MAX_FIRST_CALLS = 4;
 
 /** Returns the calls to dependencies that carry each of these inputs, in one pass over the timeline. */

@@ -1,4 +1,4 @@
-// What a protocol gives to the relay, and what it gets. A protocol never sees a rule or a fault.
+// The interface between a protocol and the relay. A protocol never sees a rule or a fault.
 import type { Address } from "../../../base/address.ts";
 import type { DependencyProtocol } from "../../faults/dependency.ts";
 import type { CallEffect } from "../../timeline/run-events.ts";

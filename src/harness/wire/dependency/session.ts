@@ -10,7 +10,7 @@ const BLOCKED = { isBlocked: true, latencyMs: 0 };
 /** The silence after which a client is taken to wait for the server. Nothing in its bytes shows that. */
 const PAUSE_MS = 500;
 
-/** What a session needs of the relay of its dependency. */
+/** The relay of a dependency, as its sessions use it. */
 export interface Endpoint {
   readonly name: string;
   readonly clock: Clock;

@@ -30,7 +30,7 @@ class TcpFramer implements Framer {
   }
 
   onResponse(bytes: Buffer): void {
-    // What the server sends while the call is stalled belongs to an earlier one.
+    // Bytes that the server sends while the call is stalled belong to an earlier call.
     if (this.#call?.isSent !== true) {
       this.#link.respond(bytes);
       return;

@@ -5,9 +5,9 @@ import { encode, errorResponse } from "./messages.ts";
 export const SHUTDOWN = "57P01";
 export const DEADLOCK = "40P01";
 
-/** What an open connection gets in a fast shutdown. */
+/** The error that an open connection gets in a fast shutdown. */
 export const TERMINATED = fatal(SHUTDOWN, "terminating connection due to administrator command");
-/** What a new connection gets. */
+/** The error that a new connection gets. */
 export const SHUTTING_DOWN = fatal("57P03", "the database system is shutting down");
 export const DEADLOCK_DETECTED = errorResponse("ERROR", DEADLOCK, "deadlock detected");
 
