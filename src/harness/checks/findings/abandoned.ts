@@ -156,11 +156,7 @@ function explain(
     fix: clientFix(evidence, last.clientId, [...changes, "check-results"]),
   });
   if (!isRetriable(last)) return because({ code: "not-retriable", error });
-  // A write may also be sent during the shutdown that ends its process.
-  const main = mainFaultOf(evidence, fault);
-  const exit =
-    evidence.cluster.applicationFault(last.arrivalMs, last.resultMs + MAX_BACKOFF_MS) ??
-    (main !== null && isOnApplication(main) ? main : null);
+  const exit = interruptionOf(evidence, last, fault);
   if (exit !== null)
     return {
       ...because({ code: "interrupted-before-retry", error }, "flush-on-exit"),
@@ -175,6 +171,19 @@ function explain(
     return because({ code: "deadline-passed", error }, "delivery-timeout");
   if (sends.length < maxAttempts) return because({ code: "retry-omitted", error });
   return because({ code: sends.length > 1 ? "out-of-retries" : "not-retried", error }, "retries");
+}
+
+/** Returns the fault on the application that began before a send's retry was due, or during which the send failed. */
+function interruptionOf(
+  evidence: Evidence,
+  send: Send,
+  fault: LedgerFault | null,
+): LedgerFault | null {
+  const main = mainFaultOf(evidence, fault);
+  return (
+    evidence.cluster.applicationFault(send.arrivalMs, send.resultMs + MAX_BACKOFF_MS) ??
+    (main !== null && isOnApplication(main) ? main : null)
+  );
 }
 
 /** Whether a record has waited for longer than a backoff, during its attempts or for a node after them, in a library with a deadline. */
