@@ -1,6 +1,7 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type {
   ApplicationFaultKind,
+  Capability,
   ClusterFault,
   ExpiryFaultKind,
   NodeSelector,
@@ -185,4 +186,11 @@ export function withoutSteps(
       kept[kept.length - 1] = { ...previous, pauseMs: step.pauseMs };
   }
   return kept;
+}
+
+/** Returns what a target must be able to do for a fault on a dependency. It is not in table.ts, which loads zod. */
+export function dependencyCapabilitiesFor(fault: DependencyFault): readonly Capability[] {
+  const kind = "meanwhile" in fault ? fault.meanwhile : undefined;
+  const isOnGroup = kind === "expire-member" || kind === "rebalance";
+  return isOnGroup ? ["admin", "application"] : ["application"];
 }

@@ -15,6 +15,7 @@ import {
   UNPLANNED_FAULT_KINDS,
 } from "./faults.ts";
 import {
+  dependencyCapabilitiesFor,
   type DependencyFault,
   isDependencyFault,
   type PlannedFault,
@@ -417,11 +418,7 @@ export function protocolOfError(error: string): DependencyProtocol {
 
 /** Returns what a target must be able to do for a fault. */
 export function capabilitiesFor(fault: PlannedFault | DependencyFault): readonly Capability[] {
-  if (isDependencyFault(fault)) {
-    const kind = "meanwhile" in fault ? fault.meanwhile : undefined;
-    const isOnGroup = kind === "expire-member" || kind === "rebalance";
-    return isOnGroup ? ["admin", "application"] : ["application"];
-  }
+  if (isDependencyFault(fault)) return dependencyCapabilitiesFor(fault);
   if (isClusterFault(fault)) return [CLUSTER_FAULTS[fault.kind].needs];
   if (isApplicationFault(fault)) return APPLICATION_FAULTS[fault.kind].needs;
   return isExpiryFault(fault) ? EXPIRY_FAULTS[fault.kind].needs : ["requests"];

@@ -1,9 +1,13 @@
 // One scenario for each outcome that a dependency, or the network before it, can give to the application's calls.
 // The policies follow Rainmaker (Chen et al., NSDI 2023).
 import type { DependencyProtocol } from "../dependency.ts";
-import type { DependencyFault, DependencyStep, HangFault } from "../plan.ts";
+import {
+  dependencyCapabilitiesFor,
+  type DependencyFault,
+  type DependencyStep,
+  type HangFault,
+} from "../plan.ts";
 import type { DependencyScenario } from "../selection.ts";
-import { capabilitiesFor } from "../table.ts";
 import type { Situation } from "../types.ts";
 
 /**
@@ -107,7 +111,7 @@ function scenarioOf(
     description,
     estimatedMs: Math.max(extent.repeatMs ?? 0, ...durationsMs) + RECOVERY_MS,
     apis: [],
-    needs: [...new Set(all.flatMap(capabilitiesFor))],
+    needs: [...new Set(all.flatMap(dependencyCapabilitiesFor))],
     appliesTo: ({ hasDependencies }) => hasDependencies,
     outcomes: Object.fromEntries(
       Object.entries(faults).map(([protocol, fault]) => [protocol, { fault, ...extent }]),
