@@ -25,7 +25,7 @@ export interface Scenario {
   readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
   /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
   readonly isDefaultForTopic?: TopicFilter | undefined;
-  /** Whether it changes the cluster for good. As a member of a set, it is played once, after the last round. */
+  /** Whether the scenario changes the cluster for good. As a member of a set, it is played once, after the last round. */
   readonly isLast?: boolean | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
   readonly appliesTo?: ((situation: Situation) => boolean) | undefined;

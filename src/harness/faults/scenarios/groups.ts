@@ -23,7 +23,7 @@ import type { HeldRequest } from "../target.ts";
 import type { Hold, Scenario, ScenarioRun } from "../types.ts";
 
 const REBALANCE_COUNT = 2;
-/** The interval of most clients' heartbeats. None is more than twice as long by default. */
+/** The interval of most clients' heartbeats. No client's default is more than twice as long. */
 const HEARTBEAT_MS = 3_000;
 /** A member commits as soon as it loses its partitions, so this need only cover the reads of the offsets and the sinks. */
 const REVOCATION_HOLD_MS = 3_000;

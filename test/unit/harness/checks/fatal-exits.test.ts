@@ -122,7 +122,7 @@ describe("a command that exits with an error", () => {
     return new Script().audit(delivered(arrived, { runEvents: run.events, sink }));
   }
 
-  test("passes at a lone fatal error, and the ids that it had in memory are a warning", async () => {
+  test("passes at a single fatal error, and the ids that it had in memory are a warning", async () => {
     expect(await auditOf([BEGIN, FATAL], [])).toMatchObject({
       verdict: "passed",
       findings: [{ kind: "missing", severity: "warning", count: 4 }],
