@@ -1,6 +1,7 @@
 // Rule `stated-scope`: a pass says in one line what was broken and what was not.
 import { parseAddress } from "../../base/address.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
+import { isOnApplication } from "../checks/evidence/cluster-history.ts";
 import type { FaultEvent } from "../checks/types.ts";
 import { isDependencyFault } from "../faults/plan.ts";
 import { passLimitsOf } from "./target.ts";
@@ -46,7 +47,7 @@ function describeBroken(report: AuditReport): string {
   const broken: string[] = [];
   const spared: string[] = [];
   (faults.some(isOnKafka) ? broken : spared).push(kafka);
-  (faults.some(({ kind }) => isOnProcess(kind)) ? broken : spared).push("the process");
+  (faults.some(isOnApplication) ? broken : spared).push("the process");
   broken.push(...dependencies.broken);
   spared.push(...sparedServersOf(dependencies));
   return `Broken: ${list(broken)}.${spared.length === 0 ? "" : ` Not broken: ${list(spared)}.`}`;
@@ -74,13 +75,9 @@ function isOnKafka(
   faults: readonly FaultEvent[],
 ): boolean {
   return (
-    !isOnProcess(kind) &&
+    !isOnApplication({ kind }) &&
     !isDependencyFault({ kind }) &&
     (scenario === null ||
-      !faults.some((each) => each.scenario === scenario && isOnProcess(each.kind)))
+      !faults.some((each) => each.scenario === scenario && isOnApplication(each)))
   );
-}
-
-function isOnProcess(kind: FaultEvent["kind"]): boolean {
-  return kind.startsWith("application-");
 }

@@ -166,8 +166,8 @@ export class ClusterHistory {
 
   /** Returns the first fault between the two times that stopped, killed or froze a process of the application. */
   applicationFault(fromMs: number, toMs: number): LedgerFault | null {
-    const matches = ({ kind, startMs }: LedgerFault): boolean =>
-      kind.startsWith("application-") && fromMs <= startMs && startMs <= toMs;
+    const matches = (fault: LedgerFault): boolean =>
+      isOnApplication(fault) && fromMs <= fault.startMs && fault.startMs <= toMs;
     return this.faults.find(matches) ?? null;
   }
 
@@ -177,6 +177,11 @@ export class ClusterHistory {
       kinds.some((each) => each === kind) && fromMs <= startMs && startMs <= toMs;
     return this.faults.findLast(matches) ?? null;
   }
+}
+
+/** Whether a fault stops, kills or freezes a process of the application. */
+export function isOnApplication({ kind }: Pick<LedgerFault, "kind">): boolean {
+  return kind.startsWith("application-");
 }
 
 /** Returns the last of `items` that began by `timeMs`, or the first if none did. */

@@ -1,3 +1,4 @@
+import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import {
   explainTooLarge,
@@ -9,7 +10,7 @@ import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
 import { clientFix } from "./fix.ts";
-import { isOnApplication, mainFaultOf } from "./nearby-fault.ts";
+import { mainFaultOf } from "./nearby-fault.ts";
 import type { ClientChange, Cause, Library } from "../cause.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
 import type { LedgerFault } from "../../timeline/source.ts";

@@ -1,4 +1,4 @@
-import { FAULT_TIME_SLACK_MS } from "../evidence/cluster-history.ts";
+import { FAULT_TIME_SLACK_MS, isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 
@@ -8,11 +8,6 @@ import type { LedgerFault } from "../../timeline/source.ts";
 const REACH_MS = 10_000;
 /** A fault on a single request has no duration. The fault that it prepares follows within this time. */
 const PREPARATION_MS = 1000;
-
-/** Whether a fault stops, kills or freezes a process of the application. */
-export function isOnApplication({ kind }: LedgerFault): boolean {
-  return kind.startsWith("application-");
-}
 
 /** Whether a fault makes the application drop the work that it holds in memory. */
 export function isInterruption(fault: LedgerFault): boolean {
@@ -25,7 +20,7 @@ export function isInterruption(fault: LedgerFault): boolean {
   );
 }
 
-/** Returns the first interruption of the application soon after `timeMs`, or the shutdown that was under way. */
+/** Returns the first interruption of the application soon after `timeMs`, or the shutdown that was in progress. */
 export function interruptionAfter({ cluster }: Evidence, timeMs: number): LedgerFault | null {
   const isSoon = ({ kind, startMs, endMs }: LedgerFault): boolean =>
     timeMs - FAULT_TIME_SLACK_MS <=
