@@ -14,14 +14,25 @@ export function hasFailed({ protocol, status, fault, effect }: Call): boolean {
   return protocol === "http" ? /^(5..|429)$/.test(status) : status !== "00000";
 }
 
+/** The calls with one operation to one dependency. */
+class OperationTraffic {
+  readonly name: string;
+  readonly all = new Occurrences();
+  carriesInput = false;
+  /** The number of calls that cannot belong to a start or a shutdown, as those of a schema migration do. */
+  workCount = 0;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+}
+
 /** The calls to one dependency. */
 class DependencyTraffic implements CallSummary {
   readonly name: string;
   protocol: CallSummary["protocol"] = "tcp";
   readonly all = new Occurrences();
-  /** The number of calls that cannot belong to a start or a shutdown, as those of a schema migration do. */
-  workCount = 0;
-  readonly byOperation = new Map<string, { name: string; count: number; carriesInput: boolean }>();
+  readonly byOperation = new Map<string, OperationTraffic>();
 
   constructor(name: string) {
     this.name = name;
@@ -29,11 +40,15 @@ class DependencyTraffic implements CallSummary {
 
   get interval(): CallSummary["interval"] {
     const { lastMs, maxGapMs } = this.all;
-    return { lastMs, maxGapMs, isSteady: this.workCount > 1 };
+    const workCount = [...this.byOperation.values()].reduce((sum, each) => sum + each.workCount, 0);
+    return { lastMs, maxGapMs, isSteady: workCount > 1 };
   }
 
   get operations(): CallSummary["operations"] {
-    return [...this.byOperation.values()].sort((a, b) => b.count - a.count);
+    const seen = [...this.byOperation.values()].sort((a, b) => b.all.count - a.all.count);
+    const working = seen.filter(({ carriesInput, workCount }) => carriesInput || workCount > 1);
+    // Before the first step, only their span shows that calls without an id recur.
+    return working.length > 0 ? working : seen.filter(({ all }) => all.isSteady);
   }
 }
 
@@ -45,8 +60,8 @@ export class Calls implements EventReader {
   #isRunning = false;
   /** The number of steps that have begun and not ended. */
   #openStepCount = 0;
-  /** The dependency of each call without an id in the current step. If a process exits, they may be its shutdown's. */
-  #undecided: DependencyTraffic[] = [];
+  /** The operation of each call without an id in the current step. If a process exits, they may be its shutdown's. */
+  #undecided: OperationTraffic[] = [];
 
   read(event: RunEvent): void {
     this.#starts.read(event);
@@ -61,20 +76,21 @@ export class Calls implements EventReader {
       this.#openStepCount = event.names.length;
     } else if (event.kind === "step-end") {
       this.#openStepCount -= 1;
-      for (const traffic of this.#undecided.splice(0)) traffic.workCount += 1;
+      for (const operation of this.#undecided.splice(0)) operation.workCount += 1;
     } else if (event.kind === "dependency-call" && event.operation !== "connect") this.#add(event);
   }
 
   #add({ endpoint, protocol, operation: name, inputs, startMs }: Call): void {
     const traffic = this.byEndpoint.get(endpoint) ?? new DependencyTraffic(endpoint);
-    const operation = traffic.byOperation.get(name) ?? { name, count: 0, carriesInput: false };
+    const operation = traffic.byOperation.get(name) ?? new OperationTraffic(name);
     this.byEndpoint.set(endpoint, traffic);
     traffic.byOperation.set(name, operation);
-    operation.count += 1;
+    operation.all.add(startMs);
     operation.carriesInput ||= inputs.length > 0;
     if (protocol !== "tcp") traffic.protocol = protocol;
     traffic.all.add(startMs);
-    if (inputs.length > 0 || (this.#isRunning && this.#openStepCount <= 0)) traffic.workCount += 1;
-    else if (this.#isRunning) this.#undecided.push(traffic);
+    if (inputs.length > 0 || (this.#isRunning && this.#openStepCount <= 0))
+      operation.workCount += 1;
+    else if (this.#isRunning) this.#undecided.push(operation);
   }
 }

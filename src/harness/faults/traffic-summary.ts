@@ -5,7 +5,7 @@ export interface CallSummary {
   readonly name: string;
   readonly protocol: DependencyProtocol;
   readonly interval: Interval;
-  /** The most frequent first. */
+  /** Those that recur while input flows, unlike the ones of a start-up. The most frequent first. */
   readonly operations: readonly { readonly name: string; readonly carriesInput: boolean }[];
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { Call } from "../../../../src/harness/checks/calls.ts";
-import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
+import { type Call, Calls } from "../../../../src/harness/checks/calls.ts";
+import { FEED_CLIENT_ID, type RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { delivered, IDS } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
 
@@ -73,4 +73,40 @@ test.for([
 ] as const)("a duplicate after the lost response to an %s call is %s", async ([effect, code]) => {
   const lost = { status: null, fault: "drop-response", effect } as const;
   expect((await findingOf([lost, {}], [0, 1, 1, 2, 3])).causeCode).toBe(code);
+});
+
+/** An event, a call with that operation, or a pause in ms. */
+type Entry = RunFact | string | number;
+
+function summaryOf(...script: readonly Entry[]) {
+  const calls = new Calls();
+  let timeMs = 0;
+  for (const each of script) {
+    if (typeof each === "number") timeMs += each;
+    else if (typeof each !== "string") calls.read({ ...each, timeMs });
+    else {
+      calls.read({
+        ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: each },
+        ...{ inputs: [], clientPort: 1, startMs: timeMs, timeMs },
+        ...{ status: "00000", fault: null, effect: "applied" },
+      });
+    }
+  }
+  return calls.byEndpoint.get("db")!;
+}
+
+describe("the operations at which faults aim", () => {
+  const start = { kind: "process-start", process: "application" } as const;
+  const faults = { kind: "phase", phase: "faults" } as const;
+  const migration = [start, "CREATE", "CREATE", "INSERT", "INSERT"] as const;
+
+  test.for<[string, Entry[]]>([
+    [
+      "at the first step",
+      [...migration, ...Array.from({ length: 5 }, () => ["SELECT", 500]).flat(), faults],
+    ],
+    ["after a restart", [...migration, faults, "SELECT", "SELECT", 9_000, ...migration]],
+  ])("are not those of a start-up %s", ([, script]) => {
+    expect(summaryOf(...script).operations.map(({ name }) => name)).toEqual(["SELECT"]);
+  });
 });
