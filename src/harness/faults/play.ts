@@ -97,8 +97,8 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     },
     timeOutTransaction: (request) => expire(context, "expire-transaction", request),
     timeOutSession: (request) => expire(context, "expire-member", request),
-    restartIfStopped: (request, inject) =>
-      restartIfStopped(context, request, inject, stepTimeoutMs),
+    restartIfStopped: (request, error, inject) =>
+      restartIfStopped(context, request, error, inject, stepTimeoutMs),
     crashApplication: (request, action) => crashApplication(context, request, action),
     crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
     restartApplication: (request) => restartApplication(context, request),

@@ -3,12 +3,11 @@ import { restartApplication } from "./application-faults.ts";
 import type { InstanceControl } from "./application.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldRequest } from "./target.ts";
-import type { WriteSummary } from "./traffic-summary.ts";
 
 /** How long a client that stops may still send the requests that it had queued. */
 const REACTION_MS = 2_000;
 /** How long the run may take to read a response from a broker's request log. */
-const REQUEST_LOG_WAIT_MS = 1_000;
+const REQUEST_LOG_WAIT_MS = 3_000;
 /** How often a wait checks that log, or whether the process has exited. */
 const POLL_MS = 250;
 
@@ -18,6 +17,7 @@ const clock = new SystemClock();
 export async function restartIfStopped(
   context: StepContext,
   request: HeldRequest,
+  error: string,
   inject: () => Promise<void>,
   timeoutMs: number,
 ): Promise<void> {
@@ -26,14 +26,12 @@ export async function restartIfStopped(
   const instance = (await application?.instanceAt(request.clientPort)) ?? null;
   const startMs = clock.wallMs();
   await inject();
-  const writes = instance === null ? undefined : application?.writes?.get(instance.name);
-  const errors = await errorsOfWrite(writes, startMs);
-  const isSender = senderTest(request, writes);
+  const errors = await errorsOfWrite(context, startMs);
+  const isSender = senderTest(context, instance, request);
   await session.releaseAll(null);
-  if (errors?.length === 0) {
-    log("The write succeeded all the same, so the application got no error.", true);
-    return;
-  }
+  // Rule `recorded-hit`. A process may have got the error unseen, and then still needs its restart.
+  if (errors?.includes(error) !== true) log(`The write got no response with ${error}.`, true);
+  if (errors?.length === 0) return;
   if (instance === null || !(await hasStopped(context, instance, request, isSender, timeoutMs)))
     return;
   log(`The process "${instance.name}" neither went on nor exited, so it needed a restart.`);
@@ -44,16 +42,20 @@ export async function restartIfStopped(
   await restartApplication({ ...context, application: only });
 }
 
-/** Returns the errors of the one write that has been released since `startMs`, or null if no response is seen. */
+/**
+ * Returns the errors of the one write that has been released since `startMs`, or null if no response is seen. A process
+ * that exits at once may not be found as its sender, so the writes of all count.
+ */
 async function errorsOfWrite(
-  writes: WriteSummary | undefined,
+  { application }: StepContext,
   startMs: number,
 ): Promise<readonly string[] | null> {
-  if (writes === undefined) return null;
   const endMs = clock.nowMs() + REQUEST_LOG_WAIT_MS;
   while (clock.nowMs() < endMs) {
-    const { timestampMs = 0, errors = null } = writes.lastWrite ?? {};
-    if (timestampMs >= startMs && errors !== null) return errors;
+    for (const { lastWrite } of application?.writes?.values() ?? []) {
+      const { timestampMs = 0, errors = null } = lastWrite ?? {};
+      if (timestampMs >= startMs && errors !== null) return errors;
+    }
     await delay(clock, POLL_MS);
   }
   return null;
@@ -64,9 +66,11 @@ async function errorsOfWrite(
  * process has now do not count, because they may go on although the sender has stopped.
  */
 function senderTest(
+  { application }: StepContext,
+  instance: InstanceControl | null,
   request: HeldRequest,
-  writes: WriteSummary | undefined,
 ): (clientId: string | null) => boolean {
+  const writes = instance === null ? undefined : application?.writes?.get(instance.name);
   const known = writes && new Set(writes.writerIds);
   return (clientId) => clientId === request.clientId || known?.has(clientId) === false;
 }

@@ -113,11 +113,11 @@ export interface ScenarioRun extends SessionSteps {
   /** Removes the sender of a held request from its group, as its session timeout would. Resolves with false if it is no member. */
   timeOutSession(request: HeldRequest): Promise<boolean>;
   /**
-   * Calls `inject`, which gives a held request an error at which an application may stop on purpose, and lets all
+   * Calls `inject`, which gives a held write an error at which an application may stop on purpose, and lets all
    * requests proceed. If the sender then neither exits nor sends another such request, restarts it as an operator would.
-   * If the request is a write that succeeds, the scenario has nothing to test.
+   * Unless a response with `error` is seen, the scenario has nothing to test.
    */
-  restartIfStopped(request: HeldRequest, inject: () => Promise<void>): Promise<void>;
+  restartIfStopped(request: HeldRequest, error: string, inject: () => Promise<void>): Promise<void>;
   /**
    * Kills the instance that has sent the request, or else any instance, and starts it again. The request, which
    * must then still be held, gets `action` first. Like the next two steps, this lets all requests proceed,

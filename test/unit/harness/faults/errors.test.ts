@@ -9,12 +9,17 @@ import { FakeTarget } from "./fake-target.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
+const REJECTED: WriteSummary = {
+  lastWrite: { timestampMs: Infinity, errors: ["MESSAGE_TOO_LARGE"] },
+  writerIds: new Set(),
+};
+
 /** Plays a scenario with a feed into `feedTopic`, and returns the calls and the reason for a skip. */
 async function play(
   name: ScenarioName,
   target: FakeTarget,
   feedTopic = "inputs",
-  writes?: WriteSummary,
+  writes: WriteSummary = REJECTED,
 ): Promise<string> {
   const instant = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
   const next: TargetSession["next"] = async (query) =>
@@ -24,7 +29,7 @@ async function play(
     application: {
       ...target.application,
       feed: { topic: feedTopic } as FeedControl,
-      writes: writes && new Map([["worker#2", writes]]),
+      writes: new Map([["worker#2", writes]]),
       warn: (sentence: string) => void target.calls.push(sentence),
     },
     log: (sentence: string, isSkipped = false) => {
@@ -56,17 +61,21 @@ describe("record-too-large", () => {
     },
   );
 
+  const rejected = ["MESSAGE_TOO_LARGE"];
+
   test.for<[string, WriteSummary["lastWrite"], boolean]>([
-    ["its write succeeds", { timestampMs: Infinity, errors: [] }, true],
-    ["its write is rejected", { timestampMs: Infinity, errors: ["MESSAGE_TOO_LARGE"] }, false],
-    ["only an earlier write has succeeded", { timestampMs: 1, errors: [] }, false],
-  ])("has nothing to test only without an error: %s", async ([, lastWrite, isSkipped]) => {
+    ["its write is rejected", { timestampMs: Infinity, errors: rejected }, false],
+    ["its batch fits", { timestampMs: Infinity, errors: [] }, true],
+    ["it gets another error", { timestampMs: Infinity, errors: ["NOT_ENOUGH_REPLICAS"] }, true],
+    ["it gets no response", { timestampMs: Infinity, errors: null }, true],
+    ["only an earlier write was rejected", { timestampMs: 1, errors: rejected }, true],
+  ])("recorded-hit: hits only with its error: %s", async ([, lastWrite, isSkipped]) => {
     const target = new FakeTarget(["Produce", "Produce"]);
     const calls = await play("record-too-large", target, "inputs", {
       lastWrite,
       writerIds: new Set(),
     });
-    expect(calls.includes("got no error")).toBe(isSkipped);
+    expect(calls.includes("got no response with")).toBe(isSkipped);
   });
 
   test.for([

@@ -286,7 +286,7 @@ test.for(Object.entries(SCENARIOS))(
               ),
             timeOutTransaction: () => use("admin").then(() => true),
             timeOutSession: () => use("admin").then(() => true),
-            restartIfStopped: (_, inject) => hit().then(inject),
+            restartIfStopped: (_request, _error, inject) => hit().then(inject),
             allowTrafficUntilDiskFails: () => use("disks"),
             failRequestsFor: async (_, faults) => (faults.length > 0 ? use("requests") : undefined),
             lagMetadata: () => use("requests"),
