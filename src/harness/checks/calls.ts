@@ -9,7 +9,8 @@ export type Call = Extract<RunEvent, DependencyCallEvent>;
 
 /** Whether the application got an error or no response. A status such as 404 is a regular result. */
 export function hasFailed({ protocol, status, fault, effect }: Call): boolean {
-  if (protocol === "tcp") return fault === "drop-response" || effect !== "applied";
+  if (protocol === "tcp")
+    return fault === "drop-response" || (effect !== "applied" && effect !== "sent");
   if (status === null || fault === "error" || fault === "error-after-effect") return true;
   return protocol === "http" ? /^(5..|429)$/.test(status) : status !== "00000";
 }
@@ -31,6 +32,7 @@ class OperationTraffic {
 class DependencyTraffic implements CallSummary {
   readonly name: string;
   protocol: CallSummary["protocol"] = "tcp";
+  isSilent = true;
   readonly all = new Occurrences();
   readonly byOperation = new Map<string, OperationTraffic>();
 
@@ -80,7 +82,7 @@ export class Calls implements EventReader {
     } else if (event.kind === "dependency-call" && event.operation !== "connect") this.#add(event);
   }
 
-  #add({ endpoint, protocol, operation: name, inputs, startMs }: Call): void {
+  #add({ endpoint, protocol, operation: name, inputs, startMs, effect }: Call): void {
     const traffic = this.byEndpoint.get(endpoint) ?? new DependencyTraffic(endpoint);
     const operation = traffic.byOperation.get(name) ?? new OperationTraffic(name);
     this.byEndpoint.set(endpoint, traffic);
@@ -88,6 +90,7 @@ export class Calls implements EventReader {
     operation.all.add(startMs);
     operation.carriesInput ||= inputs.length > 0;
     if (protocol !== "tcp") traffic.protocol = protocol;
+    traffic.isSilent &&= protocol === "tcp" && effect !== "applied";
     traffic.all.add(startMs);
     if (inputs.length > 0 || (this.#isRunning && this.#openStepCount <= 0))
       operation.workCount += 1;

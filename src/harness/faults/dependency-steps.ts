@@ -18,6 +18,8 @@ const POLL_MS = 100;
 const NON_WRITES = /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK)$/;
 /** The SQL statements that take row locks as a rule. */
 const ROW_LOCKERS = /^(INSERT|UPDATE|DELETE|MERGE|WITH|COPY|CALL)$/;
+/** The faults that change nothing but a response. */
+const ON_RESPONSES = new Set(["dependency-lost-response", "dependency-slow"]);
 const DEADLOCK = "40P01";
 const STALL = { action: "stall" } as const;
 
@@ -91,12 +93,12 @@ function obstacleTo(
   const { dependencies, calls } = application ?? {};
   if (dependencies?.list().some(({ name }) => name === endpoint) !== true)
     return `The application has no dependency ${endpoint}.`;
-  const [protocol, error] = [
-    calls?.get(endpoint)?.protocol,
-    "error" in fault ? fault.error : undefined,
-  ];
-  if (protocol === undefined || error === undefined || protocol === protocolOfError(error))
-    return null;
+  const summary = calls?.get(endpoint);
+  if (summary === undefined) return null;
+  if (summary.isSilent && ON_RESPONSES.has(fault.kind))
+    return `${endpoint} has sent no response that could be lost or late.`;
+  const [{ protocol }, error] = [summary, "error" in fault ? fault.error : undefined];
+  if (error === undefined || protocol === protocolOfError(error)) return null;
   return `${endpoint} speaks ${protocol}, which has no error ${error}.`;
 }
 

@@ -5,6 +5,8 @@ export interface CallSummary {
   readonly name: string;
   readonly protocol: DependencyProtocol;
   readonly interval: Interval;
+  /** Whether the server has responded to no call, as one that collects logs or metrics. */
+  readonly isSilent: boolean;
   /** Those that recur while input flows, unlike the ones of a start-up. The most frequent first. */
   readonly operations: readonly { readonly name: string; readonly carriesInput: boolean }[];
 }

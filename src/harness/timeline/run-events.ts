@@ -301,6 +301,8 @@ export type CallEffect =
   | "applied"
   /** It has succeeded in a transaction that is still open. */
   | "uncommitted"
+  /** With TCP, it has reached the dependency, and the client has gone on without a response. */
+  | "sent"
   /** It has not reached the dependency, or was rejected. */
   | "none"
   /** It has been sent, and got no response or an HTTP status of 500 or more. */

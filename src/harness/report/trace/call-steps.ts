@@ -45,6 +45,7 @@ function subjectOf({ protocol, operation, endpoint }: Call): string {
 
 function resultOf(call: Call): string {
   const { status, effect, fault } = call;
+  if (effect === "sent") return "was sent";
   if (!hasFailed(call) && call.protocol === "http") return `got ${status}`;
   if (!hasFailed(call))
     return effect === "uncommitted" ? "succeeded in an open transaction" : "succeeded";

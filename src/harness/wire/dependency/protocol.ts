@@ -60,6 +60,8 @@ export interface Link {
   inputsIn(bytes: Buffer): readonly number[];
   /** Whether this call would get a fault. It would not while that of the call in flight is in force. */
   isTargeted(request: Request): boolean;
+  /** Whether the call in flight has been at the server for a while, and no fault keeps its response away. */
+  isUnanswered(): boolean;
   /** Sends the first bytes of a call to the server. */
   begin(request: Request, bytes: Buffer): Call;
   /** Sends other bytes to the server. */

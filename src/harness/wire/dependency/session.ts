@@ -9,6 +9,8 @@ import { TCP } from "./tcp.ts";
 const BLOCKED = { isBlocked: true, latencyMs: 0 };
 /** The silence after which a client is taken to wait for the server. Nothing in its bytes shows that. */
 const PAUSE_MS = 500;
+/** The age of a call from which more bytes of its client show that it does not wait for a response. */
+const UNANSWERED_MS = 100;
 
 /** The relay of a dependency, as its sessions use it. */
 export interface Endpoint {
@@ -83,6 +85,12 @@ export class Session implements Link {
   isTargeted(request: Request): boolean {
     const isFaulted = this.#oldest()?.rule?.isEnded === false;
     return !isFaulted && this.#endpoint.ruleFor(request) !== undefined;
+  }
+
+  isUnanswered(): boolean {
+    const call = this.#oldest();
+    if (call?.isSent !== true || call.rule?.isEnded === false) return false;
+    return this.#endpoint.clock.wallMs() >= call.startMs + UNANSWERED_MS;
   }
 
   begin(request: Request, bytes: Buffer): Call {

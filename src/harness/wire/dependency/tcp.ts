@@ -1,4 +1,4 @@
-// Any protocol over TCP, encrypted or not: a call is the client's bytes until the server sends.
+// Any protocol over TCP, encrypted or not: a call is the client's bytes until the server sends, or the client goes on without that.
 import type { Call, Framer, Link, Protocol } from "./protocol.ts";
 
 export const TCP: Protocol = {
@@ -21,6 +21,10 @@ class TcpFramer implements Framer {
     const request = { operation: "call", inputs: this.#link.inputsIn(bytes) };
     // A client that streams to a silent server would never begin another call, and so escape every fault.
     if (this.#link.isTargeted(request)) this.#end();
+    else if (this.#call !== null && this.#link.isUnanswered()) {
+      this.#call.result = { status: null, effect: "sent" };
+      this.#end();
+    }
     if (this.#call === null) {
       this.#call = this.#link.begin(request, bytes);
       return;

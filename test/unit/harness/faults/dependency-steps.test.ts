@@ -19,6 +19,7 @@ interface Setup {
   readonly isHit?: (rule: CallRule) => boolean;
   readonly hasPendingInput?: boolean;
   readonly survivesKill?: boolean;
+  readonly isSilent?: boolean;
 }
 
 /** Returns a player for an application with the dependency "db", at which each rule meets a call with input 7. */
@@ -28,6 +29,7 @@ function setUp({
   isHit = () => true,
   hasPendingInput = true,
   survivesKill = true,
+  isSilent = false,
 }: Setup = {}) {
   const target = new FakeTarget([]);
   const [rules, ends, results]: [CallRule[], string[], ScenarioResult[]] = [[], [], []];
@@ -48,6 +50,7 @@ function setUp({
   const summary = {
     name: "db",
     protocol,
+    isSilent,
     interval: { lastMs: 1, maxGapMs: 1, isSteady: true },
     operations: operations.map((each) => ({
       name: each.replace("+", ""),
@@ -129,6 +132,15 @@ describe("a fault on a dependency", () => {
     await play({ scenario: "dependency-error-once", timeoutMs: 1 });
     expect(rules.map(({ fault }) => fault.action)).toEqual([...misses, "drop-request"]);
     expect(results).toMatchObject([{ metTraffic: true }]);
+  });
+
+  test("that needs a response has nothing to test at a silent server", async () => {
+    const { rules, results, play } = setUp({ protocol: "tcp", isSilent: true });
+    await play(
+      ...["lost-response", "slow", "down"].map((name) => ({ scenario: `dependency-${name}` })),
+    );
+    expect(results.map(({ isSkipped }) => isSkipped)).toEqual([true, true, undefined]);
+    expect(rules.map(({ fault }) => fault.action)).toEqual(["down"]);
   });
 
   test("has nothing to test in a protocol that lacks its error", async () => {

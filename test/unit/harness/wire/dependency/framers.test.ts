@@ -116,6 +116,7 @@ function open(protocol: Protocol) {
     relayPort: 2,
     inputsIn: () => [],
     isTargeted: () => false,
+    isUnanswered: () => false,
     begin: (_request, bytes) => {
       link.send(bytes);
       return { inputs: new Set(), isSent: true, result: null };

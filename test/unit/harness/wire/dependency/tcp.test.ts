@@ -1,5 +1,6 @@
 import { createServer } from "node:net";
 import { expect, test } from "vitest";
+import { Calls, hasFailed } from "../../../../../src/harness/checks/calls.ts";
 import {
   FIRST_ID,
   listening,
@@ -88,7 +89,28 @@ test("a fault reaches a client that streams to a silent server", async () => {
   expect(await client.closed).toBe("reset");
 });
 
-test("so does a second fault, although the call of the first has no response", async () => {
+test("the calls to a silent server recur without failing, so its outage is planned and hits", async () => {
+  const { client, server, clock, events, relays } = await start();
+  for (let count = 1; count <= 3; count += 1) {
+    client.socket.write("quiet");
+    await spinUntil(() => server.received === "quiet".repeat(count));
+    await clock.advance(100);
+  }
+  const recorded = events.map((event) => ({ ...event, timeMs: 1 }));
+  const calls = new Calls();
+  calls.read({ kind: "phase", phase: "faults", timeMs: 0 });
+  for (const event of recorded) calls.read(event);
+  expect(recorded.map(hasFailed)).toEqual([false, false]);
+  expect(calls.byEndpoint.get("store")).toMatchObject({
+    isSilent: true,
+    interval: { isSteady: true },
+  });
+  const rule = relays.add({ operation: "call", fault: { action: "down" } });
+  client.socket.write("quiet");
+  expect([await client.closed, rule.hits.length]).toEqual(["reset", 1]);
+});
+
+test("a second fault reaches it too, although the call of the first has no response", async () => {
   const { client, server, relays } = await start();
   const first = relays.add({ times: 1, fault: { action: "drop-response" } });
   client.socket.write("quiet");
