@@ -43,6 +43,7 @@ export type { Doubt } from "./harness/report/types.ts";
 export type {
   Advice,
   AuditReport,
+  Breakage,
   Finding,
   Warning,
   Trace,

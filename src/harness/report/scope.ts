@@ -4,9 +4,10 @@ import type { DependencyScope } from "../checks/dependency-use.ts";
 import { isOnApplication } from "../checks/evidence/cluster-history.ts";
 import type { FaultEvent } from "../checks/types.ts";
 import { isDependencyFault } from "../faults/plan.ts";
+import type { TargetInfo } from "../faults/target.ts";
 import { passLimitsOf } from "./target.ts";
 import { formatList, list } from "./text.ts";
-import type { AuditReport } from "./types.ts";
+import type { AuditReport, Breakage } from "./types.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
@@ -33,23 +34,46 @@ export function describeScope(report: AuditReport): string {
 }
 
 function describeBroken(report: AuditReport): string {
-  const {
-    coverage,
-    timeline: { faults },
-    target,
-    dependencies = NO_DEPENDENCIES,
-  } = report;
-  if (coverage?.hit.length === 0 && coverage.skipped.length === 0)
-    return "Nothing was broken: no fault was asked for.";
-  if (faults.length + dependencies.broken.length === 0)
-    return "Nothing was broken: no fault was injected.";
-  const kafka = traitsOf(target).isShared ? "the requests to Kafka" : "Kafka";
+  const { coverage } = report;
+  return coverage?.hit.length === 0 && coverage.skipped.length === 0
+    ? "Nothing was broken: no fault was asked for."
+    : describeBreakage(breakageOf(report), report.target);
+}
+
+export function breakageOf({
+  timeline: { faults },
+  dependencies = NO_DEPENDENCIES,
+}: AuditReport): Breakage {
+  return { kafka: faults.some(isOnKafka), process: faults.some(isOnApplication), dependencies };
+}
+
+/** Returns what several runs have broken together. */
+export function mergeBreakages(all: readonly Breakage[]): Breakage {
+  const namesOf = (key: keyof DependencyScope, except: readonly string[] = []): string[] =>
+    [...new Set(all.flatMap(({ dependencies }) => dependencies[key]))].filter(
+      (name) => !except.includes(name),
+    );
+  const broken = namesOf("broken");
+  const spared = namesOf("spared", broken);
+  const unused = namesOf("unused", [...broken, ...spared]);
+  return {
+    kafka: all.some(({ kafka }) => kafka),
+    process: all.some(({ process }) => process),
+    dependencies: { broken, spared, unused, undescribed: namesOf("undescribed") },
+  };
+}
+
+export function describeBreakage(
+  { kafka, process, dependencies }: Breakage,
+  target: TargetInfo,
+): string {
   const broken: string[] = [];
   const spared: string[] = [];
-  (faults.some(isOnKafka) ? broken : spared).push(kafka);
-  (faults.some(isOnApplication) ? broken : spared).push("the process");
+  (kafka ? broken : spared).push(traitsOf(target).isShared ? "the requests to Kafka" : "Kafka");
+  (process ? broken : spared).push("the process");
   broken.push(...dependencies.broken);
   spared.push(...sparedServersOf(dependencies));
+  if (broken.length === 0) return "Nothing was broken: no fault was injected.";
   return `Broken: ${list(broken)}.${spared.length === 0 ? "" : ` Not broken: ${list(spared)}.`}`;
 }
 

@@ -118,3 +118,11 @@ export interface Warning {
   readonly clientIds?: readonly string[] | undefined;
   readonly fix?: Advice | undefined;
 }
+
+/** The parts of a system that have got faults. */
+export interface Breakage {
+  readonly kafka: boolean;
+  /** Whether a process of the application has. */
+  readonly process: boolean;
+  readonly dependencies: DependencyScope;
+}

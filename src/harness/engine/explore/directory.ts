@@ -22,7 +22,7 @@ const STATE_FILE = "exploration.json";
 const PID_FILE = "runs/pid";
 const FORMAT = "holdfast-exploration";
 /** Raise it when `State` or the ids of points change. */
-const VERSION = 2;
+const VERSION = 3;
 const SUBDIRECTORIES = ["failures", "runs"];
 
 const stateSchema = z.object({

@@ -10,6 +10,7 @@ import {
   describeRemark,
   type Remark,
 } from "../../report/exploration/doubts.ts";
+import { breakageOf, mergeBreakages } from "../../report/scope.ts";
 import type { Reporter, RunReport } from "../../report/reporter.ts";
 import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
@@ -291,7 +292,7 @@ export class Exploration {
   }
 
   /** Plays `plan`, unless `context` has another strategy. */
-  #trial(job: number, plan: Plan, context: Partial<TrialContext> = {}): Promise<TrialResult> {
+  async #trial(job: number, plan: Plan, context: Partial<TrialContext> = {}): Promise<TrialResult> {
     const { trial, directory } = this.#dependencies;
     const { run } = this.#config;
     const reporters: Reporter[] = [];
@@ -299,10 +300,13 @@ export class Exploration {
     this.#state.runCount += 1;
     const signal = AbortSignal.any([this.#config.signal, this.#aborted.signal]);
     const options = { ...run.options, plan, report: directory.runPathOf(job), reporters, signal };
-    return trial(
+    const result = await trial(
       { ...run, options, schedule: { kind: "plan", plan } },
       { strategy: new FixedPlan(plan.steps, run.startTimeoutMs), ...context },
     );
+    const state = this.#state;
+    state.breakage = mergeBreakages([state.breakage ?? [], breakageOf(result.report)].flat());
+    return result;
   }
 
   #save(): Promise<void> {

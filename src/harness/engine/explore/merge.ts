@@ -5,6 +5,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { ExplorationReport, PointState } from "../../report/exploration/types.ts";
 import { describeRemark } from "../../report/exploration/doubts.ts";
+import { mergeBreakages } from "../../report/scope.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { pointsOf } from "./enumeration.ts";
 import { failurePathOf, reportOf } from "./report.ts";
@@ -78,6 +79,7 @@ export function mergeStates(states: readonly State[]): State {
     settings: { ...first.settings, shard: null },
     target: (states.find(({ survey }) => survey !== null) ?? first).target,
     survey: mergeSurveys(states.flatMap(({ survey }) => survey ?? [])),
+    breakage: mergeBreakages(states.flatMap(({ breakage }) => breakage ?? [])),
     results: {},
     failures: [],
     doubts: states.find(({ doubts }) => doubts.length > 0)?.doubts ?? [],

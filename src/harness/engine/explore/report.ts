@@ -39,6 +39,7 @@ export function reportOf(
     verdict,
     ok: verdict === "passed",
     scope,
+    breakage: state.breakage,
     doubts,
     target: state.target,
     unsupportedScenarios: state.unsupportedScenarios,

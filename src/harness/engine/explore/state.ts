@@ -1,6 +1,6 @@
 // The state of an exploration. It is plain JSON, from which the fault points, the order of the search and the
 // report all follow. It is therefore all that must be saved to resume an exploration or to merge its shards.
-import type { Doubt, AuditReport } from "../../report/types.ts";
+import type { Doubt, AuditReport, Breakage } from "../../report/types.ts";
 import type {
   DistinctFailure,
   ExplorationReport,
@@ -74,6 +74,7 @@ export interface State {
   readonly unsupportedScenarios: readonly string[];
   command: readonly string[];
   scope: AuditReport["scope"];
+  breakage?: Breakage | undefined;
   /** Null until the application has passed the run without faults. */
   survey: Survey | null;
   /** By the id of a point. A point that has never been played has none. */

@@ -5,7 +5,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { passLimitsOf } from "../target.ts";
 import { countOf, formatCount, type TimeOrigin } from "../text.ts";
 import type { Conclusion } from "../verdict.ts";
-import { wideningOf } from "../scope.ts";
+import { describeBreakage, wideningOf } from "../scope.ts";
 import {
   type DistinctFailure,
   type ExplorationReport,
@@ -66,6 +66,7 @@ function limitsOf(report: ExplorationReport): string[] {
   const notReached = countIn(points, "not-reached");
   const ending = verdict === "failed" && end !== "failed-without-faults" ? ENDINGS[end] : null;
   const passing = [
+    report.breakage !== undefined && describeBreakage(report.breakage, target),
     report.skipped.length > 0 && `Left out with --skip: ${report.skipped.join(", ")}.`,
     ...passLimitsOf(target),
     notReached > 0 &&

@@ -1,6 +1,6 @@
 // The result of an exploration, and the interface through which it tells its progress.
 import type { Verdict } from "../../checks/types.ts";
-import type { Doubt, AuditReport, Finding } from "../types.ts";
+import type { Doubt, AuditReport, Breakage, Finding } from "../types.ts";
 import type { Plan, PlanStep } from "../../faults/plan.ts";
 import type { TargetInfo } from "../../faults/target.ts";
 import type { Reporter } from "../reporter.ts";
@@ -12,6 +12,8 @@ export interface ExplorationReport {
   /** Whether the verdict is `passed`. */
   readonly ok: boolean;
   readonly scope: AuditReport["scope"];
+  /** What its runs have and have not broken. Absent before the first run. */
+  readonly breakage?: Breakage | undefined;
   readonly doubts: readonly Doubt[];
   /** The brokers on which the application ran. */
   readonly target: TargetInfo;

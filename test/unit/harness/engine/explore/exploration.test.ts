@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
+import { formatExploration } from "../../../../../src/harness/report/exploration/summary.ts";
 import type { Finding } from "../../../../../src/harness/report/types.ts";
 import { mergeStates } from "../../../../../src/harness/engine/explore/merge.ts";
 import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
@@ -248,6 +249,21 @@ describe("a dependency", () => {
       expect.arrayContaining(["dependency-down", "dependency-hang-restart"]),
     );
     expect(outcomes).not.toContain("http-429");
+  });
+
+  test("stated-scope: is named in a pass as broken if any run of any shard has broken it", async () => {
+    const dependencies: Model["dependencies"] = (history) => {
+      const [broken, spared] = history.includes("dependency-down") ? [["db"], []] : [[], ["db"]];
+      return { broken, spared, unused: ["cache"], undescribed: ["127.0.0.1:6379"] };
+    };
+    const model = { calls: [call, call], dependencies };
+    const shards = await Promise.all(
+      [1, 2].map((index) => exploreModel(model, { ...options, shard: { index, count: 2 } })),
+    );
+    const merged = reportOf(mergeStates(shards.map(({ state }) => state)), "out", []);
+    expect(formatExploration(merged).split("\n")[1]).toBe(
+      "  Broken: db. Not broken: Kafka, the process, cache (never called) and the database at :6379 (add --dependency).",
+    );
   });
 
   const withoutIds = (...timesMs: number[]) =>

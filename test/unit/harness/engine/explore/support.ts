@@ -37,6 +37,8 @@ export interface Model {
   readonly calls?: readonly RunFact[];
   /** Returns the harm that the last of these steps does, each of which is named as by `nameOf`. */
   readonly harm?: (history: readonly string[]) => Partial<Finding> | null;
+  /** Returns the servers that a run with these steps has and has not broken. */
+  readonly dependencies?: (history: readonly string[]) => RunReport["dependencies"];
   /** Whether a step finds no request. */
   readonly misses?: (step: string) => boolean;
   /** Whether a scenario has nothing to test. */
@@ -151,7 +153,11 @@ class World {
     send(["LeaveGroup"]);
     this.#runningCount -= 1;
     return {
-      report: { ...reportWith(findings, hasStarted, results), target },
+      report: {
+        ...reportWith(findings, hasStarted, results),
+        target,
+        dependencies: this.#model.dependencies?.(history),
+      },
       capabilities: TARGET_CAPABILITIES[target.kind],
     };
   }
@@ -205,6 +211,7 @@ function reportWith(
   return {
     verdict: findings.length > 0 ? "failed" : hasStarted ? "passed" : "inconclusive",
     scope: "end-to-end",
+    timeline: { faults: [] },
     findings,
     doubts: failures.map((reason) => ({ code: "run-broke", reason, remedy: "Remove that cause." })),
     run: {
