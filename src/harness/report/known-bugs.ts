@@ -2,8 +2,12 @@
 import { groupBy } from "../../base/group-by.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import type { ClientChange, Library } from "../checks/cause.ts";
+import { getOrCreate } from "../checks/evidence/collections.ts";
 import type { Evidence } from "../checks/evidence/evidence.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
+import type { Stall } from "../checks/liveness/types.ts";
+import { UNKNOWN_PROCESS } from "../checks/traffic.ts";
+import type { RunEvent } from "../timeline/run-events.ts";
 
 /** A bug with a public report. None of these is known to be fixed. */
 export interface KnownBug {
@@ -16,7 +20,7 @@ export interface KnownBug {
   /** The fault and the symptom, as a sentence. */
   readonly symptom: string;
   readonly workaround: readonly ClientChange[];
-  /** `requests` has a client's last request of each API, the most recent first. */
+  /** For a stall, `requests` has a client's last request of each API, the most recent first. */
   matches(finding: CodedFinding, requests: readonly RequestLogEntry[]): boolean;
 }
 
@@ -27,6 +31,7 @@ const TRANSACTION_APIS = new Set([
   "TxnOffsetCommit",
   "EndTxn",
 ]);
+const FOLLOW_UP_MS = 2_000;
 const NODE_FAULTS = new Set(["kill", "power-off", "stop"]);
 
 const KNOWN_BUGS: readonly KnownBug[] = [
@@ -37,12 +42,13 @@ const KNOWN_BUGS: readonly KnownBug[] = [
     symptom:
       "If an OffsetFetch request fails because the coordinator has moved, the consumer does not retry it, and never fetches those partitions.",
     workaround: ["exit-at-coordinator-error"],
-    matches: ({ cause }, requests) =>
-      cause.code === "stall" &&
-      requests.some(
-        ({ api, errors }) =>
-          api === "OffsetFetch" && (errors ?? []).some((each) => COORDINATOR_ERRORS.has(each)),
-      ),
+    matches(finding, requests) {
+      const last = requests.find(({ api }) => api === "OffsetFetch");
+      return (
+        last?.errors?.some((each) => COORDINATOR_ERRORS.has(each)) === true &&
+        isSettled(last, finding)
+      );
+    },
   },
   {
     library: "librdkafka",
@@ -52,10 +58,10 @@ const KNOWN_BUGS: readonly KnownBug[] = [
     symptom:
       "After brokers were down, send_offsets_to_transaction() can wait forever for a group coordinator that the client has discarded.",
     workaround: ["no-rebootstrap"],
-    matches({ cause, fault }, requests) {
+    matches(finding, requests) {
       const last = requests.find(({ api }) => TRANSACTION_APIS.has(api));
       const hangs = last?.api === "AddOffsetsToTxn" && last.errors?.length === 0;
-      return cause.code === "stall" && NODE_FAULTS.has(fault?.kind ?? "") && hangs;
+      return hangs && isSettled(last, finding) && NODE_FAULTS.has(finding.fault?.kind ?? "");
     },
   },
   {
@@ -90,26 +96,65 @@ export function describeKnownBug({ library, versions, url, symptom }: KnownBug):
   return `The requests match a known bug of ${library} (${versions}), which may be the cause: ${url}. ${symptom}`;
 }
 
-/** Returns the client of a finding or, for a stall, each client of the running processes with its last requests. */
-function suspectsOf({ source }: Evidence, { cause, clientId, endMs }: CodedFinding) {
+/** Returns the client of a finding or, for a stall, each client that has its work, with its last requests. */
+function suspectsOf({ source }: Evidence, { cause, clientId }: CodedFinding) {
   if (cause.code !== "stall") return clientId === null ? [] : [{ clientId, requests: [] }];
+  return cause.stalls.flatMap((stall) =>
+    [...lastRequestsOf(source.runEvents(), stall)]
+      .filter(([process, requests]) => hasWorkOf(stall, process, requests))
+      .flatMap(([, requests]) =>
+        Array.from(
+          groupBy(requests, (each) => each.clientId ?? ""),
+          ([id, own]) => ({ clientId: id, requests: own }),
+        ),
+      ),
+  );
+}
+
+/** Any member of a group may be the one that holds it up. */
+function hasWorkOf(stall: Stall, process: string, requests: readonly RequestLogEntry[]): boolean {
+  if (process === stall.process) return true;
+  return (
+    process !== UNKNOWN_PROCESS &&
+    requests.some(({ groups }) => groups.some((each) => each === stall.group))
+  );
+}
+
+/** Returns, by running process, each client's last request of each API that can concern a stall, the most recent first. */
+function lastRequestsOf(events: Iterable<RunEvent>, stall: Stall): Map<string, RequestLogEntry[]> {
   const processes = new Map<string, Map<string, RequestLogEntry>>();
-  for (const event of source.runEvents()) {
-    if (event.timeMs > endMs) break;
-    if (event.kind === "process-start") processes.delete(event.process);
-    if (event.kind !== "request") continue;
+  const sinceMs = new Map<string, number>();
+  for (const event of events) {
+    if (event.timeMs > stall.endMs) break;
+    if (event.kind === "process-start" || event.kind === "process-exit") {
+      processes.delete(event.process);
+      sinceMs.set(event.process, event.timeMs);
+    }
+    if (event.kind !== "request" || !concerns(event.request, stall)) continue;
     const { request, process } = event;
-    const last = processes.get(process) ?? new Map<string, RequestLogEntry>();
+    const last = getOrCreate(processes, process, () => new Map<string, RequestLogEntry>());
     const key = `${request.api} ${request.clientId}`;
-    // The logs of the nodes are read one after another, so a request may be older than the last one.
-    if (request.timestampMs >= (last.get(key)?.timestampMs ?? 0))
-      processes.set(process, last.set(key, request));
+    // The logs of the nodes are read one after another, so a request may be older than the last one, or than its process.
+    if (request.timestampMs >= (last.get(key)?.timestampMs ?? sinceMs.get(process) ?? 0))
+      last.set(key, request);
   }
-  return [...processes.values()].flatMap((last) => {
-    const recent = [...last.values()].sort((a, b) => b.timestampMs - a.timestampMs);
-    return Array.from(
-      groupBy(recent, (each) => each.clientId ?? ""),
-      ([id, requests]) => ({ clientId: id, requests }),
-    );
-  });
+  return new Map(
+    Array.from(processes, ([process, last]) => [
+      process,
+      [...last.values()].sort((a, b) => b.timestampMs - a.timestampMs),
+    ]),
+  );
+}
+
+function concerns(
+  { clientId, groups }: RequestLogEntry,
+  { pending, group, lastRequest }: Stall,
+): boolean {
+  if (pending === "write") return clientId === lastRequest?.clientId;
+  return group === null || groups.length === 0 || groups.includes(group);
+}
+
+/** Whether a client has had the time to follow up on a request. One that works is always between two. */
+function isSettled({ timestampMs }: RequestLogEntry, { endMs }: CodedFinding): boolean {
+  return endMs - timestampMs >= FOLLOW_UP_MS;
 }

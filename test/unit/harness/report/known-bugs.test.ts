@@ -1,27 +1,51 @@
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
 import type { CodedFinding } from "../../../../src/harness/checks/findings/findings.ts";
+import type { Stall } from "../../../../src/harness/checks/liveness/types.ts";
+import { UNKNOWN_PROCESS } from "../../../../src/harness/checks/traffic.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { knownBugOf } from "../../../../src/harness/report/known-bugs.ts";
+import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 import { Script } from "../checks/support/script.ts";
-import { ScriptedRun } from "../checks/support/scripted-run.ts";
+import { type RequestOptions, ScriptedRun } from "../checks/support/scripted-run.ts";
 
 const PYTHON = "confluent-kafka-python 2.16.2-rdkafka-2.16.2";
 
-/** Returns the number of the issue that a stall matches. A step is "restart", or an API with its error. */
-function issueOf(software: string, kind: string, steps: readonly string[]): string | undefined {
+/** Returns the number of the issue that a stall matches. By default, that is of the inputs of "application" in the group billing. */
+function issueAfter(
+  play: (run: ScriptedRun) => void,
+  {
+    software = PYTHON,
+    kind = "power-off",
+    stall,
+  }: { software?: string; kind?: string; stall?: Partial<Stall> } = {},
+): string | undefined {
   const [script, run, [name, version]] = [new Script(), new ScriptedRun(), software.split(" ")];
   script.connect("app", name, 3, version);
-  for (const [api = "", ...errors] of steps.map((step) => step.split(" "))) {
-    if (api === "restart") run.restart();
-    else run.send(api, { errors });
-    run.tick();
-  }
+  play(run);
   const evidence = new Evidence({ ...script.source(), runEvents: () => run.events });
-  const stall = { cause: { code: "stall" }, fault: { kind }, endMs: run.nowMs } as CodedFinding;
-  return knownBugOf(evidence, stall)?.url.split("/").at(-1);
+  const endMs = run.nowMs;
+  const stalls = [{ process: "application", pending: "inputs", group: "billing", endMs, ...stall }];
+  const finding = {
+    cause: { code: "stall", stalls },
+    fault: { kind },
+    endMs,
+  } as unknown as CodedFinding;
+  return knownBugOf(evidence, finding)?.url.split("/").at(-1);
+}
+
+/** A step is "restart", or an API with its error. */
+function issueOf(software: string, kind: string, steps: readonly string[]): string | undefined {
+  const play = (run: ScriptedRun): void => {
+    for (const [api = "", ...errors] of steps.map((step) => step.split(" "))) {
+      if (api === "restart") run.restart();
+      else run.send(api, { errors });
+      run.tick(5);
+    }
+  };
+  return issueAfter(play, { software, kind });
 }
 
 test.each([
@@ -40,6 +64,39 @@ test.each([
   ],
 ])("a stall of %s after %s with the requests %j matches %s", (software, fault, steps, issue) => {
   expect(issueOf(software, fault, steps)).toBe(issue);
+});
+
+describe("a failed OffsetFetch", () => {
+  const fail = (options: RequestOptions, then?: RunFact) => (run: ScriptedRun) => {
+    run.send("OffsetFetch", { group: "billing", errors: ["NOT_COORDINATOR"], ...options });
+    run.tick();
+    if (then !== undefined) run.append(then);
+    run.tick(5);
+  };
+
+  test("explains the stall of a group, whichever member has sent it", () => {
+    expect(issueAfter(fail({ process: "worker#2" }))).toBe("5586");
+  });
+
+  test.for([
+    ["another group", fail({ group: "audit" })],
+    ["a process of another group", fail({ process: "auditor", group: "audit" })],
+    ["an unknown process", fail({ process: UNKNOWN_PROCESS })],
+    ["a process that has exited", fail({}, { kind: "process-exit", process: "application" })],
+  ] as const)("of %s explains no stall", ([, play]) => {
+    expect(issueAfter(play)).toBeUndefined();
+  });
+
+  test("does not explain the failed write of another client", () => {
+    const lastRequest = { api: "Produce", clientId: "writer", timestampMs: 0, errors: null };
+    expect(
+      issueAfter(fail({}), { stall: { pending: "write", group: null, lastRequest } }),
+    ).toBeUndefined();
+  });
+});
+
+test("a client that is in the middle of a transaction does not hang", () => {
+  expect(issueAfter((run) => run.send("AddOffsetsToTxn"))).toBeUndefined();
 });
 
 test("a finding that matches names the bug as a possible cause, and advises its workaround", async () => {
