@@ -14,7 +14,7 @@ import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import { longFormOf } from "../../harness/application/dependency-option.ts";
-import { withHostOnly } from "../../harness/application/dependencies/spec.ts";
+import { originOf } from "../../harness/application/dependencies/location.ts";
 import { readJsonFile } from "../../harness/engine/config.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
@@ -123,7 +123,9 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     expect,
     "or-expect": orExpect,
     ready: checks,
-    dependency: options.dependencies?.map(withHostOnly),
+    dependency: options.dependencies
+      ?.map(longFormOf)
+      .map(({ name, address }) => (address === undefined ? name : `${name}=${originOf(address)}`)),
   }))
     for (const value of [values].flat())
       if (value !== undefined) lines.push(`With ${name}: ${value}`);

@@ -61,8 +61,13 @@ export function requiresTls(env: Readonly<Record<string, string | null | undefin
   return REQUIRES_TLS.test(`?sslmode=${env["PGSSLMODE"]}`);
 }
 
-/** Returns the part of a URL or `HOST:PORT` that cannot hold a secret: its scheme, host and port. */
+/** Returns the part of a URL or `HOST:PORT` that cannot hold a secret: its scheme, host and port. Of other text, that is nothing. */
 export function originOf(text: string): string {
+  try {
+    parseLocation(text);
+  } catch {
+    return "";
+  }
   const [, before = "", , hosts = text] = URL_PARTS.exec(text.trim()) ?? [];
   return before.replace(/(?<=\/\/).*/s, "") + hosts;
 }

@@ -1,5 +1,4 @@
 // Turns the options of a run into the list of its dependencies.
-import { addressText } from "../../../base/address.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../timeline/run-events.ts";
@@ -49,17 +48,6 @@ export function describeDependency(spec: DependencySpec): DependencyDescription 
   const protocol = spec.kind === "webhook" ? "http" : spec.location.protocol;
   const isOpaque = protocol === "postgresql" && spec.requiresTls === true;
   return { name, origin, protocol: isOpaque ? "tcp" : protocol };
-}
-
-/** Returns an element of the option `dependencies` as `NAME=HOST:PORT`, without the rest of its address, which may have a password. */
-export function withHostOnly(option: string | DependencyOptions): string {
-  const { name, address = "" } = longFormOf(option);
-  try {
-    return `${name}=${addressText(parseLocation(address).address)}`;
-  } catch {
-    // It is a variable, or `dependencySpecsOf` rejects it.
-    return name;
-  }
 }
 
 function specOf(

@@ -1,10 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { addressText } from "../../../../../src/base/address.ts";
-import { parseLocation } from "../../../../../src/harness/application/dependencies/location.ts";
+import {
+  originOf,
+  parseLocation,
+} from "../../../../../src/harness/application/dependencies/location.ts";
 import {
   dependencySpecsOf,
   describeDependency,
-  withHostOnly,
 } from "../../../../../src/harness/application/dependencies/spec.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 
@@ -34,13 +36,14 @@ describe("a location", () => {
 });
 
 test.for([
-  ["db=jdbc:postgresql://db/shop?user=app@corp&password=open-sesame", "db=db:5432"],
-  ["db=jdbc:sqlserver://db:1433;user=app;password=open@sesame", "db=db:1433"],
-  ["db=postgres://app:open;sesame@db/shop", "db=db:5432"],
-  ["db=host=db password=open-sesame", "db"],
-  ["DATABASE_URL", "DATABASE_URL"],
-] as const)("%s is printed without its login", ([option, printed]) => {
-  expect(withHostOnly(option)).toBe(printed);
+  ["jdbc:postgresql://db/shop?user=app@corp&password=open-sesame", "jdbc:postgresql://db"],
+  ["jdbc:sqlserver://db:1433;user=app;password=open@sesame", "jdbc:sqlserver://db:1433"],
+  ["postgres://app:open;sesame@db/shop", "postgres://db"],
+  ["postgres://app:open/sesame@db/shop", ""],
+  ["host=db password=open-sesame", ""],
+  ["db:5432", "db:5432"],
+] as const)("the origin of %s has no login", ([address, origin]) => {
+  expect(originOf(address)).toBe(origin);
 });
 
 describe("the dependencies of a run", () => {
