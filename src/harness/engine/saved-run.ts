@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import * as z from "zod";
+import type { Environment } from "../application/processes/spec.ts";
 import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
 import { openTimeline, type SavedTimeline } from "../timeline/saved.ts";
@@ -29,7 +30,7 @@ const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
 /** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
-const CREDENTIALS = "the credentials of commandConfig or dependencies in other options";
+const CREDENTIALS = "the credentials of commandConfig, dependencies or compose in other options";
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
@@ -84,13 +85,16 @@ export class RunDirectory {
     return replayCommandOf(this.#path);
   }
 
-  /** Writes the plan, and then the options. A directory without run.json is not a saved run. */
-  async save(plan: Plan): Promise<void> {
+  /**
+   * Writes the plan, and then the options. A directory without run.json is not a saved run. `project` has the variables
+   * of the Compose project.
+   */
+  async save(plan: Plan, project: Environment = {}): Promise<void> {
     const files = filesOf(this.#path);
     const saved = {
       format: FORMAT,
       version: VERSION,
-      ...savedOptionsOf(this.#config),
+      ...savedOptionsOf(this.#config, project),
     };
     try {
       await writeFile(files.plan, `${JSON.stringify(plan, null, 2)}\n`);
@@ -192,7 +196,7 @@ function readRunFile(directory: string) {
 }
 
 /** Picks what a replay needs. */
-function savedOptionsOf({ options }: RunConfig) {
+function savedOptionsOf({ options }: RunConfig, project: Environment) {
   const table: Readonly<Record<string, RunOptionDefinition>> = RUN_OPTIONS;
   const given = new Map<string, unknown>(Object.entries(options));
   const omitted: string[] = [];
@@ -204,17 +208,16 @@ function savedOptionsOf({ options }: RunConfig) {
         definition.save(given.get(name), (part) => omitted.push(name + part)),
       ]),
   );
-  const redact = credentialRedactorOf(options, process.env);
-  const withoutCredentials: unknown = JSON.parse(
-    JSON.stringify(saved, encodeInfinity),
-    (name, value: unknown) => {
-      // The target must stay an address, and matches a weak password only by chance.
-      if (typeof value !== "string" || name === "target") return value;
-      if (redact(value) !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
-      return redact(value);
-    },
-  );
-  return { options: withoutCredentials, omitted };
+  const redact = credentialRedactorOf(options, process.env, project);
+  const hide = (_key: string, value: unknown): unknown => {
+    if (typeof value !== "string") return value;
+    if (redact(value) !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
+    return redact(value);
+  };
+  // These must stay an address and paths, and match a weak password only by chance.
+  const { target, compose, ...others } = saved;
+  const withoutCredentials: unknown = JSON.parse(JSON.stringify(others, encodeInfinity), hide);
+  return { options: Object.assign({ target, compose }, withoutCredentials), omitted };
 }
 
 /** JSON has no Infinity, which the options for times accept. */

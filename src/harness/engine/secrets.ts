@@ -4,7 +4,7 @@ import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
-import { secretsInUrl } from "../application/dependencies/location.ts";
+import { pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
 import { longFormOf } from "../application/dependency-option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
@@ -35,18 +35,29 @@ const INLINE_SECRETS = [
 
 export type Redact = (text: string) => string;
 
-/** Returns a function that hides the secrets of a run in a text. `inherited` has the application's other variables. */
-export function redactorOf(options: RunOptions, inherited: Environment): Redact {
+/**
+ * Returns a function that hides the secrets of a run in a text. `inherited` has the application's other variables, and
+ * `project` those of its Compose project.
+ */
+export function redactorOf(
+  options: RunOptions,
+  inherited: Environment,
+  project: Environment = {},
+): Redact {
   const ofProcesses = Object.values(options.processes ?? {}).map(({ env }) => env);
-  const secrets = [inherited, options.env, options.headers, ...ofProcesses]
+  const secrets = [inherited, project, options.env, options.headers, ...ofProcesses]
     .flatMap((values) => Object.entries(values ?? {}))
     .flatMap(([name, value = ""]) =>
       SECRET_NAME.test(name) && value.length >= MIN_SECRET_LENGTH ? value : [],
     );
   const commands = processesOf(options).flatMap(([, { command }]) => secretArgumentsOf(command));
-  const hide = hiderOf([...secrets, ...commands, ...credentialsOf(options, inherited)]);
+  const hide = hiderOf([...secrets, ...commands, ...credentialsOf(options, inherited, project)]);
+  const paths = addressesOf(options, inherited, project)
+    .flatMap(pathsInUrl)
+    .sort((a, b) => b.length - a.length)
+    .map((path) => new RegExp(`${literalOf(path)}(?![\\w-])`, "g"));
   return (text) => {
-    let result = hide(text);
+    let result = hide(paths.reduce((rest, path) => rest.replace(path, `/${HIDDEN}`), text));
     for (const pattern of INLINE_SECRETS)
       result = result.replace(pattern, (all, before: string) =>
         isHidden(all.slice(before.length)) ? all : before + HIDDEN,
@@ -55,9 +66,13 @@ export function redactorOf(options: RunOptions, inherited: Environment): Redact 
   };
 }
 
-/** Returns a function that hides only the secrets of `commandConfig` and of the dependencies' addresses. */
-export function credentialRedactorOf(options: RunOptions, inherited: Environment): Redact {
-  return hiderOf(credentialsOf(options, inherited));
+/** Returns a function that hides only the secrets of `commandConfig`, the dependencies' addresses and the Compose project. */
+export function credentialRedactorOf(
+  options: RunOptions,
+  inherited: Environment,
+  project: Environment,
+): Redact {
+  return hiderOf(credentialsOf(options, inherited, project));
 }
 
 /** Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote. */
@@ -102,15 +117,36 @@ function secretArgumentsOf(command: readonly string[]): string[] {
   );
 }
 
-function credentialsOf(options: RunOptions, inherited: Environment): string[] {
-  const { commandConfig, dependencies = [], processes = {} } = options;
+/** Returns the texts that may be the address of a dependency. */
+function addressesOf(options: RunOptions, inherited: Environment, project: Environment): string[] {
+  const { dependencies = [], processes = {} } = options;
   const environments = [inherited, options.env, ...Object.values(processes).map(({ env }) => env)];
-  const ofDependencies = dependencies
+  const named = dependencies
     .map(longFormOf)
-    .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []))
-    .flatMap(secretsInUrl)
-    .filter(({ length }) => length >= MIN_SECRET_LENGTH);
-  return [...ofDependencies, ...(commandConfig === undefined ? [] : secretsIn(commandConfig))];
+    .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []));
+  return [...named, ...Object.values(project).flatMap((value) => value ?? [])];
+}
+
+function credentialsOf(
+  options: RunOptions,
+  inherited: Environment,
+  project: Environment,
+): string[] {
+  const { commandConfig } = options;
+  const variables = Object.entries(project).filter(([name]) => !name.endsWith("_FILE"));
+  const valuesOf = (pattern: RegExp): string[] =>
+    variables.flatMap(([name, value = ""]) => (pattern.test(name) ? value : []));
+  // With POSTGRES_PASSWORD=postgres, the password is a name too, and the commands of the run need that name.
+  const names = valuesOf(/(?:name|user|db|database|host|topic)$/i);
+  const ofServers = [
+    ...addressesOf(options, inherited, project).flatMap(secretsInUrl),
+    ...valuesOf(SECRET_NAME),
+  ].filter((secret) => secret.length >= MIN_SECRET_LENGTH && !names.includes(secret));
+  return [...ofServers, ...(commandConfig === undefined ? [] : secretsIn(commandConfig))];
+}
+
+function literalOf(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 
 function hiderOf(secrets: readonly string[]): Redact {
@@ -118,7 +154,7 @@ function hiderOf(secrets: readonly string[]): Redact {
     // One secret may contain another.
     .sort((a, b) => b.length - a.length)
     .map((secret) => {
-      const literal = secret.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+      const literal = literalOf(secret);
       // A short secret is hidden only as a whole word.
       return secret.length < MIN_SECRET_LENGTH ? `(?<![\\w-])${literal}(?![\\w-])` : literal;
     });

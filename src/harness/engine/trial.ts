@@ -49,8 +49,8 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   const reporters = reportersOf(config.options);
   const result = await withTrialCluster(config, reporters, async (cluster) => {
     const { owned, directory, clientEnvironment, stack } = cluster;
-    const variables = { ...process.env, ...clientEnvironment, ...stack?.variables };
-    const redact = redactorOf(cluster.config.options, variables);
+    const variables = { ...process.env, ...clientEnvironment };
+    const redact = redactorOf(cluster.config.options, variables, stack?.variables);
     const writer = new TimelineWriter(
       timelineDirectoryOf(owned.cluster.dataDir, directory?.evidence),
     );
@@ -148,11 +148,10 @@ async function check(
     catchUp,
     options: { failOn, guarantee },
   } = config;
-  await directory?.save({
-    version: PLAN_VERSION,
-    ...(catchUp && { catchUp }),
-    steps: faults.played,
-  });
+  await directory?.save(
+    { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps: faults.played },
+    stack?.variables,
+  );
   announcer.enter("auditing");
   await tracker.finish();
   for (const obstacle of [...obstacles, ...(stack?.obstacles() ?? [])])

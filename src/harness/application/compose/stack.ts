@@ -25,7 +25,7 @@ import {
 import { ContainerExecution } from "./container.ts";
 import { type Detours, detoursOf } from "./detours.ts";
 import { type ContainerInfo, docker, inspect, scheduleRemoval } from "./docker.ts";
-import { fixedPortsOf, type Project, projectSchema, replicasOf } from "./model.ts";
+import { fixedPortsOf, type Project, projectSchema, replicasOf, repositoryOf } from "./model.ts";
 import { KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
 import { Relay } from "./relay.ts";
@@ -122,14 +122,20 @@ export class ComposeStack implements Deployment {
     ];
   }
 
-  /** The variables of all services and the project's `secrets`, so that secret values can be kept out of the report. */
+  /** The variables of all services, their names and images, and the project's `secrets`, so that secret values can be kept out of the report. */
   get variables(): Environment {
     const variables = Object.values(this.#original.services)
       .flatMap(({ environment = {} }) => Object.entries(environment))
       .map(([name, value]) => [name, value?.replaceAll("$$", "$")] as const);
+    const names = Object.entries(this.#original.services)
+      .flatMap(([name, service]) => [name, ...repositoryOf(service).split("/")])
+      .map((value) => ["name", value] as const);
     const secrets = this.#secrets.map((value) => ["secret", value] as const);
     return Object.fromEntries(
-      [...variables, ...secrets].map(([name, value], index) => [`${index}.${name}`, value]),
+      [...variables, ...names, ...secrets].map(([name, value], index) => [
+        `${index}.${name}`,
+        value,
+      ]),
     );
   }
 

@@ -85,6 +85,13 @@ export function secretsInUrl(text: string): string[] {
   ].flatMap((secret) => [secret, unescape(secret)]);
 }
 
+/** Returns the path of an HTTP URL, with and without its parameters. Any part of it may be a token, however short. */
+export function pathsInUrl(text: string): string[] {
+  const [, , scheme = "", , after = ""] = URL_PARTS.exec(text.trim()) ?? [];
+  if (!/^https?$/i.test(scheme)) return [];
+  return [after, after.replace(/\/?(?:[?#].*)?$/s, "")].filter(({ length }) => length > 1);
+}
+
 function addressIn(authority: string, defaultPort: number): Address {
   const address = parseAddress(authority) ?? parseAddress(`${authority}:${defaultPort}`);
   if (address !== null) return address;

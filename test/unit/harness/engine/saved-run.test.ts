@@ -52,6 +52,26 @@ describe("the saved options", () => {
     });
   });
 
+  test("have no password of the Compose project, unless it is a name too", async () => {
+    const path = emptyDirectory();
+    const options = {
+      compose: ["examples/compose.yaml"],
+      feed: "topic:orders",
+      expect: ["exec:mysql -pexample", "exec:login open-sesame", "exec:psql -U postgres"],
+    };
+    const directory = await RunDirectory.prepare(path, configOf(options));
+    await directory.save(plan, {
+      "0.MYSQL_ROOT_PASSWORD": "example",
+      "1.CACHE_URL": "redis://:open-sesame@cache",
+      "2.POSTGRES_PASSWORD": "postgres",
+      "3.name": "postgres",
+    });
+    expect(readSavedRun(path).options).toMatchObject({
+      compose: options.compose,
+      expect: ["exec:mysql -p[hidden]", "exec:login [hidden]", "exec:psql -U postgres"],
+    });
+  });
+
   test("come with the kinds of the report's errors", async () => {
     const { path } = await save();
     await writeReports(

@@ -92,8 +92,15 @@ test.for([
   [
     "https://hooks/services/T0/x7Kq2mPz9LwB4nRt",
     "404 for /services/T0/x7Kq2mPz9LwB4nRt",
-    "404 for /services/T0/[hidden]",
+    "404 for /[hidden]",
   ],
+  [
+    "https://hooks/in/ab12",
+    "POST http://127.0.0.1:7/in/ab12/x",
+    "POST http://127.0.0.1:7/[hidden]/x",
+  ],
+  ["http://hooks/ab12?k=c3", "/ab12?k=c3, /ab12, /ab123", "/[hidden], /[hidden], /ab123"],
+  ["http://search:9200/", "GET /orders", "GET /orders"],
   ["https://hooks/?sig=x7Kq2mPz9LwB4nRt%3D", "bad x7Kq2mPz9LwB4nRt=", "bad [hidden]"],
   ["nats://x7Kq2mPz9LwB4nRt@bus:4222", "sent x7Kq2mPz9LwB4nRt", "sent [hidden]"],
   ["nats://s3cr3t@bus:4222", "nats://s3cr3t@127.0.0.1:7", "nats://[hidden]@127.0.0.1:7"],
@@ -104,4 +111,9 @@ test.for([
   ],
 ] as const)("with the dependency %s, %s becomes %s", ([address, text, expected]) => {
   expect(redactorOf({ dependencies: ["SERVER"] }, { SERVER: address })(text)).toBe(expected);
+});
+
+test("hides the password of a URL in the Compose project wherever it is repeated", () => {
+  const hide = redactorOf({}, {}, { "0.DATABASE_URL": "mysql://app:open-sesame@db/shop" });
+  expect(hide("exec:mysql -popen-sesame shop")).toBe("exec:mysql -p[hidden] shop");
 });
