@@ -113,7 +113,9 @@ export class ComposeStack implements Deployment {
     return [
       ...this.#plan.warnings,
       ...(relayed.length > 0
-        ? [`The application reaches ${relayed.join(", ")} through a relay.`]
+        ? [
+            `The application reaches ${relayed.join(", ")} through a relay. A connection to another port is refused: add that port to the service's "expose".`,
+          ]
         : []),
       ...blocked.map(
         ({ service, port }) =>

@@ -65,4 +65,5 @@ test("a relay leads to the container that the reset command has put in the place
     .flatMap((each) => (each.kind === "compose" ? each.routes : []))
     .map(({ upstream }) => (typeof upstream === "function" ? upstream() : upstream));
   expect(upstreams).toEqual([{ host: "127.0.0.4", port }]);
+  expect(stack.warnings.at(-1)).toMatch(/reaches db .* another port is refused: .*"expose"/);
 });
