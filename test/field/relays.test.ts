@@ -95,6 +95,17 @@ describe("PostgreSQL", () => {
     expect(statements()).toContain("INSERT [1] 40P01 error none");
   });
 
+  test("a deadlock can wait for a statement that follows another input in its transaction", async () => {
+    const { client, relays, stored } = await start();
+    relays.add({ ...DEADLOCK, followsInput: true });
+    for (const input of [0, 1]) await client.query(INSERT, [id(input)]);
+    await client.query("begin");
+    await client.query(INSERT, [id(2)]);
+    await expect(client.query(INSERT, [id(3)])).rejects.toMatchObject({ code: "40P01" });
+    await client.query("commit");
+    expect(await stored()).toEqual([0, 1]);
+  });
+
   test("a shutdown ends the open connections with 57P01, and rejects new ones with 57P03", async () => {
     const { client, connect, relays, stored, calls } = await start();
     await client.query("begin");

@@ -21,6 +21,8 @@ const ROW_LOCKERS = /^(INSERT|UPDATE|DELETE|MERGE|WITH|COPY|CALL)$/;
 /** The faults that change nothing but a response. */
 const ON_RESPONSES = new Set(["dependency-lost-response", "dependency-slow"]);
 const DEADLOCK = "40P01";
+/** A call waits for `holdMs`, so that input piles up. The transaction with that input has `timeoutMs` to come. */
+const BATCH = { holdMs: 500, timeoutMs: 2_000 };
 const STALL = { action: "stall" } as const;
 
 const clock = new SystemClock();
@@ -56,8 +58,7 @@ async function playOutcome(
   context: StepContext,
 ): Promise<boolean> {
   const { trigger, fault } = step;
-  const isDeadlock = "error" in fault && fault.error === DEADLOCK;
-  if (!isDeadlock || forTcp === undefined) return playDependencyStep(step, context);
+  if (!isDeadlock(fault) || forTcp === undefined) return playDependencyStep(step, context);
   const calls = context.application?.calls?.get(trigger.endpoint);
   const mayLock =
     calls === undefined || calls.operations.some(({ name }) => ROW_LOCKERS.test(name));
@@ -76,13 +77,36 @@ export async function playDependencyStep(
     context.log(obstacle, true);
     return true;
   }
-  for (const filter of filtersOf(step, calls)) {
-    const hit = await hitTrigger(step, filter, context);
-    if (hit === null) continue;
-    await sustain(step, hit, context);
-    return true;
-  }
-  return false;
+  let hit = await hitLaterStatement(step, calls, context);
+  for (const filter of filtersOf(step, calls)) hit ??= await hitTrigger(step, filter, context);
+  if (hit !== null) await sustain(step, hit, context);
+  return hit !== null;
+}
+
+function isDeadlock(fault: DependencyStep["fault"]): boolean {
+  return "error" in fault && fault.error === DEADLOCK;
+}
+
+/**
+ * Aims a single deadlock at a statement that is not the first of its transaction, if the application has such. The
+ * rollback then undoes statements that have succeeded, which an application that repeats only the failed one loses.
+ */
+async function hitLaterStatement(
+  { trigger, fault, repeatMs }: DependencyStep,
+  calls: CallSummary | undefined,
+  context: StepContext,
+): Promise<Hit | null> {
+  const { endpoint, operation, occurrence, timeoutMs = TRIGGER_TIMEOUT_MS } = trigger;
+  const isSingle = isDeadlock(fault) && repeatMs === undefined && occurrence === undefined;
+  const commit = calls?.operations.find(({ name }) => name === "COMMIT");
+  if (!isSingle || commit?.carriesInput !== true) return null;
+  const commits = { endpoint, operation: commit.name, input: "any" } as const;
+  const held = await hitNext(commits, STALL, timeoutMs, context);
+  if (held === null) return null;
+  await delay(clock, BATCH.holdMs);
+  held.rule.end();
+  const later = { endpoint, operation, input: "any", followsInput: true } as const;
+  return hitNext(later, definitionOf(fault).action(fault), BATCH.timeoutMs, context);
 }
 
 /** Returns why a step has nothing to test, or null. The protocol of a dependency is certain once it has had a call. */

@@ -39,6 +39,8 @@ export interface CallFilter {
   readonly operation?: string | undefined;
   /** The number of an input that the call carries, or `"any"`. */
   readonly input?: number | "any" | undefined;
+  /** Selects only the calls in a transaction in which an earlier call has carried an input. */
+  readonly followsInput?: true | undefined;
 }
 
 /** A fault for the calls that match, from now until it ends. */

@@ -20,6 +20,14 @@ describeMutants({
     "failed-batch-not-rewound": {
       edits: { "  store(orders)": "  try: store(orders)\n        except psycopg.Error: continue" },
     },
+    "only-failed-statement-repeated": {
+      edits: {
+        "orders:\n            database": "orders:\n            insert = lambda: database",
+        '["id"]])': `["id"]])
+            try: insert()
+            except psycopg.errors.DeadlockDetected: database.rollback(); insert()`,
+      },
+    },
     "commit-in-finally": {
       edits: {
         "store(orders)\n        shop.commit": "try: store(orders)\n        finally: shop.commit",

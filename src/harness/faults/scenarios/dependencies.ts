@@ -65,8 +65,16 @@ const TABLE: Readonly<Record<string, DependencyScenario>> = {
   }),
 };
 
-/** The outcomes that expose the most: a retry that gives up, a repeated effect, and a pool that does not reconnect. */
-const DEFAULTS = ["dependency-error", "dependency-lost-response", "dependency-down"];
+/**
+ * The outcomes that expose the most: a retry that gives up, one that repeats too little, a repeated effect, and a pool
+ * that does not reconnect.
+ */
+const DEFAULTS = [
+  "dependency-error",
+  "dependency-error-once",
+  "dependency-lost-response",
+  "dependency-down",
+];
 
 /** The scenarios on dependencies, in the order of a plan's first round. docs/testing/scenarios.md says what each exposes. */
 export const DEPENDENCY_SCENARIOS = new Map(

@@ -33,6 +33,8 @@ export interface Framer {
 export interface Request {
   readonly operation: string;
   readonly inputs: readonly number[];
+  /** Whether an earlier call of its transaction has carried an input. */
+  readonly followsInput?: boolean;
   /** Returns how this call gets an error, or undefined if a real server could not give it. */
   failure?(error: string): Failure | undefined;
 }

@@ -35,7 +35,8 @@ export class Rule implements ActiveRule {
 
   matches(endpoint: string, request: Request, numberOf: (input: number) => number): boolean {
     if (this.isDown(endpoint)) return true;
-    const { operation = request.operation, input } = this.#rule;
+    const { operation = request.operation, input, followsInput } = this.#rule;
+    if (followsInput === true && request.followsInput !== true) return false;
     const hasInput =
       input === undefined ||
       (input === "any"

@@ -104,6 +104,21 @@ describe("the call that gets a fault", () => {
     expect([rules, results[0]?.metTraffic]).toEqual([[], false]);
   });
 
+  test.for([true, false])(
+    "in a single deadlock is a later statement of a transaction, if one comes: %j",
+    async (comes) => {
+      const isHit = ({ followsInput }: CallRule) => comes || followsInput === undefined;
+      const { rules, ends, play } = setUp({ operations: ["INSERT+", "COMMIT+"], isHit });
+      await play({ scenario: "dependency-error-once" });
+      expect(rules).toMatchObject([
+        { operation: "COMMIT", fault: { action: "stall" } },
+        { followsInput: true, fault: { error: "40P01" } },
+        ...(comes ? [] : [{ operation: "INSERT", fault: { error: "40P01" } }]),
+      ]);
+      expect(ends).not.toContain("discard");
+    },
+  );
+
   test("is the trigger's occurrence", async () => {
     const { rules, play } = setUp();
     await play({ trigger: { ...trigger, occurrence: 3 }, fault: RESET });

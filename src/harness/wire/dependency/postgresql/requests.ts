@@ -28,6 +28,8 @@ class Batch {
     isCopyData: false,
   };
   readonly inputs = new Set<number>();
+  /** Whether its transaction had inputs before it. */
+  followsInput = false;
   /** Null once its start has been sent. */
   held: Buffer[] | null = [];
   heldBytes = 0;
@@ -59,7 +61,10 @@ export class Requests {
 
   read(fragment: Fragment): void {
     const { type, bytes, isFirst, isLast } = fragment;
-    if (this.#batch.main === null && this.#responses.isIdle) this.#uncommitted.clear();
+    if (this.#batch.main === null) {
+      if (this.#responses.isIdle) this.#uncommitted.clear();
+      this.#batch.followsInput = this.#uncommitted.size > 0;
+    }
     if (isFirst) this.#describe(fragment);
     else this.#carry(this.#inputsIn(bytes));
     this.#hold(bytes);
@@ -188,7 +193,7 @@ export class Requests {
   }
 
   #begin(): void {
-    const { trip, held, main, victim, inputs } = this.#batch;
+    const { trip, held, main, victim, inputs, followsInput } = this.#batch;
     const messages = held ?? [];
     this.#batch.held = null;
     if (main === null) {
@@ -201,7 +206,7 @@ export class Requests {
       const substitute = messages.with(victim.index, victim.substitute());
       return { kind: "substitute", bytes: Buffer.concat(substitute) };
     };
-    const request = { operation: main.operation, inputs: [...inputs], failure };
+    const request = { operation: main.operation, inputs: [...inputs], followsInput, failure };
     trip.call = this.#link.begin(request, Buffer.concat(messages));
   }
 }
