@@ -36,6 +36,8 @@ export class Coverage implements EventReader {
       this.#skipped = event.skipped;
     } else if (event.kind === "step-planned") {
       this.#planned.set(event.id, event.name);
+    } else if (event.kind === "step-withdrawn") {
+      this.#planned.delete(event.id);
     } else if (event.kind === "step-end") {
       for (const { id, name } of event.steps) this.#ended[event.outcome].set(id, name);
     }

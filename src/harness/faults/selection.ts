@@ -112,9 +112,14 @@ export function writersFor(
 ): readonly (Writer | null)[] {
   if (traffic.intervalOf(scenario.apis) === null) return [];
   if (topicFilter !== undefined) return traffic.writers(topicFilter);
-  const isForWrites = scenario.apis.join() === "Produce" && !scenario.needs.includes("application");
-  const writers = isForWrites ? traffic.writers() : [];
+  const isPerWriter = isForWrites(scenario) && !scenario.needs.includes("application");
+  const writers = isPerWriter ? traffic.writers() : [];
   return writers.length === 0 ? [null] : writers;
+}
+
+/** Whether a scenario aims only at Produce requests. */
+export function isForWrites({ apis }: AnyScenario): boolean {
+  return apis.join() === "Produce";
 }
 
 /** Returns the dependencies at which a scenario aims: those that have had a call, in a protocol for which it has an outcome. */

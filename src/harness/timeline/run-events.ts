@@ -24,6 +24,7 @@ export type RunFact =
   | OutputEvent
   | FaultsChosenEvent
   | StepPlannedEvent
+  | StepWithdrawnEvent
   | StepBeginEvent
   | StepEndEvent
   | CrashEvent
@@ -211,6 +212,11 @@ export interface StepIdentity {
 /** A step has been planned. The plan of a set grows with the application's traffic. */
 export interface StepPlannedEvent extends StepIdentity {
   readonly kind: "step-planned";
+}
+
+/** A step is no longer planned, because the application has worked without the requests at which it aims. */
+export interface StepWithdrawnEvent extends StepIdentity {
+  readonly kind: "step-withdrawn";
 }
 
 /** Steps of the plan have begun. They follow each other without a pause. */

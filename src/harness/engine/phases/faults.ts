@@ -57,7 +57,8 @@ export class FaultPhase {
   #armed: Promise<void> | null = null;
   #current: readonly string[] = [];
   /** The ids of the planned steps. */
-  readonly #plannedIds = new Set<string>();
+  /** The names of the steps that the timeline has as planned, by id. */
+  #planned = new Map<string, string>();
   /** The steps that have begun and not ended, oldest first. */
   readonly #playing: ReturnType<typeof identifiedStepsOf> = [];
   readonly #withNothingToTest = new Set<PlanStep>();
@@ -202,13 +203,16 @@ export class FaultPhase {
     await this.#armed;
   }
 
-  /** Records the steps that have been planned since the last call. Call it after the application's last request too. */
+  /** Records how the plan has changed since the last call. Call it after the application's last request too. */
   recordPlan(): void {
     const { strategy, timeline } = this.#dependencies;
-    for (const { id, name } of strategy.planned().flatMap(identifiedStepsOf)) {
-      if (!this.#plannedIds.has(id)) timeline.append({ kind: "step-planned", id, name });
-      this.#plannedIds.add(id);
-    }
+    const steps = strategy.planned().flatMap(identifiedStepsOf);
+    const planned = new Map(steps.map(({ id, name }) => [id, name]));
+    for (const [id, name] of planned)
+      if (!this.#planned.has(id)) timeline.append({ kind: "step-planned", id, name });
+    for (const [id, name] of this.#planned)
+      if (!planned.has(id)) timeline.append({ kind: "step-withdrawn", id, name });
+    this.#planned = planned;
   }
 
   #begin(points: readonly Point[], onArmed: () => void): Promise<void> {

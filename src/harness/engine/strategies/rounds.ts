@@ -5,11 +5,13 @@ import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
 import {
   type AnyScenario,
   dependenciesFor,
+  isForWrites,
   type Selected,
   selectScenarios,
   timeoutOf,
   writersFor,
 } from "../../faults/selection.ts";
+import { WRITES } from "../../faults/steps.ts";
 import type { Interval } from "../../faults/traffic-summary.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";
@@ -45,6 +47,11 @@ export class Rounds implements Strategy {
   readonly #latest = new Map<string, ScenarioPoint>();
   /** The ids of the planned points that have missed, and have got a second try. */
   readonly #retried = new Set<string>();
+  #inputCount = 0;
+  /** The start of the latest step, the number of its first input, and the sinks at which one of its inputs has arrived. */
+  #step = { startMs: Infinity, firstInput: 0, reachedSinks: new Set<string>() };
+  /** Whether input arrives without any write to Kafka, as with a consumer that writes only to a retry topic. */
+  #areWritesIncidental = false;
 
   /** `names` may be those of sets. */
   constructor(names: readonly string[], seed: number, config: RunConfig) {
@@ -70,15 +77,13 @@ export class Rounds implements Strategy {
 
   read(event: RunEvent): void {
     this.#traffic.read(event);
-    if (event.kind !== "step-end" || event.outcome !== "missed") return;
-    const point = this.#latest.get(event.name);
-    const step = point?.steps[0] ?? { scenario: event.name };
-    for (const [source, lastMs] of this.#sourcesOf(step)) this.#ceased.set(source, lastMs);
-    // The traffic may only have paused: a consumer sends no fetch while it works through a long batch.
-    const id = this.planned().find((each) => each.id === point?.id)?.id;
-    if (id === undefined || this.#retried.has(id)) return;
-    this.#retried.add(id);
-    this.#begun.delete(id);
+    if (event.kind === "input") this.#inputCount += 1;
+    else if (event.kind === "step-begin")
+      this.#step = { startMs: event.timeMs, firstInput: this.#inputCount, reachedSinks: new Set() };
+    else if (event.kind === "sink-read") {
+      const { firstInput, reachedSinks } = this.#step;
+      if (event.arrived.some((input) => input >= firstInput)) reachedSinks.add(event.sink);
+    } else if (event.kind === "step-end" && event.outcome === "missed") this.#onMiss(event.name);
   }
 
   /**
@@ -138,6 +143,27 @@ export class Rounds implements Strategy {
     return true;
   }
 
+  #onMiss(name: string): void {
+    const point = this.#latest.get(name);
+    const step = point?.steps[0] ?? { scenario: name };
+    for (const [source, lastMs] of this.#sourcesOf(step)) this.#ceased.set(source, lastMs);
+    this.#areWritesIncidental ||= isForWrites(this.#scenarioOf(name)) && this.#hasBypassedWrites();
+    // The traffic may only have paused: a consumer sends no fetch while it works through a long batch.
+    const id = this.planned().find((each) => each.id === point?.id)?.id;
+    if (id === undefined || this.#retried.has(id)) return;
+    this.#retried.add(id);
+    this.#begun.delete(id);
+  }
+
+  /** Whether input has gone all the way to the sinks during the latest step, and nothing was written meanwhile. */
+  #hasBypassedWrites(): boolean {
+    const { startMs, reachedSinks } = this.#step;
+    const sinkCount = Math.max(1, (this.#config.options.expect ?? []).length);
+    return (
+      reachedSinks.size >= sinkCount && (this.#traffic.intervalOf(WRITES)?.lastMs ?? 0) < startMs
+    );
+  }
+
   #open(): ScenarioPoint[] {
     const isAlive = ({ steps: [step] }: ScenarioPoint): boolean =>
       this.#sourcesOf(step).some(([source, lastMs]) => lastMs > (this.#ceased.get(source) ?? 0));
@@ -147,8 +173,9 @@ export class Rounds implements Strategy {
   }
 
   /** The id has no topic, because a writer's busiest topic may change during the run. */
-  #pointsOf({ name, topicFilter }: Selected): ScenarioPoint[] {
+  #pointsOf({ name, isNamed, topicFilter }: Selected): ScenarioPoint[] {
     const scenario = this.#scenarioOf(name);
+    if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
     if ("outcomes" in scenario) {
       return dependenciesFor(scenario, this.#traffic).map(({ name: endpoint }) => ({
         id: `${name} at ${endpoint}`,

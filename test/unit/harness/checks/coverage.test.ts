@@ -84,3 +84,15 @@ describe("recorded-hit", () => {
     expect(check({ named: ["lost-ack"] }, facts).doubts).toEqual([]);
   });
 });
+
+test("a step that is withdrawn from the plan need not hit, and is listed as not tested", () => {
+  const coverage = new Coverage();
+  const facts: RunFact[] = [
+    { kind: "faults-chosen", named: [], fromSets: ["lost-ack", "throttling"], skipped: [] },
+    ...played("throttling", "hit"),
+    ...played("lost-ack", "missed"),
+    { kind: "step-withdrawn", ...stepOf("lost-ack") },
+  ];
+  for (const fact of facts) coverage.read({ ...fact, timeMs: 1 });
+  expect([coverage.doubts(), coverage.result.untested]).toEqual([[], ["lost-ack"]]);
+});

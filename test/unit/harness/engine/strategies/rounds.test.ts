@@ -148,6 +148,32 @@ test("recorded-hit: for a service with a sink, a set plans only for requests tha
   expect(plannedIds()).toContain("lost-ack with acks=all");
 });
 
+test.for<[string, { sinks: string[]; input: number; writes: number }, boolean]>([
+  ["new input has reached each sink", { sinks: ["file:a", "file:b"], input: 1, writes: 0 }, false],
+  ["it has reached only one", { sinks: ["file:a"], input: 1, writes: 0 }, true],
+  ["only older input has arrived", { sinks: ["file:a", "file:b"], input: 0, writes: 0 }, true],
+  ["another topic was written", { sinks: ["file:a", "file:b"], input: 1, writes: 1 }, true],
+])(
+  "recorded-hit: a set's scenarios for writes after a miss during which %s",
+  ([, { sinks, input, writes }, arePlanned]) => {
+    const options = { feed: "topic:in", expect: ["file:a", "file:b"] };
+    const { rounds, send, append, next } = setUp("default,leader-move", options);
+    send("Produce", { count: 6 });
+    send("Fetch");
+    append({ kind: "input", id: "a", partition: 0 });
+    expect(next()).toMatchObject([{ scenario: "lost-ack" }]);
+    append({ kind: "step-begin", names: ["lost-ack"] });
+    append({ kind: "input", id: "b", partition: 0 });
+    send("Produce", { topic: "other", count: writes });
+    for (const sink of sinks)
+      append({ kind: "sink-read", sink, arrived: [input], arrivalCount: 1, error: null });
+    append({ kind: "step-end", name: "lost-ack", steps: [], outcome: "missed" });
+    const ids = rounds.planned().map(({ id }) => id);
+    expect(ids.includes("lost-ack with acks=all")).toBe(arePlanned);
+    expect(ids, "the user has named it").toContain("leader-move with acks=all");
+  },
+);
+
 test("the option skip leaves a scenario out of a set", () => {
   expect(setUp("default").rounds.fromSets).toContain("lost-ack");
   expect(setUp("default", { skip: ["lost-ack"] }).rounds.fromSets).not.toContain("lost-ack");
@@ -172,7 +198,9 @@ describe("a dependency", () => {
   test("gets the default scenarios without any Kafka request, and must meet them", () => {
     const { append, rounds, finishRound } = setUp("default", options);
     for (const input of [0, 1]) append(callTo("db", [input]));
-    const names = ["dependency-error", "dependency-lost-response", "dependency-down"];
+    const names = ["error", "error-once", "lost-response", "down"].map(
+      (name) => `dependency-${name}`,
+    );
     expect(rounds.planned().map(({ id }) => id)).toEqual(names.map((name) => `${name} at db`));
     expect(finishRound()).toEqual(names);
   });
