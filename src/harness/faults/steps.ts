@@ -175,5 +175,5 @@ export async function writeOrFetch(
   first: HeldRequest,
 ): Promise<HeldRequest | null> {
   if (first.api === "Produce") return first;
-  return (await run.next(WRITES, WRITE_WAIT_MS)) ?? run.next(FETCHES, RETRY_WAIT_MS);
+  return (await run.next(WRITES, WRITE_WAIT_MS)) ?? run.next(FETCHES);
 }

@@ -93,7 +93,8 @@ export interface ScenarioRun extends SessionSteps {
   wait(durationMs: number): Promise<void>;
   /**
    * Holds the requests of these APIs, and resolves with the next one, or with null if none arrives in time.
-   * By default, it waits as long as for the request that has triggered the scenario.
+   * By default, it waits as long as for the request that has triggered the scenario. That suits the application's
+   * speed, so keep it for a request that the scenario cannot do without.
    */
   next(
     apis: readonly TriggerApi[],

@@ -21,7 +21,6 @@ import {
   isKillablePipeline,
   isPipeline,
   partitionOf,
-  RETRY_WAIT_MS,
   WITHHOLD,
   WRITE_WAIT_MS,
   WRITES,
@@ -217,5 +216,5 @@ async function commitOrWrite(run: ScenarioRun, first: HeldRequest): Promise<Held
       ? await run.next([...COMMITS, ...WRITES], mayCommit ? SLOW_COMMIT_WAIT_MS : COMMIT_WAIT_MS)
       : first;
   if (request?.api !== "Produce" || !mayCommit) return request;
-  return (await run.next(COMMITS, COMMIT_WAIT_MS)) ?? run.next(WRITES, RETRY_WAIT_MS);
+  return (await run.next(COMMITS, COMMIT_WAIT_MS)) ?? run.next(WRITES);
 }

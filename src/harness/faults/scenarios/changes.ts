@@ -77,7 +77,7 @@ export const ADDED_INPUT_PARTITION: Scenario = {
     const [isFound] = await Promise.all([feedAtLookup(), rebalanceAll()]);
     if (isFound) return;
     // If the change has stopped the consumers, it has hit, and a replay needs this step.
-    if ((await run.next(FETCHES, INPUT_WAIT_MS, { topic })) === null)
+    if ((await run.next(FETCHES, undefined, { topic })) === null)
       run.log(`No consumer fetches from topic ${topic} any more.`);
     else run.skip(`No consumer has found ${topic}-${partition} yet, so it got no input.`);
   },
@@ -188,7 +188,7 @@ export const TRUNCATION: Scenario = {
 async function fetchOfInput(run: ScenarioRun, first: HeldRequest): Promise<HeldRequest | null> {
   const topic = run.feed?.topic;
   if (topic === undefined) return null;
-  return topic === first.topic ? first : run.next(FETCHES, INPUT_WAIT_MS, { topic });
+  return topic === first.topic ? first : run.next(FETCHES, undefined, { topic });
 }
 
 /** Returns the index of the new partition, or null if no operator would add one. */

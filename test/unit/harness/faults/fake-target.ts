@@ -15,6 +15,8 @@ export class FakeTarget implements Target {
   readonly calls: string[] = [];
   available: readonly Capability[] = CAPABILITIES;
   absenceMs = 0;
+  /** The time between two requests. A shorter wait gets none. */
+  gapMs = 0;
   hasExited = false;
   /** The error with which every `inject` rejects. */
   injectError: Error | null = null;
@@ -87,10 +89,11 @@ export class FakeTarget implements Target {
   #session(onClosed: () => void): TargetSession {
     const log = (call: string): Promise<void> => Promise.resolve(void this.calls.push(call));
     return {
-      next: ({ apis }) => {
-        const index = this.#isCancelled
-          ? -1
-          : this.#requests.findIndex(({ api }) => apis.includes(api));
+      next: ({ apis, timeoutMs }) => {
+        const index =
+          this.#isCancelled || timeoutMs < this.gapMs
+            ? -1
+            : this.#requests.findIndex(({ api }) => apis.includes(api));
         return Promise.resolve(index === -1 ? null : this.#requests.splice(index, 1)[0]!);
       },
       release: (request) => log(`release ${request === "held" ? request : request.id}`),

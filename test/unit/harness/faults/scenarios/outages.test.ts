@@ -33,6 +33,17 @@ test("leader-stays-down expects nothing of the client while a partition is offli
   expect(await callsOf("leader-stays-down", {}, [offline])).not.toContain("wait for the client");
 });
 
+test.for(["leader-stays-down", "leaders-move-together"] as const)(
+  "%s hits a consumer that works on a batch for a long time between two fetches",
+  async (name) => {
+    const target = new FakeTarget(["Fetch", "Fetch"]);
+    target.gapMs = 10_000;
+    const session = await target.open({ scenario: name, apis: ["Fetch"] });
+    const context = { session, application: target.application, log: () => undefined };
+    expect(await playScenario(SCENARIOS[name], { timeoutMs: 20_000 }, context)).toBe(true);
+  },
+);
+
 test.for([
   [undefined, 130_000],
   [700, 700],
