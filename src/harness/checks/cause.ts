@@ -130,6 +130,7 @@ export type ClientChange =
   | "retry-or-stop"
   | "exit-at-coordinator-error"
   | "no-rebootstrap"
+  | "upgrade"
   | "one-partition-per-send";
 
 /** A change to a topic's configs. */

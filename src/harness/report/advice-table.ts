@@ -295,6 +295,10 @@ export const CLIENT_CHANGES = {
     },
   },
   "no-rebootstrap": { scope: "producer", unknown: set("metadata.recovery.strategy", "none") },
+  upgrade: {
+    scope: "consumer",
+    unknown: { text: "Upgrade the client library to a version with the fix." },
+  },
   "one-partition-per-send": {
     scope: "producer",
     unknown: { text: "Give each send() the records of one partition only." },

@@ -9,11 +9,13 @@ import type { Stall } from "../checks/liveness/types.ts";
 import { UNKNOWN_PROCESS } from "../checks/traffic.ts";
 import type { RunEvent } from "../timeline/run-events.ts";
 
-/** A bug with a public report. None of these is known to be fixed. */
+/** A bug with a public report. */
 export interface KnownBug {
   readonly library: Library;
   /** The first version that has it, as major and minor. A client whose version is not known may have it too. */
   readonly since?: readonly [number, number];
+  /** The first version that no longer has it. */
+  readonly fixedIn?: readonly [number, number];
   /** The affected versions, in words. */
   readonly versions: string;
   readonly url: string;
@@ -65,6 +67,22 @@ const KNOWN_BUGS: readonly KnownBug[] = [
     },
   },
   {
+    library: "aiokafka",
+    fixedIn: [0, 11],
+    versions: "before 0.11",
+    url: "https://github.com/aio-libs/aiokafka/issues/983",
+    symptom:
+      "If the group rebalances just after a Fetch request has failed, the consumer stays in the group but never fetches again.",
+    workaround: ["upgrade"],
+    matches(finding, requests) {
+      const [fetch, sync] = ["Fetch", "SyncGroup"].map((name) =>
+        requests.find(({ api }) => api === name),
+      );
+      const hasRejoined = sync !== undefined && sync.timestampMs >= (fetch?.timestampMs ?? 0);
+      return fetch?.errors === null && hasRejoined && isSettled(sync, finding);
+    },
+  },
+  {
     library: "kafkajs",
     versions: "seen in 2.2.4",
     url: "https://github.com/tulios/kafkajs/issues/1798",
@@ -80,11 +98,10 @@ const KNOWN_BUGS: readonly KnownBug[] = [
 export function knownBugOf(evidence: Evidence, finding: CodedFinding): KnownBug | undefined {
   const { clients } = evidence;
   for (const { clientId, requests } of suspectsOf(evidence, finding)) {
-    const [major = Infinity, minor = 0] = clients.versionOf(clientId) ?? [];
     const bug = KNOWN_BUGS.find(
       (each) =>
         each.library === clients.libraryOf(clientId) &&
-        (each.since === undefined || (major - each.since[0] || minor - each.since[1]) >= 0) &&
+        mayAffect(each, clients.versionOf(clientId)) &&
         each.matches(finding, requests),
     );
     if (bug !== undefined) return bug;
@@ -94,6 +111,16 @@ export function knownBugOf(evidence: Evidence, finding: CodedFinding): KnownBug 
 
 export function describeKnownBug({ library, versions, url, symptom }: KnownBug): string {
   return `The requests match a known bug of ${library} (${versions}), which may be the cause: ${url}. ${symptom}`;
+}
+
+function mayAffect({ since, fixedIn }: KnownBug, version: readonly number[] | undefined): boolean {
+  if (version === undefined) return true;
+  const [major = 0, minor = 0] = version;
+  const isAtLeast = (other: readonly [number, number]): boolean =>
+    (major - other[0] || minor - other[1]) >= 0;
+  return (
+    (since === undefined || isAtLeast(since)) && (fixedIn === undefined || !isAtLeast(fixedIn))
+  );
 }
 
 /** Returns the client of a finding or, for a stall, each client that has its work, with its last requests. */

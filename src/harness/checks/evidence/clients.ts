@@ -29,8 +29,8 @@ const DEFAULT_IDS: Patterns = [
   [/\(github\.com\/segmentio\/kafka-go\)$/, "kafka-go"],
   [/^kafka-python-(producer-)?\d/, "kafka-python"],
   [/^aiokafka-(producer-)?\d/, "aiokafka"],
-  // FastStream's other client, confluent-kafka, sends its software name.
-  [/^faststream-\d/, "aiokafka"],
+  // The other client of these frameworks, confluent-kafka, sends its software name.
+  [/^(faststream|faust)-\d/, "aiokafka"],
 ];
 
 /** Tells which library is behind a client id. */
@@ -52,9 +52,15 @@ export class Clients {
     return library ?? match(FRAMEWORK_IDS, clientId) ?? match(DEFAULT_IDS, clientId) ?? "unknown";
   }
 
-  /** Returns the major and minor version of a client's library. A wrapper names that of librdkafka after its own. */
+  /**
+   * Returns the major and minor version of a client's library. A wrapper names that of librdkafka after its own.
+   * aiokafka names it only in its default client id.
+   */
   versionOf(clientId: string): readonly number[] | undefined {
-    const version = this.#versions.get(clientId)?.split("rdkafka-").at(-1) ?? "";
+    const version =
+      this.#versions.get(clientId)?.split("rdkafka-").at(-1) ??
+      /^aiokafka-(\d.*)/.exec(clientId)?.[1] ??
+      "";
     return /^v?(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number);
   }
 }

@@ -95,6 +95,23 @@ describe("a failed OffsetFetch", () => {
   });
 });
 
+test.for<[string, string[] | null, string | undefined]>([
+  ["aiokafka-0.10.0", null, "983"],
+  ["faust-0.10.22", null, "983"],
+  ["aiokafka-0.11.0", null, undefined],
+  ["aiokafka-0.10.0", [], undefined],
+])(
+  "a stall of %s that rejoins after a fetch with the errors %j matches %s",
+  ([clientId, errors, issue]) => {
+    const play = (run: ScriptedRun): void => {
+      run.send("Fetch", { clientId, errors });
+      run.send("SyncGroup", { clientId, group: "billing" });
+      run.tick(5);
+    };
+    expect(issueAfter(play)).toBe(issue);
+  },
+);
+
 test("a client that is in the middle of a transaction does not hang", () => {
   expect(issueAfter((run) => run.send("AddOffsetsToTxn"))).toBeUndefined();
 });

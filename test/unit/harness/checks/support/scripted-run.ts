@@ -19,6 +19,7 @@ export interface RequestOptions {
   readonly timeoutMs?: number;
   /** The errors of the response, or null for none. Default: a success. */
   readonly errors?: readonly string[] | null;
+  readonly clientId?: string;
   readonly process?: string;
 }
 
@@ -30,13 +31,14 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
     group,
     timeoutMs = 0,
     errors = [],
+    clientId = "app",
     process = "application",
   } = options;
   const acks = api === "Produce" ? (options.acks ?? -1) : null;
   const arrival = {
     api,
     apiVersion: 1,
-    clientId: "app",
+    clientId,
     correlationId: 1,
     timestampMs,
     fault: null,
