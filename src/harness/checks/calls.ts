@@ -15,6 +15,11 @@ export function hasFailed({ protocol, status, fault, effect }: Call): boolean {
   return protocol === "http" ? /^(5..|429)$/.test(status) : status !== "00000";
 }
 
+/** Whether a fault has held the call or its response. */
+export function isDelayed({ fault }: Call): boolean {
+  return fault === "stall" || fault === "delay-response";
+}
+
 /** The calls with one operation to one dependency. */
 class OperationTraffic {
   readonly name: string;

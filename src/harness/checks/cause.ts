@@ -11,11 +11,14 @@ interface Retry {
   readonly after: Failure | "other-partition-failed" | "success";
 }
 
-/** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE, and TCP has no `operation`. */
-export interface FailedCall extends Failure {
+/** A call to a dependency. TCP has no `operation`. */
+export interface CallName {
   readonly endpoint: string;
   readonly operation: string | null;
 }
+
+/** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE. */
+export interface FailedCall extends CallName, Failure {}
 
 /** A topic's policy for fsync. */
 export type FlushPolicy = Pick<TopicDurability, "flushMessages" | "flushMs">;
@@ -95,6 +98,8 @@ export type Cause =
       "processed-again": object;
       "repeated-after-failure": Failure;
       "call-repeated": FailedCall;
+      "delayed-call-repeated": CallName;
+      "call-repeated-unexplained": CallName;
       "repeated-unexplained": object;
       // reordered
       "overtaken-retry": Failure & { isIdempotent: boolean };

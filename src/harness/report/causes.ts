@@ -1,4 +1,4 @@
-import type { Cause, FailedCall, FlushPolicy } from "../checks/cause.ts";
+import type { CallName, Cause, FlushPolicy } from "../checks/cause.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
@@ -161,6 +161,11 @@ const WORDS: WordsByCode<Cause, string> = {
     `A request ${failed(cause)}, and the application sent its records again although they had been stored.`,
   "call-repeated": (cause) =>
     `${describeCall(cause)} took effect but ${failed(cause)}, so the application made it again.`,
+  "delayed-call-repeated": (cause) =>
+    `${describeCall(cause)} was held by the scenario, and took effect. The application made it again, as a client does after a timeout.`,
+  "call-repeated-unexplained": (cause) =>
+    `${describeCall(cause)} took effect, and the application made it again, although no consumer fetched these records again. ` +
+    "The reason is not known. The application may have timed out while it waited for the response.",
   "repeated-unexplained": () =>
     "No request with these records failed, so the cause is not known. The application may read its source again.",
 
@@ -207,7 +212,7 @@ function failed({ error }: { readonly error: string | null }): string {
   return error === null ? "got no response" : `failed with ${error}`;
 }
 
-function describeCall({ endpoint, operation }: FailedCall): string {
+function describeCall({ endpoint, operation }: CallName): string {
   return `The ${operation === null ? "" : `${operation} `}call to ${endpoint}`;
 }
 

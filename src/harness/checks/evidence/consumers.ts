@@ -33,6 +33,8 @@ export interface Reader {
   readonly fetched: OffsetSet;
   /** How many offsets were added to `fetched`, counting each delivery. */
   fetchedCount: number;
+  /** The deliveries of `fetched` as ascending passes, none of which has an offset twice. Their `last` descends. */
+  readonly passes: { readonly offsets: OffsetSet; last: number }[];
   /** By leader epoch, and by whether they were transactional. */
   readonly vanished: Map<string, VanishedDeliveries>;
   /** The aborted records that were delivered under read_uncommitted. */
@@ -229,6 +231,16 @@ export class Consumers {
     return readers.filter((reader) => reader.fetchedCount > 0 || reader.vanished.size > 0);
   }
 
+  /** Whether a record was delivered more often than once to each group that has read it. */
+  wasRedelivered(log: LogIndex, offset: number): boolean {
+    const range = { first: offset, last: offset };
+    const clientIds = this.readersOf(log).flatMap(({ clientId, passes }) =>
+      passes.filter(({ offsets }) => offsets.within(range).length > 0).map(() => clientId),
+    );
+    const groups = [...new Set(clientIds)].flatMap((clientId) => this.groupsOf(log, clientId));
+    return clientIds.length > Math.max(1, new Set(groups).size);
+  }
+
   /** Returns the groups in which a client id was assigned a partition or committed an offset for it. */
   groupsOf(log: LogIndex, clientId: string): string[] {
     return [...(this.#groups.get(log) ?? [])]
@@ -309,8 +321,7 @@ export class Consumers {
       noteVanished(reader, event, batch, first);
       return;
     }
-    reader.fetched.add(first, last);
-    reader.fetchedCount += last - first + 1;
+    noteFetched(reader, first, last);
     if (isAborted && !event.isReadCommitted) {
       reader.aborted ??= { offsets: new OffsetSet(), startMs: event.timeMs, endMs: event.timeMs };
       reader.aborted.offsets.addAll(log.select("aborted", { first, last }));
@@ -324,6 +335,7 @@ export class Consumers {
       clientId,
       fetched: new OffsetSet(),
       fetchedCount: 0,
+      passes: [],
       vanished: new Map(),
       aborted: null,
       latestLookups: new Map(),
@@ -361,6 +373,15 @@ function noteRewinds(commits: readonly Commit[]): void {
 /** Whether the final log ends before a delivered batch, or has another epoch's records in its place. */
 function hasVanished(log: LogIndex, { lastOffset, leaderEpoch }: DeliveredBatch): boolean {
   return lastOffset >= log.endOffset || (log.epochAt(lastOffset) ?? leaderEpoch) !== leaderEpoch;
+}
+
+function noteFetched(reader: Reader, first: number, last: number): void {
+  reader.fetched.add(first, last);
+  reader.fetchedCount += last - first + 1;
+  const index = partitionPoint(reader.passes, (each) => each.last >= first);
+  const pass = (reader.passes[index] ??= { offsets: new OffsetSet(), last });
+  pass.offsets.add(first, last);
+  pass.last = last;
 }
 
 function noteVanished(

@@ -8,6 +8,7 @@ import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
 import { FailedCalls } from "./failed-calls.ts";
+import { RepeatedCalls } from "./repeated-calls.ts";
 import { Frameworks } from "./frameworks.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
@@ -46,6 +47,7 @@ export class Evidence {
   readonly #missingOffsets = new Map<LogIndex, OffsetSet>();
   readonly #sends: SendReader;
   #failedCalls: FailedCalls | undefined;
+  #repeatedCalls: RepeatedCalls | undefined;
 
   constructor(source: AuditSource) {
     this.source = source;
@@ -61,6 +63,11 @@ export class Evidence {
   /** It takes a pass over the run's events, which an audit without findings never makes. */
   get failedCalls(): FailedCalls {
     return (this.#failedCalls ??= new FailedCalls(this.source.runEvents()));
+  }
+
+  /** It takes a pass over the run's events, and is built on first use. */
+  get repeatedCalls(): RepeatedCalls {
+    return (this.#repeatedCalls ??= new RepeatedCalls(this.source.runEvents()));
   }
 
   /**

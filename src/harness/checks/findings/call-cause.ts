@@ -1,13 +1,13 @@
 // The causes that lie in the application's calls to a dependency.
 import { isDependencyFault } from "../../faults/plan.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
-import type { FailedCall } from "../cause.ts";
+import type { CallName, FailedCall } from "../cause.ts";
 import { FAULT_TIME_SLACK_MS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import type { Call } from "../calls.ts";
+import { type Call, isDelayed } from "../calls.ts";
 import type { Explanation } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
-import { faultNear } from "./nearby-fault.ts";
+import { faultNear, isInterruption } from "./nearby-fault.ts";
 
 /**
  * Explains a missing input if a dependency has failed while the application had it. `consumer` has committed past it,
@@ -47,8 +47,32 @@ export function explainRepeatedCall(
   return { fault, cause, fix: generalFix("idempotent-call") };
 }
 
-function hasWaited({ fault }: Call): boolean {
-  return fault === null || fault === "stall" || fault === "delay-response";
+/**
+ * Explains a duplicate of an input that was not delivered again, and whose calls have taken effect more often than
+ * usual. The relay cannot see a client's timeout, so none of them need have failed.
+ */
+export function explainExtraCall(
+  evidence: Evidence,
+  input: number,
+  sink: { readonly topic: string | null },
+): Explanation | undefined {
+  const series = sink.topic === null ? evidence.repeatedCalls.of(input) : undefined;
+  if (series === undefined) return undefined;
+  const { call, lastMs } = series;
+  const fix = generalFix("idempotent-call");
+  if (isDelayed(call)) {
+    // A scenario that holds the output records only its main fault.
+    const fault = faultBehind(evidence, call) ?? faultNear(evidence, call.startMs);
+    return { fault, cause: { code: "delayed-call-repeated", ...nameOf(call) }, fix };
+  }
+  const isBetween = (fault: LedgerFault): boolean =>
+    isInterruption(fault) && fault.startMs <= lastMs && call.startMs <= (fault.endMs ?? Infinity);
+  const fault = evidence.cluster.faults.find(isBetween) ?? null;
+  return { fault, cause: { code: "call-repeated-unexplained", ...nameOf(call) }, fix };
+}
+
+function hasWaited(call: Call): boolean {
+  return call.fault === null || isDelayed(call);
 }
 
 /** A fault on a dependency is recorded just after its first hit. */
@@ -63,6 +87,10 @@ function lastsUntil({ kind, endMs }: LedgerFault, timeMs: number): boolean {
   return isDependencyFault({ kind }) && timeMs <= (endMs ?? Infinity);
 }
 
-function summaryOf({ endpoint, protocol, operation, status }: Call): FailedCall {
-  return { endpoint, operation: protocol === "tcp" ? null : operation, error: status };
+function nameOf({ endpoint, protocol, operation }: Call): CallName {
+  return { endpoint, operation: protocol === "tcp" ? null : operation };
+}
+
+function summaryOf(call: Call): FailedCall {
+  return { ...nameOf(call), error: call.status };
 }

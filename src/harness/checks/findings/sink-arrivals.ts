@@ -4,7 +4,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
 import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { Send } from "../evidence/sends.ts";
-import { explainRepeatedCall } from "./call-cause.ts";
+import { explainExtraCall, explainRepeatedCall } from "./call-cause.ts";
 import type { RunEvidence } from "./check.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import type { Fix } from "../cause.ts";
@@ -147,26 +147,35 @@ function replaceAtBrokers(
   return incident;
 }
 
-function explain(
-  evidence: Evidence,
-  { kind, sink, index, journey }: Arrival,
-  acceptedMs: number,
-): Explanation {
-  const byCall = kind === "duplicated" ? explainRepeatedCall(evidence, index, sink) : undefined;
-  if (byCall !== undefined) return byCall;
+function explain(evidence: Evidence, arrival: Arrival, acceptedMs: number): Explanation {
+  const { kind, sink, index, journey } = arrival;
   const sends = journey.attempts
     .map(({ send }) => send)
     .filter(({ clientId }) => clientId !== FEED_CLIENT_ID);
-  const failed = sends.find(({ outcome }) => outcome === "failed");
-  const fix = kind === "duplicated" ? DEDUPLICATE : KEEP_ORDER;
   const timeMs = sends[0]?.arrivalMs ?? acceptedMs;
-  if (kind === "duplicated" && mayBeRedelivered(evidence, sink, journey)) {
+  if (kind === "reordered") return explainBySends(evidence, kind, sends, timeMs);
+  const byCall = explainRepeatedCall(evidence, index, sink);
+  if (byCall !== undefined) return byCall;
+  if (wasRedelivered(evidence, sink, journey)) {
     return {
       fault: interruptionAfter(evidence, timeMs) ?? faultNear(evidence, timeMs),
       cause: { code: "processed-again" },
       fix: redeliveryFix(evidence, sink, sends.at(-1)),
     };
   }
+  const bySends = explainBySends(evidence, kind, sends, timeMs);
+  if (bySends.cause.code !== "repeated-unexplained") return bySends;
+  return explainExtraCall(evidence, index, sink) ?? bySends;
+}
+
+function explainBySends(
+  evidence: Evidence,
+  kind: Arrival["kind"],
+  sends: readonly Send[],
+  timeMs: number,
+): Explanation {
+  const failed = sends.find(({ outcome }) => outcome === "failed");
+  const fix = kind === "duplicated" ? DEDUPLICATE : KEEP_ORDER;
   if (failed !== undefined) {
     const code = kind === "duplicated" ? "repeated-after-failure" : "late-after-failure";
     return {
@@ -195,21 +204,12 @@ function redeliveryFix(evidence: Evidence, sink: SinkArrivals, send?: Send): Fix
   return clientFix(evidence, send.clientId, ["transactions"]);
 }
 
-/** Whether the id is in a partition from which some records were fetched more than once. */
-function mayBeRedelivered(
-  { consumers }: Evidence,
-  sink: SinkArrivals,
-  { copies }: Journey,
-): boolean {
-  return copies.some((copy) => {
-    if (copy.log.topic === sink.topic || !isReadable(copy)) return false;
-    const range = { first: copy.offset, last: copy.offset };
-    const readers = consumers
-      .readersOf(copy.log)
-      .filter(({ fetched }) => fetched.within(range).length > 0);
-    return (
-      readers.length > 1 ||
-      readers.some(({ fetched, fetchedCount }) => fetchedCount > fetched.size())
-    );
-  });
+/** Whether a record with the id was delivered again on its way to the sink. */
+function wasRedelivered({ consumers }: Evidence, sink: SinkArrivals, { copies }: Journey): boolean {
+  return copies.some(
+    (copy) =>
+      copy.log.topic !== sink.topic &&
+      isReadable(copy) &&
+      consumers.wasRedelivered(copy.log, copy.offset),
+  );
 }

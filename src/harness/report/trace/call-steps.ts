@@ -1,6 +1,6 @@
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
-import { type Call, hasFailed } from "../../checks/calls.ts";
+import { type Call, hasFailed, isDelayed } from "../../checks/calls.ts";
 import type { TraceStep } from "../types.ts";
 
 /** The number of an id's first calls that a trace shows. It also shows the last one. */
@@ -46,10 +46,13 @@ function subjectOf({ protocol, operation, endpoint }: Call): string {
 function resultOf(call: Call): string {
   const { status, effect, fault } = call;
   if (effect === "sent") return "was sent";
-  if (!hasFailed(call) && call.protocol === "http") return `got ${status}`;
-  if (!hasFailed(call))
-    return effect === "uncommitted" ? "succeeded in an open transaction" : "succeeded";
+  if (!hasFailed(call)) return `${isDelayed(call) ? "was held, and " : ""}${successOf(call)}`;
   const failure = status === null ? "got no response" : `failed with ${status}`;
   if (effect === "applied") return `took effect, but ${failure}`;
   return fault === "stall" ? `hung, and ${failure}` : failure;
+}
+
+function successOf({ protocol, status, effect }: Call): string {
+  if (protocol === "http") return `got ${status}`;
+  return effect === "uncommitted" ? "succeeded in an open transaction" : "succeeded";
 }

@@ -75,6 +75,59 @@ test.for([
   expect((await findingOf([lost, {}], [0, 1, 1, 2, 3])).causeCode).toBe(code);
 });
 
+describe("a duplicate whose calls have all succeeded", () => {
+  const HELD = { fault: "stall" } as const;
+
+  /** Each id takes two calls. Id 102 takes `extra` too, after a broker's kill and before a restart. */
+  async function duplicateOf(extra: readonly Partial<Call>[], read: (script: Script) => void) {
+    const script = new Script();
+    script.fault("kill", [1]);
+    script.wait(5_000);
+    script.send(IDS, { clientId: FEED_CLIENT_ID });
+    script.join();
+    script.fetch(0, 3);
+    const timeMs = script.nowMs;
+    const usual = [0, 0, 1, 1, 2, 2, 3, 3].map((input) => ({ inputs: [input] }));
+    const events = [...usual, ...extra].map((call): Call => ({
+      ...{ kind: "dependency-call", endpoint: "db", protocol: "tcp", operation: "call" },
+      ...{ inputs: [1], clientPort: 1, startMs: timeMs, timeMs },
+      ...{ status: null, fault: null, effect: "applied" },
+      ...call,
+    }));
+    script.fault("application-restart");
+    read(script);
+    script.commit(4);
+    const { runEvents } = delivered([0, 1, 1, 2, 3]);
+    return (await script.audit({ runEvents: [...runEvents, ...events] })).findings[0]!;
+  }
+
+  test.for<[string, string | undefined, Partial<Call>[]]>([
+    ["delayed-call-repeated", "application-restart", [HELD, {}]],
+    ["call-repeated-unexplained", undefined, [{}, {}]],
+  ])("is %s if only other records were delivered again", async ([code, kind, extra]) => {
+    const { causeCode, fault } = await duplicateOf(extra, (script) => script.fetch(2, 3));
+    expect([causeCode, fault?.kind]).toEqual([code, kind]);
+  });
+
+  test.for([
+    ["processed-again", "the same client", "billing", "reader"],
+    ["processed-again", "another member", "billing", "other"],
+    ["repeated-unexplained", "another group", "shipping", "other"],
+    ["repeated-unexplained", "another group with the same client id", "shipping", "reader"],
+  ] as const)("is %s if %s has fetched it too", async ([code, , group, clientId]) => {
+    const { causeCode } = await duplicateOf([], (script) => {
+      script.join({ group, clientId });
+      script.fetch(1, 3, { clientId });
+    });
+    expect(causeCode).toBe(code);
+  });
+
+  test("shows in its trace which call was held", async () => {
+    const { trace } = await duplicateOf([HELD], () => undefined);
+    expect(trace.steps.map(({ text }) => text)).toContain("A call to db was held, and succeeded.");
+  });
+});
+
 /** An event, a call with that operation, or a pause in ms. */
 type Entry = RunFact | string | number;
 
