@@ -1,4 +1,4 @@
-import type { Advice, AuditReport, Doubt, Finding, Trace, Warning } from "./types.ts";
+import type { Advice, AuditReport, Doubt, Finding, TraceStep, Warning } from "./types.ts";
 import type { RunDetails } from "./reporter.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { describeTarget, unsupportedHeadingOf } from "./target.ts";
@@ -22,8 +22,8 @@ export interface SummaryOptions {
 }
 
 const MAX_FINDINGS_PER_GROUP = 3;
-/** A longer trace is shown without its middle. */
-const MAX_TRACE_STEPS = 10;
+/** The number of steps that a short trace keeps at each end. */
+const TRACE_END_STEPS = 5;
 
 /** The parameters of the ANSI escape sequence for each style of line. */
 const STYLES = {
@@ -132,14 +132,14 @@ function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string
   const { kind, severity, title, findings, fix } = group;
   const shown = findings.slice(0, MAX_FINDINGS_PER_GROUP);
   const omitted = findings.length - shown.length;
-  const trace = severity === "error" ? findings[0]?.trace : undefined;
-  const isNew = trace !== undefined && !traced.has(trace.record);
-  if (isNew) traced.add(trace.record);
+  const first = severity === "error" ? findings[0] : undefined;
+  const isNew = first !== undefined && !traced.has(first.trace.record);
+  if (isNew) traced.add(first.trace.record);
   return [
     { text: `${severity} [${kind}]: ${title}`, style: severity },
     ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
     ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
-    ...(isNew ? traceLines(trace, report) : []),
+    ...(isNew ? traceLines(first, report) : []),
     fixLine(fix),
   ];
 }
@@ -149,16 +149,37 @@ export function fixLine(fix: Advice): Line {
 }
 
 /** The short form of a trace, without the application's output, which is on the terminal already. */
-export function traceLines({ record, steps, outcome }: Trace, report: TimeOrigin): Line[] {
-  const texts = steps
-    .filter(({ kind }) => kind !== "output")
-    .map((step) => `${formatStepTime(step, report).padStart(10)}  ${step.text}`);
-  const omitted = texts.length - MAX_TRACE_STEPS;
-  if (omitted > 1)
-    texts.splice(MAX_TRACE_STEPS / 2, omitted, `${"".padEnd(12)}(${omitted} more steps)`);
+export function traceLines({ trace, fault }: Finding, report: TimeOrigin): Line[] {
+  const { record, outcome } = trace;
+  const steps = trace.steps.filter(({ kind }) => kind !== "output");
+  const lines = steps.map((step) => `${formatStepTime(step, report).padStart(10)}  ${step.text}`);
+  const kept = keptIndexesOf(steps, fault);
+  const texts = kept.flatMap((index, position) => {
+    const from = (kept[position - 1] ?? -1) + 1;
+    if (index - from <= 1) return lines.slice(from, index + 1);
+    return [`${"".padEnd(12)}(${index - from} more steps)`, ...lines.slice(index, index + 1)];
+  });
   return [`Trace of ${record}:`, ...texts, `In the end  ${outcome}`].map((text, index) => ({
     text: `${index === 0 ? "  " : "    "}${text}`,
   }));
+}
+
+/**
+ * Chooses the steps of a short trace: both ends, the finding's fault, and the record's own steps on either side of
+ * that. The fault has hit one of those two, because a call is recorded at its end, and a request at its arrival.
+ */
+function keptIndexesOf(steps: readonly TraceStep[], fault: Finding["fault"]): number[] {
+  const at = steps.findIndex(({ kind, timeMs }) => kind === "fault" && timeMs === fault?.startMs);
+  const isOwn = ({ kind }: TraceStep): boolean => kind !== "fault" && kind !== "election";
+  const decisive = [
+    steps.findLastIndex((step, index) => index < at && isOwn(step)),
+    at,
+    steps.findIndex((step, index) => index > at && isOwn(step)),
+  ];
+  return [...steps.keys()].filter(
+    (index) =>
+      Math.min(index, steps.length - 1 - index) < TRACE_END_STEPS || decisive.includes(index),
+  );
 }
 
 function findingLines(finding: Finding, above: Finding | undefined, report: AuditReport): Line[] {

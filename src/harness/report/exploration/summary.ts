@@ -57,7 +57,7 @@ function failureLines(failure: DistinctFailure): Line[] {
       : [{ text: `  Points: ${formatList(points, MAX_LISTED_POINTS)}` }]),
     ...(finding === undefined
       ? []
-      : [{ text: `  Cause: ${finding.cause}` }, ...traceLines(finding.trace, originOf(failure))]),
+      : [{ text: `  Cause: ${finding.cause}` }, ...traceLines(finding, originOf(failure))]),
     ...fixesOf(failure).map(fixLine),
     ...labeledReplaysOf(failure).map((pair) => ({ text: `  ${pair.join(": ")}` })),
   ];

@@ -3,25 +3,37 @@ import type { Evidence } from "../../checks/evidence/evidence.ts";
 import { type Call, hasFailed, isDelayed } from "../../checks/calls.ts";
 import type { TraceStep } from "../types.ts";
 
-/** The number of an id's first calls that a trace shows. It also shows the last one. */
+/** The number of an id's first calls that a trace shows. It also shows the first that got a fault, and the last. */
 const MAX_FIRST_CALLS = 4;
+
+/** The calls with one input so far. */
+interface SeenCalls {
+  /** The next call replaces a step beyond `keptCount`. */
+  readonly steps: TraceStep[];
+  keptCount: number;
+  /** The number of calls since the last one that is kept. */
+  omittedCount: number;
+  hasFault: boolean;
+}
 
 /** Returns the calls to dependencies that carry each of these inputs, in one pass over the timeline. */
 export function readCallSteps(
   { source }: Evidence,
   inputs: ReadonlySet<number | undefined>,
 ): Map<number | undefined, TraceStep[]> {
-  const seen = new Map<number, { count: number; readonly steps: TraceStep[] }>();
+  const seen = new Map<number, SeenCalls>();
   for (const event of source.runEvents()) {
     if (event.kind !== "dependency-call") continue;
     for (const input of event.inputs.filter((each) => inputs.has(each))) {
-      const calls = getOrCreate(seen, input, () => ({ count: 0, steps: [] }));
-      const omittedCount = calls.count - MAX_FIRST_CALLS;
+      const calls = getOrCreate(seen, input, noCalls);
+      const { steps, keptCount, omittedCount } = calls;
       const remark = omittedCount > 0 ? `, after ${omittedCount} more of its calls` : "";
       const text = `${subjectOf(event)} ${resultOf(event)}${remark}.`;
-      const step = { kind: "call", timeMs: event.timeMs, text } as const;
-      calls.steps[Math.min(calls.count, MAX_FIRST_CALLS)] = step;
-      calls.count += 1;
+      steps[keptCount] = { kind: "call", timeMs: event.timeMs, text };
+      const isKept = keptCount < MAX_FIRST_CALLS || (event.fault !== null && !calls.hasFault);
+      calls.keptCount += Number(isKept);
+      calls.omittedCount = isKept ? 0 : omittedCount + 1;
+      calls.hasFault ||= event.fault !== null;
     }
   }
   return new Map(Array.from(seen, ([input, { steps }]) => [input, steps]));
@@ -37,6 +49,10 @@ export function describeCommitAfter(call: Call | undefined, steps: readonly Trac
       ? `had committed past it ${-delayMs} ms earlier`
       : `committed past it ${delayMs} ms later`;
   return [`${subjectOf(call)} ${resultOf(call)}; the group ${when}.`];
+}
+
+function noCalls(): SeenCalls {
+  return { steps: [], keptCount: 0, omittedCount: 0, hasFault: false };
 }
 
 function subjectOf({ protocol, operation, endpoint }: Call): string {

@@ -58,6 +58,16 @@ describe("a missing id", () => {
     expect((await findingOf([])).causeCode).toBe("dropped-while-dependency-failed");
   });
 
+  test("has the call that got the fault in the trace, however many came before it", async () => {
+    const reads = Array.from({ length: 6 }, () => ({ operation: "SELECT" }));
+    const { trace } = await findingOf([...reads, SHUTDOWN, ...reads]);
+    const calls = trace.steps.filter(({ kind }) => kind === "call");
+    expect(calls.slice(4).map(({ text }) => text)).toEqual([
+      "INSERT at db failed with 57P01, after 2 more of its calls.",
+      "SELECT at db succeeded, after 5 more of its calls.",
+    ]);
+  });
+
   test("has its first calls and its last in the trace", async () => {
     const { trace } = await findingOf(Array.from({ length: 10 }, () => SHUTDOWN));
     expect(trace.steps.filter(({ kind }) => kind === "call").map(({ text }) => text)).toEqual([

@@ -90,6 +90,17 @@ describe("the summary", () => {
     expect(summary.split("\n").length).toBeLessThan(40);
   });
 
+  test("keeps the finding's fault, and the record's steps around it, in a long trace", () => {
+    const steps = Array.from({ length: 24 }, (_, index) => ({
+      kind: [7, 11, 12].includes(index) ? ("fault" as const) : ("call" as const),
+      timeMs: LOST.fault!.startMs + index - 12,
+      text: `Step ${index}`,
+    }));
+    const findings = [{ ...LOST, trace: { ...LOST.trace, steps } }];
+    const shown = formatSummary(auditReport({ findings })).match(/(?<=Step )\d+|\(\d+ more/g);
+    expect(shown?.join(" ")).toBe("0 1 2 3 4 (5 more 10 11 12 13 (5 more 19 20 21 22 23");
+  });
+
   test("adds only colors when colors are on", () => {
     const colored = formatSummary(FAILING, { color: true });
     expect(colored).not.toBe(formatSummary(FAILING));
