@@ -60,11 +60,7 @@ export async function runChecks(
     doubts,
     ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
-    warnings: findWarnings(
-      evidence,
-      arrivals === null ? results.topicsWithEqualPayloads : new Set(),
-      uncheckedGroups,
-    ),
+    warnings: findWarnings(evidence, results),
     target: source.target,
     profile: source.profile,
     totals: {

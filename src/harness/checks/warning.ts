@@ -19,7 +19,8 @@ export type CodedWarning = Coded<{
   "min-isr-1": Exposure;
   "no-fsync": Exposure;
   "unclean-election": Exposure;
-  redelivery: Exposure & { count: number };
+  /** `fix` is null if the sinks show that no redelivery has left a duplicate. */
+  redelivery: Omit<Exposure, "fix"> & { count: number; fix: Fix | null };
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

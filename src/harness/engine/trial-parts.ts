@@ -12,6 +12,7 @@ import { processesOf, type Routes } from "../application/processes/spec.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Reporter, RunPhase } from "../report/reporter.ts";
+import { withCount } from "../report/warnings.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
@@ -33,14 +34,18 @@ const clock = new SystemClock();
 /** Tells a trial's progress to its timeline and its reporters. */
 export class Announcer {
   phase: RunPhase = "starting";
-  /** The distinct warnings so far. */
-  readonly warnings = new Set<string>();
   readonly reporters: Reporters<Reporter>;
+  readonly #warningCounts = new Map<string, number>();
   readonly #timeline: EventSink;
 
   constructor(timeline: EventSink, reporters: Reporters<Reporter>) {
     this.#timeline = timeline;
     this.reporters = reporters;
+  }
+
+  /** The distinct warnings so far, each with its count. */
+  get warnings(): string[] {
+    return Array.from(this.#warningCounts, ([sentence, count]) => withCount(sentence, count));
   }
 
   enter(phase: RunPhase): void {
@@ -50,7 +55,9 @@ export class Announcer {
   }
 
   notify(sentence: string): void {
-    if (this.warnings.size < MAX_WARNING_COUNT) this.warnings.add(sentence);
+    const count = this.#warningCounts.get(sentence) ?? 0;
+    if (count > 0 || this.#warningCounts.size < MAX_WARNING_COUNT)
+      this.#warningCounts.set(sentence, count + 1);
     this.reporters.emit((each) => each.onWarning?.(sentence));
   }
 }

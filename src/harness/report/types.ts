@@ -113,7 +113,7 @@ export interface Warning {
   /** `run` is about the run itself, such as the restart of a process. docs/testing/findings.md lists the others. */
   readonly code: CodedWarning["code"] | "run";
   readonly message: string;
-  /** A warning about clients has their topics, their ids and a fix. */
+  /** A warning about clients has their topics, their ids and, if one is due, a fix. */
   readonly topics?: readonly string[] | undefined;
   readonly clientIds?: readonly string[] | undefined;
   readonly fix?: Advice | undefined;

@@ -17,8 +17,9 @@ const WORDS: WordsByCode<CodedWarning, string> = {
     "That is Kafka's default, and no change to the application prevents it.",
   "unclean-election": () =>
     "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
-  redelivery: ({ count }) =>
-    `${records(count)} ${agree(count, "was", "were")} delivered again to the same consumer, as is normal after a rebalance, restart or lost response.`,
+  redelivery: ({ count, fix }) =>
+    `${records(count)} ${agree(count, "was", "were")} delivered again to the same consumer, as is normal after a rebalance, restart or lost response.` +
+    (fix === null ? " The sinks show no duplicate." : ""),
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",
   "equal-records": ({ topics }) =>
@@ -42,7 +43,12 @@ export function describeWarning(warning: CodedWarning): Warning {
   const words = { code: warning.code, message: wordsOf(WORDS, warning) };
   if (!("fix" in warning)) return words;
   const { topics, clientIds, fix } = warning;
-  return { ...words, topics, clientIds, fix: describeFix(fix) };
+  return { ...words, topics, clientIds, ...(fix && { fix: describeFix(fix) }) };
+}
+
+/** Adds to a warning about the run how often it was given. */
+export function withCount(sentence: string, count: number): string {
+  return count === 1 ? sentence : `${sentence} This happened ${count} times.`;
 }
 
 /** Adds warnings about the run itself, such as a restart of a process, to those of its checks. */

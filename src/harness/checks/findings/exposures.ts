@@ -32,7 +32,7 @@ const RULES = {
 } satisfies Record<string, (usage: Usage, evidence: Evidence) => Fix | false>;
 
 /** Returns what could lose or duplicate records, whether or not it did in this run. */
-export function findExposures(evidence: Evidence): CodedWarning[] {
+export function findExposures(evidence: Evidence, areSinksUnique: boolean): CodedWarning[] {
   const usages = evidence.producers.all().flatMap((activity) => usageOf(evidence, activity));
   // The keys of an object literal are the ones that its type lists.
   const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
@@ -46,7 +46,7 @@ export function findExposures(evidence: Evidence): CodedWarning[] {
       return { code, acks, fix: group[0].fix, ...namesOf(group) };
     });
   });
-  return [...warnings, ...findRedelivery(evidence)];
+  return [...warnings, ...findRedelivery(evidence, areSinksUnique)];
 }
 
 function usageOf({ source, cluster }: Evidence, activity: ProducerActivity): Usage[] {
@@ -66,7 +66,7 @@ function usageOf({ source, cluster }: Evidence, activity: ProducerActivity): Usa
   return [{ configs, replicationFactor, ...activity }];
 }
 
-function findRedelivery({ logs, consumers }: Evidence): CodedWarning[] {
+function findRedelivery({ logs, consumers }: Evidence, areSinksUnique: boolean): CodedWarning[] {
   const repeats = logs.all.flatMap((log) =>
     consumers
       .readersOf(log)
@@ -79,9 +79,8 @@ function findRedelivery({ logs, consumers }: Evidence): CodedWarning[] {
   );
   const count = repeats.reduce((sum, repeat) => sum + repeat.count, 0);
   if (count === 0) return [];
-  return [
-    { code: "redelivery", count, fix: generalFix("idempotent-processing"), ...namesOf(repeats) },
-  ];
+  const fix = areSinksUnique ? null : generalFix("idempotent-processing");
+  return [{ code: "redelivery", count, fix, ...namesOf(repeats) }];
 }
 
 function namesOf(

@@ -1,14 +1,14 @@
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../warning.ts";
+import type { CheckResults } from "./doubts.ts";
 import { findExposures } from "./exposures.ts";
 import { topicsWithoutOwnRecords } from "./other-clients.ts";
 
 /** Returns what the checks had to leave out, and then what could lose or duplicate records. */
 export function findWarnings(
   evidence: Evidence,
-  topicsWithEqualPayloads: ReadonlySet<string>,
-  uncheckedGroups: ReadonlySet<string>,
+  { arrivals, uncheckedGroups, topicsWithEqualPayloads }: CheckResults,
 ): CodedWarning[] {
   const { source, traffic, logs, producers } = evidence;
   const topicsWhere = (applies: (producer: ProducerActivity) => boolean): string[] =>
@@ -18,19 +18,21 @@ export function findWarnings(
   const isTrimmed = ({ topicId, partitions }: ProducerActivity): boolean =>
     [...partitions].some((partition) => logs.of({ topicId, partition })?.isWhole() === false);
   const unchecked = [
-    ["equal-records", topicsWithEqualPayloads],
+    ["equal-records", arrivals === null ? topicsWithEqualPayloads : []],
     ["topic-deleted", topicsWhere((each) => typeof topicOf(each)?.deletedMs === "number")],
     ["records-removed", topicsWhere(isTrimmed)],
     ["configs-unreadable", topicsWhere((each) => topicOf(each)?.configs.length === 0)],
     ["foreign-records-only", topicsWithoutOwnRecords(evidence)],
   ] as const;
   const wasIdle = source.faults.length > 0 && !source.faults.some((fault) => traffic.hasMet(fault));
+  const areSinksUnique =
+    arrivals?.areAllRead === true && arrivals.sinks.every(({ repeats }) => repeats.size === 0);
   return [
     ...(wasIdle ? [{ code: "idle-during-faults" } as const] : []),
     ...[...uncheckedGroups].sort().map((group) => ({ code: "commit-maybe-lost", group }) as const),
     ...unchecked
       .map(([code, topics]) => ({ code, topics: [...new Set(topics)].sort() }))
       .filter(({ topics }) => topics.length > 0),
-    ...findExposures(evidence),
+    ...findExposures(evidence, areSinksUnique),
   ];
 }

@@ -24,6 +24,18 @@ function pipeline(): Script {
   return script;
 }
 
+test.for<[string, number[] | null, boolean]>([
+  ["has no fix if the sinks show no duplicate", [0, 1, 2, 3], false],
+  ["has a fix if they show one", [0, 1, 2, 2, 3], true],
+  ["has a fix without sinks", null, true],
+])("the warning of a redelivery %s", async ([, arrived, hasFix]) => {
+  const script = pipeline();
+  script.fetch(2, 3);
+  const { warnings } = await script.audit(arrived === null ? {} : delivered(arrived));
+  const redeliveries = warnings.filter(({ code }) => code === "redelivery");
+  expect(redeliveries.map(({ fix }) => fix !== undefined)).toEqual([hasFix]);
+});
+
 describe("too-large-may-be-dropped", () => {
   const [LOW, UNDO] = [{ "max.message.bytes": "78" }, { "max.message.bytes": null }];
 
