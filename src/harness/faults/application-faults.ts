@@ -3,7 +3,7 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { within } from "../../client/wait.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { InstanceControl } from "./application.ts";
-import { HOLD_MS } from "./held-output.ts";
+import { describeHold, HOLD_MS } from "./held-output.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldCall, HeldRequest } from "./target.ts";
 import type { Hold } from "./types.ts";
@@ -77,11 +77,13 @@ export async function restartApplication(
     // Input that cannot be delivered again would be lost to any time limit of a shutdown, as to SIGKILL.
     const delayMs = hold !== null && application?.survivesKill === true ? HOLD_MS : FLUSH_DELAY_MS;
     const hasExited = (await within(delayMs, stopping)) === "exited";
-    await hold?.end(hasExited ? "discard" : "release");
+    const fate = hasExited ? "discard" : "release";
+    await hold?.end(fate);
     await session.releaseAll(null);
     await stopping;
+    if (hold !== null) log(describeHold(hold, fate));
     log(`The process "${instance.name}" was stopped with SIGTERM.`);
-    if (hold !== null && hasExited) log(`It exited without waiting for ${hold.subject}.`);
+    if (hold !== null && hasExited) log("It exited without waiting for that output.");
     // Kafka Streams, static members and programs without a signal handler do not leave their groups.
     await session.expireClients({ clientPorts, abortsTransactions: true });
     await context.beforePhase?.("startup", instance.name);

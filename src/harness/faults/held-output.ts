@@ -2,7 +2,7 @@
 import type { EarlyCommit, OutputView } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
 import { COMMIT_WAIT_MS, WRITES } from "./steps.ts";
-import type { HeldRequest } from "./target.ts";
+import type { HeldRequest, HoldFate } from "./target.ts";
 import type { Hold, ScenarioRun } from "./types.ts";
 
 /** How long a hold lasts. It outlasts an automatic commit, and a flush that gives up after five seconds. */
@@ -29,6 +29,11 @@ export async function withHeldOutput<T>(
   } finally {
     await hold?.end("release");
   }
+}
+
+/** Returns the sentence for a scenario's log that says what was held, and how the hold ended. */
+export function describeHold({ subject }: Hold, fate: HoldFate): string {
+  return `The application's output was held and then ${fate === "discard" ? "discarded" : "released"}: ${subject}.`;
 }
 
 /** Whether the output passes a broker or a relay on its way to a sink. */
@@ -94,7 +99,7 @@ export async function crashAndDiscard(
 ): Promise<void> {
   await crashSender(run, commit?.clientPort ?? hold.clientPort, async () => {
     await hold.end("discard");
-    run.log(`Its output was held and then discarded: ${hold.subject}.`);
+    run.log(describeHold(hold, "discard"));
   });
 }
 

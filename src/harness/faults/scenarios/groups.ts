@@ -2,6 +2,7 @@
 import {
   canHoldOutput,
   crashAndDiscard,
+  describeHold,
   periodicCommit,
   waitForEarlyCommit,
   withHeldOutput,
@@ -111,7 +112,8 @@ async function revokeAfter(run: ScenarioRun, commit: Hold | null): Promise<void>
     await news.end("release");
     if (hold === null) return;
     const early = await waitForEarlyCommit(run, REVOCATION_HOLD_MS);
-    if (early !== null) await crashAndDiscard(run, hold, early);
+    if (early === null) run.log(describeHold(hold, "release"));
+    else await crashAndDiscard(run, hold, early);
   });
 }
 

@@ -39,7 +39,9 @@ async function play(
     survivesKill: true,
     ...control,
   };
-  const log = (_sentence: string, isSkipped?: boolean): void => {
+  const sentences: string[] = [];
+  const log = (sentence: string, isSkipped?: boolean): void => {
+    sentences.push(sentence);
     if (isSkipped === true) target.calls.push("skip");
   };
   const startMs = Date.now();
@@ -47,7 +49,7 @@ async function play(
   await vi.runAllTimersAsync();
   await playing;
   const calls = target.calls.filter((call) => call !== "release all").join(" | ");
-  return { calls, seconds: Math.round((Date.now() - startMs) / 1_000) };
+  return { calls, sentences, seconds: Math.round((Date.now() - startMs) / 1_000) };
 }
 
 test.for<[string, Partial<OutputView>, number]>([
@@ -153,13 +155,14 @@ test.for<[string, number, boolean, string]>([
       ...(await target.application.instanceAt(port))!,
       interrupt: () => new Promise((resolve) => setTimeout(resolve, exitMs)),
     });
-    const { calls } = await play(
+    const { calls, sentences } = await play(
       "application-restart",
       target,
       { watchedMs: 1 },
       { instanceAt, survivesKill },
     );
     expect(calls).toContain(`hold 2 | application-restart of worker#2 | ${fate} held 2`);
+    expect(sentences[0]).toMatch(new RegExp(`output was held and then ${fate}e?d: the writes to`));
   },
 );
 
@@ -170,9 +173,10 @@ test.for<[Partial<OutputView>, string]>([
   "revocation holds the output between a commit and the news of the rebalance: %j",
   async ([view, end]) => {
     const target = new FakeTarget(["Heartbeat", "OffsetCommit", "Heartbeat", "Produce"]);
-    const { calls } = await play("revocation", target, { watchedMs: 1, ...view });
+    const { calls, sentences } = await play("revocation", target, { watchedMs: 1, ...view });
     expect(calls).toContain(`hold 2 | hold 3 | release held 2 | ${end}`);
     expect(calls.match(/rebalance/g)).toHaveLength(2);
+    expect(sentences.filter((each) => each.includes("output was held"))).toHaveLength(1);
   },
 );
 
