@@ -1,4 +1,4 @@
-// Rule `stated-scope`: a pass says in one line what was broken and what was not.
+// Rule `stated-scope`: a pass says in one line what the faults hit and what they did not.
 import { parseAddress } from "../../base/address.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import { isOnApplication } from "../checks/evidence/cluster-history.ts";
@@ -19,7 +19,7 @@ export function wideningOf(command: "run" | "explore"): string {
   return `To check end to end, give holdfast ${command} the application's input with --feed or --accepted, and its output with --expect.`;
 }
 
-/** Returns the line that limits a pass, such as "Broken: Kafka and the process. Not broken: the database at :5432 (add --dependency)." */
+/** Returns the line that limits a pass, such as "Faults hit: Kafka and the process. No faults on: the database at :5432 (add --dependency)." */
 export function describeScope(report: AuditReport): string {
   const { skipped = [], untested = [] } = report.coverage ?? {};
   return [
@@ -36,7 +36,7 @@ export function describeScope(report: AuditReport): string {
 function describeBroken(report: AuditReport): string {
   const { coverage } = report;
   return coverage?.hit.length === 0 && coverage.skipped.length === 0
-    ? "Nothing was broken: no fault was asked for."
+    ? "No fault was asked for."
     : describeBreakage(breakageOf(report), report.target);
 }
 
@@ -73,8 +73,8 @@ export function describeBreakage(
   (process ? broken : spared).push("the process");
   broken.push(...dependencies.broken);
   spared.push(...sparedServersOf(dependencies));
-  if (broken.length === 0) return "Nothing was broken: no fault was injected.";
-  return `Broken: ${list(broken)}.${spared.length === 0 ? "" : ` Not broken: ${list(spared)}.`}`;
+  if (broken.length === 0) return "No fault was injected.";
+  return `Faults hit: ${list(broken)}.${spared.length === 0 ? "" : ` No faults on: ${list(spared)}.`}`;
 }
 
 function sparedServersOf({ broken, spared, unused, undescribed }: DependencyScope): string[] {

@@ -23,9 +23,9 @@ function scopeOf(faults: FaultEvent[], changes: Partial<FaultCoverage> = {}): st
 
 describe("stated-scope", () => {
   test.each([
-    ["Broken: Kafka and the process. Not broken: other services", [KILL, ...CRASH]],
-    ["Broken: Kafka. Not broken: the process and other services", [KILL]],
-    ["Broken: the process. Not broken: Kafka and other services", CRASH],
+    ["Faults hit: Kafka and the process. No faults on: other services", [KILL, ...CRASH]],
+    ["Faults hit: Kafka. No faults on: the process and other services", [KILL]],
+    ["Faults hit: the process. No faults on: Kafka and other services", CRASH],
   ])("a pass says %s", (start, faults) => {
     expect(scopeOf(faults)).toBe(`${start}, such as a database.`);
   });
@@ -37,17 +37,17 @@ describe("stated-scope", () => {
   });
 
   test.for<[FaultEvent[], Partial<DependencyScope>, string]>([
-    [[KILL, ...CRASH], { broken: ["db"] }, "Broken: Kafka, the process and db."],
-    [[], { broken: ["db"] }, "Broken: db. Not broken: Kafka and the process."],
+    [[KILL, ...CRASH], { broken: ["db"] }, "Faults hit: Kafka, the process and db."],
+    [[], { broken: ["db"] }, "Faults hit: db. No faults on: Kafka and the process."],
     [
       [KILL, ...CRASH],
       { spared: ["db"], unused: ["cache"] },
-      "Broken: Kafka and the process. Not broken: db and cache (never called).",
+      "Faults hit: Kafka and the process. No faults on: db and cache (never called).",
     ],
     [
       [KILL, ...CRASH],
       { undescribed: ["127.0.0.1:5432", "10.0.0.5:8080"] },
-      "Broken: Kafka and the process. Not broken: the database at :5432, the server at 10.0.0.5:8080 (add --dependency).",
+      "Faults hit: Kafka and the process. No faults on: the database at :5432, the server at 10.0.0.5:8080 (add --dependency).",
     ],
   ])("a pass names the other servers: %#", ([faults, scope, line]) => {
     const report = auditReport({
@@ -59,10 +59,10 @@ describe("stated-scope", () => {
   });
 
   test("a pass says that no fault was asked for", () => {
-    expect(scopeOf([])).toBe("Nothing was broken: no fault was asked for.");
+    expect(scopeOf([])).toBe("No fault was asked for.");
   });
 
   test("a failure has no scope", () => {
-    expect(formatSummary(auditReport({ findings: [LOST] }))).not.toContain("Broken");
+    expect(formatSummary(auditReport({ findings: [LOST] }))).not.toContain("Faults hit");
   });
 });

@@ -262,7 +262,7 @@ describe("a dependency", () => {
     );
     const merged = reportOf(mergeStates(shards.map(({ state }) => state)), "out", []);
     expect(formatExploration(merged).split("\n")[1]).toBe(
-      "  Broken: db. Not broken: Kafka, the process, cache (never called) and the database at :6379 (add --dependency).",
+      "  Faults hit: db. No faults on: Kafka, the process, cache (never called) and the database at :6379 (add --dependency).",
     );
   });
 
