@@ -129,7 +129,7 @@ function mergeSurveys(surveys: readonly Survey[]): Survey | null {
     ),
     scenarios: distinctBy(
       surveys.flatMap((each) => each.scenarios),
-      ({ name, topic }) => [name, topic].join(),
+      ({ name, topic, endpoint }) => [name, topic, endpoint].join(),
     ),
   };
 }

@@ -266,6 +266,13 @@ describe("a dependency", () => {
     );
   });
 
+  test("keeps its points beside those of another when shards are merged", async () => {
+    const other = { ...call, endpoint: "archive" };
+    const { report, state } = await exploreModel({ calls: [call, call, other, other] }, options);
+    expect(idsOf(report)).toContain("Scenario for archive: dependency-down");
+    expect(idsOf(reportOf(mergeStates([state]), "out", []))).toEqual(idsOf(report));
+  });
+
   const withoutIds = (...timesMs: number[]) =>
     timesMs.map((startMs) => ({ ...call, inputs: [], startMs }));
   const stateAfter = async (model: Model) => {
