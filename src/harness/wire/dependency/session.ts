@@ -39,6 +39,8 @@ interface OpenCall extends Call {
   readonly startMs: number;
   isSent: boolean;
   hasResponse: boolean;
+  /** Whether its client has closed the connection during a stall, as at a timeout, and so never reads the response. */
+  isAbandoned: boolean;
   rule: Rule | undefined;
 }
 
@@ -101,6 +103,7 @@ export class Session implements Link {
       inputs: new Set(request.inputs),
       isSent: false,
       hasResponse: false,
+      isAbandoned: false,
       result: null,
       rule: undefined,
     };
@@ -183,6 +186,7 @@ export class Session implements Link {
     this.#pause?.cancel();
     if (this.#state === "closed") return;
     if (typeof segment === "string") {
+      for (const call of this.#calls) call.isAbandoned ||= this.#stalls.size > 0;
       this.send(this.#framer?.takeUnsent?.() ?? Buffer.alloc(0));
       this.#connection.requests.push(segment);
       return;
@@ -304,7 +308,7 @@ export class Session implements Link {
       inputs: [...call.inputs],
       clientPort: this.#clientPort,
       startMs: call.startMs,
-      status,
+      status: call.isAbandoned ? null : status,
       fault: call.rule?.fault.action ?? null,
       effect: call.result?.effect ?? (call.isSent ? "unknown" : "none"),
     });

@@ -174,6 +174,21 @@ test("a stall outlasts the server's keep-alive timeout", async () => {
   expect(bodies).toEqual(["first", ID]);
 });
 
+test("a stalled call whose client has timed out takes effect, but gets no response", async () => {
+  const { port, relays, bodies, calls } = await start();
+  const rule = relays.add({ times: 1, fault: { action: "stall" } });
+  const client = new RawClient(port);
+  client.socket.write(post(ID));
+  await rule.waitForHit(60_000);
+  await new Promise<void>((resolve) => client.socket.end(resolve));
+  // The relay reads that FIN before it has served a later connection.
+  await new RawClient(port).exchange(post(ID), "done");
+  rule.end();
+  await spinUntil(() => calls().length === 2);
+  expect(bodies).toEqual([ID, ID]);
+  expect(calls()).toEqual(["POST [3] 200 applied", "POST [3] stall applied"]);
+});
+
 test("streams a large body both ways, and aims at an id at its start", async () => {
   const echo = createServer((request, response) => request.pipe(response));
   const { port, relays, calls } = await startRelay(await listening(echo));
