@@ -55,7 +55,7 @@ export function describeMutants({ file, output, guarantee, mutants }: Subject): 
   });
 }
 
-function applyEdit(source: string, [before, after]: readonly [string, string]): string {
+export function applyEdit(source: string, [before, after]: readonly [string, string]): string {
   const parts = source.split(before);
   if (parts.length !== 2)
     throw new Error(`The source has "${before}" ${parts.length - 1} times instead of once.`);
