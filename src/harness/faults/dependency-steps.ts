@@ -245,7 +245,7 @@ async function disturb(
       await rebalance(scenarioRunOf(context, {}), group);
     return;
   }
-  for (const group of await session.expireClients({ clientPorts, abortsTransactions: false }))
+  for (const group of await session.evictClients(clientPorts))
     log(`Meanwhile, the session of its sender in group ${JSON.stringify(group)} expired.`);
 }
 

@@ -258,6 +258,8 @@ export interface TargetSession extends SessionSteps {
   endDependencyFault(): Promise<void>;
   /** Ends the group sessions of a dead or frozen process, as their timeouts would. Resolves with the groups. */
   expireClients(expiry: ClientExpiry): Promise<readonly string[]>;
+  /** Like `expireClients`, for a process that is running. That is a fault of its own, so the timeline gets it. */
+  evictClients(clientPorts: readonly number[]): Promise<readonly string[]>;
   /** Returns the consumer groups that have had a member, and that a request from one of these ports has named. */
   groupsAt(clientPorts: readonly number[]): Promise<readonly string[]>;
   /**

@@ -323,6 +323,14 @@ export class ClusterSession implements TargetSession {
     return [...memberIdsByGroup.keys()];
   }
 
+  async evictClients(clientPorts: readonly number[]): Promise<string[]> {
+    const groups = await this.expireClients({ clientPorts, abortsTransactions: false });
+    const kind = "expire-member";
+    for (const group of groups)
+      this.#dependencies.history.add(kind, EXPIRY_FAULTS[kind].sentence(group));
+    return groups;
+  }
+
   async groupsAt(clientPorts: readonly number[]): Promise<string[]> {
     return groupsAt(clientPorts, await this.#dependencies.readRequestLog());
   }

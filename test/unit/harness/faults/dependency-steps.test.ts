@@ -168,7 +168,7 @@ describe("a fault on a dependency", () => {
   });
 
   test.for([
-    ["dependency-hang-eviction", "expire 5"],
+    ["dependency-hang-eviction", "evict 5"],
     ["dependency-hang-rebalance", '{"kind":"rebalance","group":"billing"}'],
     ["dependency-hang-restart", "application-restart of worker#2"],
   ] as const)("%s hits the sender of the call", async ([scenario, expected]) => {

@@ -130,6 +130,7 @@ export class FakeTarget implements Target {
         log(`expire ${clientPorts.join()}${abortsTransactions ? " and abort" : ""}`).then(() => [
           "billing",
         ]),
+      evictClients: (clientPorts) => log(`evict ${clientPorts.join()}`).then(() => ["billing"]),
       groupsAt: () => Promise.resolve(["billing"]),
       // The first request comes from a client that has nothing to expire yet.
       expire: (kind, { id }) => log(`${kind} ${id}`).then(() => id > 0),

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import {
   ClusterSession,
@@ -36,5 +36,18 @@ test("a session reverts clocks before it restores the cluster, and then topics, 
     ["waitUntilHealthy", {}],
     ["reassign", { topic: "orders", partition: 0, replicas: [1, 2] }],
     ["configureTopic", { topic: "orders", config: { "flush.ms": null } }],
+  ]);
+});
+
+test("the eviction of a running client is a fault in the timeline", async () => {
+  const add = vi.fn<SessionDependencies["history"]["add"]>();
+  const dependencies = { history: { add } } as unknown as SessionDependencies;
+  const session = new ClusterSession(dependencies, new AbortController().signal, ignore);
+  vi.spyOn(session, "expireClients").mockResolvedValue(["billing"]);
+
+  await session.evictClients([5]);
+
+  expect(add.mock.calls).toEqual([
+    ["expire-member", "The session of a member of group billing expired"],
   ]);
 });
