@@ -56,12 +56,12 @@ export class FaultPhase {
   /** The first point, if it begins before the application. */
   #armed: Promise<void> | null = null;
   #current: readonly string[] = [];
-  /** The ids of the planned steps. */
   /** The names of the steps that the timeline has as planned, by id. */
   #planned = new Map<string, string>();
   /** The steps that have begun and not ended, oldest first. */
   readonly #playing: ReturnType<typeof identifiedStepsOf> = [];
-  readonly #withNothingToTest = new Set<PlanStep>();
+  /** The steps that have ended, each with its id. A second try or a later round has the same id. */
+  readonly #ended = new Map<PlanStep, { readonly id: string; readonly outcome: StepOutcome }>();
   #endMs: number | undefined;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
@@ -96,8 +96,7 @@ export class FaultPhase {
   get played(): readonly PlanStep[] {
     const { isService, startTimeoutMs } = this.#config;
     if (this.#rounds === null) return this.#player.played;
-    // A plan that names a scenario with nothing to test is inconclusive.
-    const played = withoutSteps(this.#player.played, (step) => this.#withNothingToTest.has(step));
+    const played = withoutSteps(this.#player.played, (step) => this.#isExcused(step));
     const [first, ...rest] = played;
     // In a replay, the first scenario also waits for the command to start.
     if (isService || first === undefined || !("scenario" in first)) return played;
@@ -215,6 +214,16 @@ export class FaultPhase {
     this.#planned = planned;
   }
 
+  /** Whether a step has not hit, and the run can pass even so. A plan that names such a step is inconclusive. */
+  #isExcused(step: PlanStep): boolean {
+    const end = this.#ended.get(step);
+    if (end?.outcome !== "missed") return end?.outcome === "nothing-to-test";
+    return (
+      !this.#planned.has(end.id) ||
+      [...this.#ended.values()].some(({ id, outcome }) => id === end.id && outcome !== "missed")
+    );
+  }
+
   #begin(points: readonly Point[], onArmed: () => void): Promise<void> {
     this.recordPlan();
     this.#playing.push(...points.flatMap(identifiedStepsOf));
@@ -314,12 +323,13 @@ export class FaultPhase {
     // A scenario that has run out of time may go on logging.
     const copy = { ...result, steps: [...result.steps] };
     this.results.push(copy);
-    if (result.isSkipped === true) for (const { step } of ended) this.#withNothingToTest.add(step);
+    const outcome = outcomeOf(result);
+    for (const { id, step } of ended) this.#ended.set(step, { id, outcome });
     this.#dependencies.timeline.append({
       kind: "step-end",
       name: result.name,
       steps: ended.map(({ id, name }) => ({ id, name })),
-      outcome: outcomeOf(result),
+      outcome,
       isFatal: ended.some(({ step }) => isFatalStep(step)),
     });
     this.#dependencies.onResult(copy);
