@@ -92,6 +92,8 @@ export class Session implements Link {
   isUnanswered(): boolean {
     const call = this.#oldest();
     if (call?.isSent !== true || call.rule?.isEnded === false) return false;
+    // The response of a slow server must be lost even if the rule has ended and the client has pipelined more.
+    if (call.rule?.fault.action === "drop-response") return false;
     return this.#endpoint.clock.wallMs() >= call.startMs + UNANSWERED_MS;
   }
 

@@ -122,6 +122,19 @@ test("a second fault reaches it too, although the call of the first has no respo
   expect([first.hits.length, second.hits.length, server.received]).toEqual([1, 1, "quiet"]);
 });
 
+test("a slow response is lost although the client has sent more meanwhile", async () => {
+  const { client, server, clock, calls, relays } = await start();
+  const rule = relays.add({ times: 1, fault: { action: "drop-response" } });
+  client.socket.write("quiet");
+  await spinUntil(() => server.received === "quiet");
+  rule.end();
+  await clock.advance(100);
+  client.socket.write(ORDER);
+  await spinUntil(() => calls().some((call) => call.includes("applied")));
+  expect(calls()).toEqual([expect.stringContaining("drop-response applied")]);
+  expect([await client.closed, client.received]).toEqual(["reset", "hello"]);
+});
+
 test("a delayed response arrives after its delay", async () => {
   const { client, clock, calls, relays } = await start();
   relays.add({ fault: { action: "delay-response", ms: 500 } });
