@@ -1,4 +1,5 @@
 // Keeps passwords out of the report files, which users share.
+import { getOrCreate } from "../checks/evidence/collections.ts";
 import type { TimelineWriter } from "../timeline/writer.ts";
 import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
@@ -18,6 +19,8 @@ const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|\\".*?\\"`;
 const SCHEME = "(?:Bearer|Basic) ";
 /** An option whose next argument is a secret. */
 const SECRET_OPTION = String.raw`--?(?:[\w.-]{0,40}(?:${SECRET_WORD})|pass)`;
+/** The position at which a URL's path may begin: after a host or a port, or outside a word. A file's path is left alone. */
+const PATH_START = String.raw`(?<=^|[^\w./-]|//[^\s/]+|:\d+|\w\.[a-z]+)`;
 /** The text before a secret, and the secret. */
 const INLINE_SECRETS = [
   // postgres://app:SECRET@db
@@ -55,7 +58,9 @@ export function redactorOf(
   const paths = addressesOf(options, inherited, project)
     .flatMap(pathsInUrl)
     .sort((a, b) => b.length - a.length)
-    .map((path) => new RegExp(`${literalOf(path)}(?![\\w-])`, "g"));
+    .map(
+      (path) => new RegExp(`(?=${literalOf(path)})${PATH_START}${literalOf(path)}(?![\\w-])`, "g"),
+    );
   return (text) => {
     let result = hide(paths.reduce((rest, path) => rest.replace(path, `/${HIDDEN}`), text));
     for (const pattern of INLINE_SECRETS)
@@ -80,28 +85,37 @@ export function redacting(
   timeline: TimelineWriter,
   redact: Redact,
 ): Pick<TimelineWriter, "append" | "follow" | "nowMs"> {
+  const redactSink = distinctly(redact);
   return {
-    append: (fact) => timeline.append(redactFact(fact, redact)),
+    append: (fact) => timeline.append(redactFact(fact, redact, redactSink)),
     follow: (reader) => timeline.follow(reader),
     nowMs: timeline.nowMs,
   };
 }
 
-export function redactFact(fact: RunFact, redact: Redact): RunFact {
+export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): RunFact {
   if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
   if (fact.kind === "application-exit") return { ...fact, status: redact(fact.status) };
   if (fact.kind === "cluster-health") return { ...fact, problems: fact.problems.map(redact) };
   if (fact.kind === "description") {
-    const hide = <Named extends { name: string }>(each: Named) => ({
-      ...each,
-      name: redact(each.name),
-    });
-    return { ...fact, source: hide(fact.source), sinks: fact.sinks.map(hide) };
+    const sinks = fact.sinks.map((sink) => ({ ...sink, name: redactSink(sink.name) }));
+    return { ...fact, source: { ...fact.source, name: redact(fact.source.name) }, sinks };
   }
-  const named = "sink" in fact ? { ...fact, sink: redact(fact.sink) } : fact;
+  const named = "sink" in fact ? { ...fact, sink: redactSink(fact.sink) } : fact;
   return "error" in named && named.error !== null
     ? { ...named, error: redact(named.error) }
     : named;
+}
+
+/** Returns a function that numbers the names that differ only in a secret. The timeline identifies a sink by its name. */
+function distinctly(redact: Redact): Redact {
+  const originals = new Map<string, string[]>();
+  return (name) => {
+    const shown = redact(name);
+    const names = getOrCreate(originals, shown, () => []);
+    if (!names.includes(name)) names.push(name);
+    return name === names[0] ? shown : `${shown} (${names.indexOf(name) + 1})`;
+  };
 }
 
 /** Whether nothing is left of a secret but its quotes. */
@@ -156,7 +170,9 @@ function hiderOf(secrets: readonly string[]): Redact {
     .map((secret) => {
       const literal = literalOf(secret);
       // A short secret is hidden only as a whole word.
-      return secret.length < MIN_SECRET_LENGTH ? `(?<![\\w-])${literal}(?![\\w-])` : literal;
+      if (secret.length < MIN_SECRET_LENGTH) return `(?<![\\w-])${literal}(?![\\w-])`;
+      // The passwords "example" and "password" are not meant in `./examples` and `--password=$VARIABLE`.
+      return /^[a-z]+$/.test(secret) ? `(?<!--)${literal}(?![a-z=])` : literal;
     });
   if (patterns.length === 0) return (text) => text;
   const pattern = new RegExp(patterns.join("|"), "g");

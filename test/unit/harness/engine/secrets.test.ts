@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { jaasConfig, propertiesText } from "../../../../src/harness/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
-import { redactFact, redactorOf } from "../../../../src/harness/engine/secrets.ts";
+import { redactFact, redacting, redactorOf } from "../../../../src/harness/engine/secrets.ts";
 import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import type { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
 import { propertiesFile } from "../../../support/properties-file.ts";
 
 const redact = redactorOf(
@@ -100,6 +101,12 @@ test.for([
     "POST http://127.0.0.1:7/[hidden]/x",
   ],
   ["http://hooks/ab12?k=c3", "/ab12?k=c3, /ab12, /ab123", "/[hidden], /[hidden], /ab123"],
+  [
+    "http://api/api",
+    "src/api/main.js calls http://api/api",
+    "src/api/main.js calls http://api/[hidden]",
+  ],
+  ["https://hooks.io/ab12", "hooks.io/ab12 hooks:443/ab12", "hooks.io/[hidden] hooks:443/[hidden]"],
   ["http://search:9200/", "GET /orders", "GET /orders"],
   ["https://hooks/?sig=x7Kq2mPz9LwB4nRt%3D", "bad x7Kq2mPz9LwB4nRt=", "bad [hidden]"],
   ["nats://x7Kq2mPz9LwB4nRt@bus:4222", "sent x7Kq2mPz9LwB4nRt", "sent [hidden]"],
@@ -116,4 +123,33 @@ test.for([
 test("hides the password of a URL in the Compose project wherever it is repeated", () => {
   const hide = redactorOf({}, {}, { "0.DATABASE_URL": "mysql://app:open-sesame@db/shop" });
   expect(hide("exec:mysql -popen-sesame shop")).toBe("exec:mysql -p[hidden] shop");
+});
+
+test.for([
+  ["example", "./examples/reset.sh -pexample", "./examples/reset.sh -p[hidden]"],
+  ["password", "--password abc password=def", "--password [hidden] password=[hidden]"],
+] as const)(
+  "the password %s leaves other uses of that word alone",
+  ([password, text, expected]) => {
+    expect(redactorOf({}, {}, { "0.DB_PASSWORD": password })(text)).toBe(expected);
+  },
+);
+
+test("two sinks whose names differ only in a hidden part stay apart", () => {
+  const facts: RunFact[] = [];
+  const writer = { append: (fact: RunFact) => void facts.push(fact) } as unknown as TimelineWriter;
+  const [orders, refunds] = ["http://api/orders", "http://api/refunds"];
+  const timeline = redacting(writer, redactorOf({}, {}, { orders, refunds }));
+  const [first, second] = [`exec:curl ${orders}`, `exec:curl ${refunds}`];
+  timeline.append({
+    kind: "description",
+    source: { name: "topic:in", topic: "in", isFed: true, hasDriver: false },
+    sinks: [first, second].map((name) => ({ name, topic: null, isAlternative: false })),
+  });
+  timeline.append({ kind: "sink-read", sink: second, arrived: [], arrivalCount: 0, error: null });
+  const shown = "exec:curl http://api/[hidden]";
+  expect(facts).toMatchObject([
+    { sinks: [{ name: shown }, { name: `${shown} (2)` }] },
+    { sink: `${shown} (2)` },
+  ]);
 });
