@@ -33,7 +33,7 @@ export interface Reader {
   readonly fetched: OffsetSet;
   /** How many offsets were added to `fetched`, counting each delivery. */
   fetchedCount: number;
-  /** The deliveries of `fetched` as ascending passes, none of which has an offset twice. Their `last` descends. */
+  /** The deliveries of `fetched` as ascending passes, none of which has an offset twice. */
   readonly passes: { readonly offsets: OffsetSet; last: number }[];
   /** By leader epoch, and by whether they were transactional. */
   readonly vanished: Map<string, VanishedDeliveries>;
