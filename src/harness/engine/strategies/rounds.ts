@@ -47,6 +47,8 @@ export class Rounds implements Strategy {
   readonly #latest = new Map<string, ScenarioPoint>();
   /** The ids of the planned points that have missed, and have got a second try. */
   readonly #retried = new Set<string>();
+  /** The ids of the points whose traffic had recurred by the end of the last round. */
+  #recurringAtEnd: ReadonlySet<string> | null = null;
   #inputCount = 0;
   /** The start of the latest step, the number of its first input, and the sinks at which one of its inputs has arrived. */
   #step = { startMs: Infinity, firstInput: 0, reachedSinks: new Set<string>() };
@@ -89,12 +91,13 @@ export class Rounds implements Strategy {
   /**
    * For a service with a sink, a set plans only for requests that recur, unlike the writes that a consumer makes at
    * its start. The others are tried too, because they may recur slowly. The calls to a dependency must always recur.
+   * Traffic that begins to recur after the last round, as on an error path, adds nothing to the plan.
    */
   planned(): readonly Point[] {
     const { isService, options } = this.#config;
     const hasSink = isService && (options.expect ?? []).length > 0;
-    const isOwed = ({ steps: [step] }: ScenarioPoint): boolean =>
-      (!hasSink && step.endpoint === undefined) || this.#intervalOf(step)?.isSteady === true;
+    const isOwed = (point: ScenarioPoint): boolean =>
+      (!hasSink && point.steps[0].endpoint === undefined) || this.#recurs(point);
     return this.#selected.flatMap((selected) =>
       this.#pointsOf(selected).filter((point) => selected.isNamed || isOwed(point)),
     );
@@ -136,11 +139,22 @@ export class Rounds implements Strategy {
 
   /** Ends the rounds, and begins the scenarios that must come after them. Returns whether there are any. */
   beginLast(): boolean {
+    // A command that runs once gets further rounds if it has new traffic.
+    if (this.#config.isService && this.#recurringAtEnd === null) {
+      const points = [...this.#selected, ...this.#last].flatMap((each) => this.#pointsOf(each));
+      this.#recurringAtEnd = new Set(
+        points.filter((each) => this.#recurs(each)).map(({ id }) => id),
+      );
+    }
     if (this.#last.length === 0) return false;
     this.#order = this.#last.splice(0);
     this.#selected.push(...this.#order);
     this.isOver = true;
     return true;
+  }
+
+  #recurs({ id, steps: [step] }: ScenarioPoint): boolean {
+    return this.#recurringAtEnd?.has(id) ?? this.#intervalOf(step)?.isSteady === true;
   }
 
   #onMiss(name: string): void {

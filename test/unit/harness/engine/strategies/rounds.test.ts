@@ -174,6 +174,21 @@ test.for<[string, { sinks: string[]; input: number; writes: number }, boolean]>(
   },
 );
 
+test("recorded-hit: writes that begin after the last round add nothing to the plan", () => {
+  const { rounds, send, finishRound } = setUp("default", {
+    feed: "topic:in",
+    expect: ["file:out"],
+  });
+  send("Fetch", { count: 6 });
+  finishRound();
+  rounds.beginLast();
+  const planned = rounds.planned();
+  send("Produce", { count: 6 });
+  rounds.beginLast();
+  expect(rounds.planned()).toEqual(planned);
+  expect(planned.map(({ id }) => id)).toContain("added-input-partition");
+});
+
 test("the option skip leaves a scenario out of a set", () => {
   expect(setUp("default").rounds.fromSets).toContain("lost-ack");
   expect(setUp("default", { skip: ["lost-ack"] }).rounds.fromSets).not.toContain("lost-ack");
