@@ -13,6 +13,11 @@ const HIDDEN = "[hidden]";
 /** The words that make a name that of a secret. `PASS` and `PWD` are parts of other names, and `PWD` alone is a path. */
 const SECRET_WORD = String.raw`password|passwd|passphrase|secret|token|credentials?|authorization|(?:api|access|private|secret).?key|[_.-](?:pass|pwd)(?![a-z])`;
 const SECRET_NAME = new RegExp(SECRET_WORD, "i");
+/** A variable that holds a name, as `POSTGRES_DB` does and `PASSWORD_DB` does not. */
+const NAME_VARIABLE = new RegExp(
+  `^(?!.*(?:${SECRET_WORD})).*(?:name|user|db|database|host|topic)$`,
+  "i",
+);
 /** A shorter value would occur in the text by chance. */
 const MIN_SECRET_LENGTH = 6;
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|\\".*?\\"`;
@@ -151,7 +156,7 @@ function credentialsOf(
   const valuesOf = (pattern: RegExp): string[] =>
     variables.flatMap(([name, value = ""]) => (pattern.test(name) ? value : []));
   // With POSTGRES_PASSWORD=postgres, the password is a name too, and the commands of the run need that name.
-  const names = valuesOf(/(?:name|user|db|database|host|topic)$/i);
+  const names = valuesOf(NAME_VARIABLE);
   const ofServers = [
     ...addressesOf(options, inherited, project).flatMap(secretsInUrl),
     ...valuesOf(SECRET_NAME),

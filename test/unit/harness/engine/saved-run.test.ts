@@ -61,7 +61,7 @@ describe("the saved options", () => {
     };
     const directory = await RunDirectory.prepare(path, configOf(options));
     await directory.save(plan, {
-      "0.MYSQL_ROOT_PASSWORD": "example",
+      "0.PASSWORD_DB": "example",
       "1.CACHE_URL": "redis://:open-sesame@cache",
       "2.POSTGRES_PASSWORD": "postgres",
       "3.name": "postgres",
