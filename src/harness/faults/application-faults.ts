@@ -45,20 +45,47 @@ export function crashApplicationAt(
   clientPort: number | null,
   whileFrozen?: () => Promise<void>,
 ): Promise<boolean> {
-  const { session, log } = context;
   return withInstance(context, clientPort, async (instance) => {
     // While it is frozen, it can neither react to a request's fault nor open another connection.
     await instance.interrupt("SIGSTOP");
-    const clientPorts = await instance.clientPorts();
-    await whileFrozen?.();
-    await session.beginApplicationFault("application-crash", instance.name);
-    await context.beforePhase?.("recovery");
-    await instance.interrupt("SIGKILL");
-    log(`The process "${instance.name}" was killed with SIGKILL.`);
-    await session.releaseAll(null);
-    await session.expireClients({ clientPorts, abortsTransactions: true });
-    await context.beforePhase?.("startup", instance.name);
+    await killFrozen(context, instance, whileFrozen);
   });
+}
+
+export async function crashApplicationIf(
+  context: StepContext,
+  clientPort: number,
+  decide: () => Promise<boolean>,
+): Promise<boolean> {
+  const instance = (await context.application?.instanceAt(clientPort)) ?? null;
+  if (instance === null) return false;
+  let isDue = false;
+  try {
+    // As before any kill, the freeze is no fault of its own: it ends well within a session timeout.
+    await instance.interrupt("SIGSTOP");
+    isDue = await decide();
+  } finally {
+    if (!isDue) await instance.resume();
+  }
+  if (isDue) await interruptAndResume(context, instance, () => killFrozen(context, instance));
+  return isDue;
+}
+
+async function killFrozen(
+  context: StepContext,
+  instance: InstanceControl,
+  beforeKill?: () => Promise<void>,
+): Promise<void> {
+  const { session, log } = context;
+  const clientPorts = await instance.clientPorts();
+  await beforeKill?.();
+  await session.beginApplicationFault("application-crash", instance.name);
+  await context.beforePhase?.("recovery");
+  await instance.interrupt("SIGKILL");
+  log(`The process "${instance.name}" was killed with SIGKILL.`);
+  await session.releaseAll(null);
+  await session.expireClients({ clientPorts, abortsTransactions: true });
+  await context.beforePhase?.("startup", instance.name);
 }
 
 /** `ScenarioRun.restartApplication` documents it. */
@@ -174,12 +201,20 @@ async function senderOf(
 
 /** Injects a fault into the owner of a connection, and lets it run again even if that fails. */
 async function withInstance(
-  { session, application, log }: StepContext,
+  context: StepContext,
   clientPort: number | null,
   inject: (instance: InstanceControl) => Promise<void>,
 ): Promise<boolean> {
-  const instance = (await application?.instanceAt(clientPort)) ?? null;
-  if (instance === null) return false;
+  const instance = (await context.application?.instanceAt(clientPort)) ?? null;
+  if (instance !== null) await interruptAndResume(context, instance, inject);
+  return instance !== null;
+}
+
+async function interruptAndResume(
+  { session, log }: StepContext,
+  instance: InstanceControl,
+  inject: (instance: InstanceControl) => Promise<void>,
+): Promise<void> {
   try {
     await inject(instance);
   } finally {
@@ -187,5 +222,4 @@ async function withInstance(
     log(problem === null ? "It runs again." : `It was not ready again in time: ${problem}.`);
   }
   await session.endApplicationFault();
-  return true;
 }

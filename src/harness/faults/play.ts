@@ -4,6 +4,7 @@ import { DEFAULT_TIMEOUT_MS } from "../../client/wait.ts";
 import {
   crashApplication,
   crashApplicationAt,
+  crashApplicationIf,
   freezeApplication,
   restartApplication,
   scaleApplication,
@@ -101,6 +102,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
       restartIfStopped(context, request, error, inject, stepTimeoutMs),
     crashApplication: (request, action) => crashApplication(context, request, action),
     crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
+    crashApplicationIf: (port, decide) => crashApplicationIf(context, port, decide),
     restartApplication: (request) => restartApplication(context, request),
     scaleApplication: (request) => scaleApplication(context, request),
     freezeApplication: (request) => freezeApplication(context, request),

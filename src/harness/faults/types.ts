@@ -130,6 +130,8 @@ export interface ScenarioRun extends SessionSteps {
     clientPort: number | null,
     whileFrozen?: () => Promise<void>,
   ): Promise<boolean>;
+  /** Freezes the owner of a connection while `decide` runs. Then kills it, or lets it continue. Resolves with whether it has killed. */
+  crashApplicationIf(clientPort: number, decide: () => Promise<boolean>): Promise<boolean>;
   /** Stops an instance with SIGTERM, and starts it again. A hold is discarded if the instance does not wait for it. */
   restartApplication(request?: HeldRequest | Hold): Promise<boolean>;
   /** Stops an instance with SIGTERM until the others have taken over, and waits until it has joined them again. */

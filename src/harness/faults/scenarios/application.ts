@@ -36,6 +36,8 @@ const OUTPUT_WAIT_MS = 6_000;
 const LATE_OUTPUT = { commitCount: 4, spanMs: 4_500, waitMs: 500 };
 /** How long commits are compared with the sinks, and how long to wait for another early one. */
 const WATCH_MS = 30_000;
+/** The number of commits at which their sender is frozen, and the time in which the offsets and the sinks are read again. */
+const FROZEN_COMMITS = { count: 3, waitMs: 4_000 };
 
 export const APPLICATION_RESTART: Scenario = {
   description:
@@ -112,7 +114,7 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
     const { hasCommittedEarly = false, watchedMs = WATCH_MS } = run.output ?? {};
     const commit = await waitForEarlyCommit(run, WATCH_MS - (hasCommittedEarly ? 0 : watchedMs));
     if (commit !== null) await run.crashApplicationAt(commit.clientPort);
-    else run.skip("No commit was ahead of its output.");
+    else if (!(await crashAtBriefEarlyCommit(run))) run.skip("No commit was ahead of its output.");
   },
 };
 
@@ -157,6 +159,24 @@ async function crashBehind(run: ScenarioRun, hold: Hold): Promise<void> {
     await hold.end("release");
     run.log("Just before the kill, the application's transaction ended.");
   });
+}
+
+/**
+ * Freezes the sender of a commit, and kills it if that commit turns out to be early. Resolves with whether it has.
+ * A commit that is ahead of a short job shows only so: the output would arrive before the sinks are read.
+ */
+async function crashAtBriefEarlyCommit(run: ScenarioRun): Promise<boolean> {
+  for (let count = 0; run.output !== null && count < FROZEN_COMMITS.count; count += 1) {
+    const commit = await run.next(["OffsetCommit"], COMMIT_WAIT_MS);
+    if (commit === null) break;
+    const hasKilled = await run.crashApplicationIf(commit.clientPort, async () => {
+      await run.allowTrafficUntilServed(commit);
+      return (await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs)) !== null;
+    });
+    if (hasKilled) return true;
+    await run.allowTraffic();
+  }
+  return false;
 }
 
 /** Kills the instance right after a commit, or else during a write, or else while it reads. */

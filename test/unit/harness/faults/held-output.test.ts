@@ -194,3 +194,23 @@ test.for<[string, Partial<OutputView>, string, number]>([
   expect(result.calls).toContain(call);
   expect(result.seconds).toBe(seconds);
 });
+
+test.for([1, 3, 4])(
+  "application-crash-after-early-commit freezes the sender of three commits, of which number %i is early",
+  async (number) => {
+    const target = new FakeTarget(Array.from({ length: 5 }, () => "OffsetCommit" as const));
+    const freezeCount = () => target.calls.filter((call) => call === "SIGSTOP").length;
+    const output = {
+      ...VIEW,
+      watchedMs: 60_000,
+      get earlyCommit() {
+        return freezeCount() === number ? EARLY.earlyCommit : null;
+      },
+    };
+    const { calls } = await play("application-crash-after-early-commit", target, {}, { output });
+    const [beforeKill = "", afterKill] = calls.split(KILL);
+    expect(freezeCount()).toBe(Math.min(number, 3));
+    expect(beforeKill.split("resume").length - 1).toBe(number - 1);
+    expect([afterKill !== undefined, calls.includes("skip")]).toEqual([number <= 3, number > 3]);
+  },
+);
