@@ -15,7 +15,7 @@ const SECRET_WORD = String.raw`password|passwd|passphrase|secret|token|credentia
 const SECRET_NAME = new RegExp(SECRET_WORD, "i");
 /** A variable that holds a name, as `POSTGRES_DB` does and `PASSWORD_DB` does not. */
 const NAME_VARIABLE = new RegExp(
-  `^(?!.*(?:${SECRET_WORD})).*(?:name|user|db|database|host|topic)$`,
+  `(?:^(?!.*(?:${SECRET_WORD})).*(?:name|user|db|database)|host|topic)$`,
   "i",
 );
 /** A shorter value would occur in the text by chance. */
