@@ -12,7 +12,7 @@ export interface ExplorationReport {
   /** Whether the verdict is `passed`. */
   readonly ok: boolean;
   readonly scope: AuditReport["scope"];
-  /** What its runs have and have not broken. Absent before the first run. */
+  /** The parts of the system that its faults have hit, and those that they have not. Absent before the first run. */
   readonly breakage?: Breakage | undefined;
   readonly doubts: readonly Doubt[];
   /** The brokers on which the application ran. */
