@@ -209,11 +209,13 @@ function savedOptionsOf({ options }: RunConfig, project: Environment) {
       ]),
   );
   const redact = credentialRedactorOf(options, process.env, project);
-  const hide = (_key: string, value: unknown): unknown => {
+  function hide(this: Readonly<Record<number, unknown>>, key: string, value: unknown): unknown {
     if (typeof value !== "string") return value;
-    if (redact(value) !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
-    return redact(value);
-  };
+    const previous = this[Number(key) - 1];
+    const shown = redact(value, typeof previous === "string" ? previous : undefined);
+    if (shown !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
+    return shown;
+  }
   // These must stay an address and paths, and match a weak password only by chance.
   const { target, compose, ...others } = saved;
   const withoutCredentials: unknown = JSON.parse(JSON.stringify(others, encodeInfinity), hide);

@@ -5,7 +5,7 @@ import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
-import { pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
+import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
 import { longFormOf } from "../application/dependency-option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
@@ -26,12 +26,10 @@ const SCHEME = "(?:Bearer|Basic) ";
 const SECRET_OPTION = String.raw`--?(?:[\w.-]{0,40}(?:${SECRET_WORD})|pass)`;
 /** The position at which a URL's path may begin: after a host or a port, or outside a word. A file's path is left alone. */
 const PATH_START = String.raw`(?<=^|[^\w./-]|//[^\s/]+|:\d+|\w\.[a-z]+)`;
-/** The text before a secret, and the secret. */
-const INLINE_SECRETS = [
+/** The text before a password, and the password. */
+const INLINE_PASSWORDS = [
   // postgres://app:SECRET@db
   String.raw`(://[^\s/:@]*:)[^\s/]+(?=@)`,
-  // nats://SECRET@bus
-  String.raw`(://)[^\s/:@?#"']+(?=@)`,
   // password=SECRET, password = "SECRET", "password": "SECRET", Authorization: Bearer SECRET
   String.raw`((?:${SECRET_WORD}|(?<=;)pwd)(?:\\?["'])?(?: ?[=:] *))(?:${QUOTED}|(?:${SCHEME})?[^\s"'&;,]+)`,
   // --password SECRET
@@ -39,7 +37,17 @@ const INLINE_SECRETS = [
   // curl -u app:SECRET
   String.raw`(\bcurl\b.{0,200}? (?:-u|--user) +["']?[^\s:]+:)[^\s"']+`,
   String.raw`(\bBearer )[\w.~+/=-]{8,}`,
-].map((source) => new RegExp(source, "gi"));
+]
+  .map((source) => new RegExp(source, "gi"))
+  .concat(
+    // mysql -pSECRET, redis-cli -a SECRET. The case matters: -P is the port.
+    new RegExp(
+      String.raw`(\b(?:mysql|mariadb)(?: .{0,200}?)?? -p|\bredis-cli(?: .{0,200}?)?? -a +)(?:${QUOTED}|[^\s"']+)`,
+      "g",
+    ),
+  );
+/** Adds nats://SECRET@bus, where a user's name may stand too. */
+const INLINE_SECRETS = [...INLINE_PASSWORDS, /(:\/\/)[^\s/:@?#"']+(?=@)/g];
 
 export type Redact = (text: string) => string;
 
@@ -76,13 +84,26 @@ export function redactorOf(
   };
 }
 
-/** Returns a function that hides only the secrets of `commandConfig`, the dependencies' addresses and the Compose project. */
+/**
+ * Returns a function that hides only the secrets of `commandConfig`, the dependencies' addresses and the Compose project.
+ * One that is short, or a name too, is hidden only in a password's position. `previous` is the argument before the text.
+ */
 export function credentialRedactorOf(
   options: RunOptions,
   inherited: Environment,
   project: Environment,
-): Redact {
-  return hiderOf(credentialsOf(options, inherited, project));
+): (text: string, previous?: string) => string {
+  const hide = hiderOf(credentialsOf(options, inherited, project));
+  const hidePassword = hiderOf([
+    ...addressesOf(options, inherited, project).flatMap(passwordsInUrl),
+    ...valuesOf(project, SECRET_NAME),
+  ]);
+  const inPosition = (all: string, before: string): string =>
+    before + hidePassword(all.slice(before.length));
+  return (text, previous = "") =>
+    secretArgumentsOf([previous, text]).length > 0
+      ? hidePassword(hide(text))
+      : INLINE_PASSWORDS.reduce((rest, pattern) => rest.replace(pattern, inPosition), hide(text));
 }
 
 /** Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote. */
@@ -152,16 +173,19 @@ function credentialsOf(
   project: Environment,
 ): string[] {
   const { commandConfig } = options;
-  const variables = Object.entries(project).filter(([name]) => !name.endsWith("_FILE"));
-  const valuesOf = (pattern: RegExp): string[] =>
-    variables.flatMap(([name, value = ""]) => (pattern.test(name) ? value : []));
   // With POSTGRES_PASSWORD=postgres, the password is a name too, and the commands of the run need that name.
-  const names = valuesOf(NAME_VARIABLE);
+  const names = valuesOf(project, NAME_VARIABLE);
   const ofServers = [
     ...addressesOf(options, inherited, project).flatMap(secretsInUrl),
-    ...valuesOf(SECRET_NAME),
+    ...valuesOf(project, SECRET_NAME),
   ].filter((secret) => secret.length >= MIN_SECRET_LENGTH && !names.includes(secret));
   return [...ofServers, ...(commandConfig === undefined ? [] : secretsIn(commandConfig))];
+}
+
+function valuesOf(project: Environment, pattern: RegExp): string[] {
+  return Object.entries(project).flatMap(([name, value = ""]) =>
+    value !== "" && pattern.test(name) && !name.endsWith("_FILE") ? value : [],
+  );
 }
 
 function literalOf(text: string): string {

@@ -72,17 +72,21 @@ export function originOf(text: string): string {
   return before.replace(/(?<=\/\/).*/s, "") + hosts;
 }
 
+/** Returns the passwords of a URL, as they are written and decoded. */
+export function passwordsInUrl(text: string): string[] {
+  return PASSWORDS.flatMap((pattern) => pattern.exec(text)?.[1] ?? []).flatMap(withDecoded);
+}
+
 /** Returns the passwords of a URL and the tokens in its login, path and parameters, as they are written and decoded. */
 export function secretsInUrl(text: string): string[] {
   const [, before = "", , , after = ""] = URL_PARTS.exec(text.trim()) ?? [];
-  const passwords = PASSWORDS.flatMap((pattern) => pattern.exec(text)?.[1] ?? []);
   const words = (before + after).split(/[/:@?&;=#]/);
   const countOf = (word: string): number => words.filter((each) => each === word).length;
   return [
     // In postgres://postgres:postgres@db, the password is a name too, and the commands of the run need that name.
-    ...passwords.filter((password) => countOf(password) <= 1),
-    ...words.filter((word) => TOKEN.test(word)),
-  ].flatMap((secret) => [secret, unescape(secret)]);
+    ...passwordsInUrl(text).filter((password) => countOf(password) <= 1),
+    ...words.filter((word) => TOKEN.test(word)).flatMap(withDecoded),
+  ];
 }
 
 /** Returns the path of an HTTP URL, with and without its parameters. Any part of it may be a token, however short. */
@@ -90,6 +94,10 @@ export function pathsInUrl(text: string): string[] {
   const [, , scheme = "", , after = ""] = URL_PARTS.exec(text.trim()) ?? [];
   if (!/^https?$/i.test(scheme)) return [];
   return [after, after.replace(/\/?(?:[?#].*)?$/s, "")].filter(({ length }) => length > 1);
+}
+
+function withDecoded(secret: string): string[] {
+  return [secret, unescape(secret)];
 }
 
 function addressIn(authority: string, defaultPort: number): Address {

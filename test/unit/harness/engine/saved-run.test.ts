@@ -52,7 +52,7 @@ describe("the saved options", () => {
     });
   });
 
-  test("have no password of the Compose project, unless it is a name too", async () => {
+  test("have no password of the Compose project, but keep a name that equals one", async () => {
     const path = emptyDirectory();
     const options = {
       compose: ["examples/compose.yaml"],
@@ -70,6 +70,30 @@ describe("the saved options", () => {
       compose: options.compose,
       expect: ["exec:mysql -p[hidden]", "exec:login [hidden]", "exec:psql -U postgres"],
     });
+  });
+
+  test.for([
+    "psql postgres://postgres:<postgres>@db/postgres",
+    "PGPASSWORD=<postgres> psql -U postgres",
+    "psql 'user=postgres password=<postgres>' -c 'select pw'",
+    "mysql -uroot -P3306 -p<root> root",
+    "redis-cli -a <pw> get pw",
+    "PGPASSWORD=$PGPASSWORD psql postgres://postgres@db",
+  ])("hide a short password, or one that is a name, only as a password: %s", async (text) => {
+    const path = emptyDirectory();
+    const optionsOf = (password: string) => ({
+      command: ["app", "--user", "root", "--password", "<root>".replace(/<(\w+)>/, password)],
+      feed: "topic:orders",
+      expect: [`exec:${text.replace(/<(\w+)>/, password)}`],
+    });
+    const directory = await RunDirectory.prepare(path, configOf(optionsOf("$1")));
+    await directory.save(plan, {
+      "0.DATABASE_URL": "postgres://postgres:postgres@db",
+      "1.CACHE_URL": "redis://:pw@cache",
+      "2.MYSQL_ROOT_PASSWORD": "root",
+      "2.EMPTY_PASSWORD": "",
+    });
+    expect(readSavedRun(path).options).toMatchObject(optionsOf("[hidden]"));
   });
 
   test("come with the kinds of the report's errors", async () => {
