@@ -8,11 +8,17 @@ import { Occurrences } from "./occurrences.ts";
 export type Call = Extract<RunEvent, DependencyCallEvent>;
 
 /** Whether the application got an error or no response. A status such as 404 is a regular result. */
-export function hasFailed({ protocol, status, fault, effect }: Call): boolean {
+export function hasFailed({ protocol, status, fault, effect, abandonedMs }: Call): boolean {
+  if (abandonedMs !== undefined) return true;
   if (protocol === "tcp")
     return fault === "drop-response" || (effect !== "applied" && effect !== "sent");
   if (status === null || fault === "error" || fault === "error-after-effect") return true;
   return protocol === "http" ? /^(5..|429)$/.test(status) : status !== "00000";
+}
+
+/** Returns when a call ended for the application. One that it has abandoned is recorded later, with its effect. */
+export function endOf({ abandonedMs, timeMs }: Call): number {
+  return abandonedMs ?? timeMs;
 }
 
 /** Whether a fault has held the call or its response. */

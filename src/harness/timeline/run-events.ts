@@ -276,6 +276,8 @@ export interface DependencyCallEvent {
   readonly clientPort: number;
   /** When it reached the relay. */
   readonly startMs: number;
+  /** When the application disconnected without waiting any longer for the response, as at a timeout or an exit. */
+  readonly abandonedMs?: number;
   /**
    * The HTTP status or the SQLSTATE (`00000` for success) that the application got, from the dependency or from a
    * fault. Null if it got no response, and for TCP.

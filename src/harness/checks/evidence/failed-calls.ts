@@ -1,11 +1,11 @@
 import type { RunEvent } from "../../timeline/run-events.ts";
-import { type Call, hasFailed } from "../calls.ts";
+import { type Call, endOf, hasFailed } from "../calls.ts";
 import { getOrCreate } from "./collections.ts";
 
 /** The calls to dependencies that have failed, by the inputs whose ids they carry. */
 export class FailedCalls {
-  /** For each input, the last failure of each operation that has not succeeded since. */
-  readonly #unrepaired = new Map<number, Map<string, Call>>();
+  /** For each input, the call of each operation that has ended last. */
+  readonly #last = new Map<number, Map<string, Call>>();
   /** For each input, the first failed call that has taken effect, or may have. */
   readonly #effective = new Map<number, Call>();
 
@@ -15,7 +15,8 @@ export class FailedCalls {
 
   /** Returns the last failed call with an input that the application did not repeat with success. */
   abandoned(input: number): Call | undefined {
-    return [...(this.#unrepaired.get(input)?.values() ?? [])].at(-1);
+    const failed = [...(this.#last.get(input)?.values() ?? [])].filter(hasFailed);
+    return failed.sort((a, b) => endOf(a) - endOf(b)).at(-1);
   }
 
   /** Returns the first call with an input that has failed although it may have taken effect. */
@@ -26,10 +27,9 @@ export class FailedCalls {
   #add(call: Call): void {
     const [key, isFailure] = [`${call.operation} ${call.endpoint}`, hasFailed(call)];
     for (const input of call.inputs) {
-      this.#unrepaired.get(input)?.delete(key);
-      if (!isFailure) continue;
-      getOrCreate(this.#unrepaired, input, () => new Map<string, Call>()).set(key, call);
-      if (call.effect === "applied" || call.effect === "unknown")
+      const last = getOrCreate(this.#last, input, () => new Map<string, Call>());
+      if (endOf(call) >= endOf(last.get(key) ?? call)) last.set(key, call);
+      if (isFailure && (call.effect === "applied" || call.effect === "unknown"))
         getOrCreate(this.#effective, input, () => call);
     }
   }

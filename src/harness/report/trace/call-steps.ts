@@ -1,6 +1,6 @@
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
-import { type Call, hasFailed, isDelayed } from "../../checks/calls.ts";
+import { type Call, endOf, hasFailed, isDelayed } from "../../checks/calls.ts";
 import type { TraceStep } from "../types.ts";
 
 /** The number of an id's first calls that a trace shows. It also shows the first that got a fault, and the last. */
@@ -29,7 +29,7 @@ export function readCallSteps(
       const { steps, keptCount, omittedCount } = calls;
       const remark = omittedCount > 0 ? `, after ${omittedCount} more of its calls` : "";
       const text = `${subjectOf(event)} ${resultOf(event)}${remark}.`;
-      steps[keptCount] = { kind: "call", timeMs: event.timeMs, text };
+      steps[keptCount] = { kind: "call", timeMs: endOf(event), text };
       const isKept = keptCount < MAX_FIRST_CALLS || (event.fault !== null && !calls.hasFault);
       calls.keptCount += Number(isKept);
       calls.omittedCount = isKept ? 0 : omittedCount + 1;
@@ -43,7 +43,7 @@ export function readCallSteps(
 export function describeCommitAfter(call: Call | undefined, steps: readonly TraceStep[]): string[] {
   const commit = steps.find(({ kind }) => kind === "commit");
   if (call === undefined || commit === undefined) return [];
-  const delayMs = Math.round(commit.timeMs - call.timeMs);
+  const delayMs = Math.round(commit.timeMs - endOf(call));
   const when =
     delayMs < 0
       ? `had committed past it ${-delayMs} ms earlier`
@@ -60,10 +60,11 @@ function subjectOf({ protocol, operation, endpoint }: Call): string {
 }
 
 function resultOf(call: Call): string {
-  const { status, effect, fault } = call;
+  const { status, effect, fault, abandonedMs } = call;
   if (effect === "sent") return "was sent";
   if (!hasFailed(call)) return `${isDelayed(call) ? "was held, and " : ""}${successOf(call)}`;
-  const failure = status === null ? "got no response" : `failed with ${status}`;
+  const until = abandonedMs === undefined ? "" : " before the application disconnected";
+  const failure = status === null ? `got no response${until}` : `failed with ${status}`;
   if (effect === "applied") return `took effect, but ${failure}`;
   return fault === "stall" ? `hung, and ${failure}` : failure;
 }

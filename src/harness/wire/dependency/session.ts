@@ -9,7 +9,7 @@ import { TCP } from "./tcp.ts";
 const BLOCKED = { isBlocked: true, latencyMs: 0 };
 /** The silence after which a client is taken to wait for the server. Nothing in its bytes shows that. */
 const PAUSE_MS = 500;
-/** The age of a call from which more bytes of its client show that it does not wait for a response. */
+/** The age of a call from which more bytes of its client, or its FIN, show that it does not wait for a response. */
 const UNANSWERED_MS = 100;
 
 /** The relay of a dependency, as its sessions use it. */
@@ -39,8 +39,8 @@ interface OpenCall extends Call {
   readonly startMs: number;
   isSent: boolean;
   hasResponse: boolean;
-  /** Whether its client has closed the connection during a stall, as at a timeout, and so never reads the response. */
-  isAbandoned: boolean;
+  /** When its client disconnected, as at a timeout, so that it never reads the response. */
+  abandonedMs?: number;
   rule: Rule | undefined;
 }
 
@@ -58,6 +58,8 @@ export class Session implements Link {
   readonly #stalls = new Set<Rule>();
   /** The timers that hold the responses. */
   readonly #delays = new Set<Timer>();
+  /** The calls whose complete responses those timers hold. They are recorded when the client gets them. */
+  readonly #delayed = new Set<OpenCall>();
   #pause: Timer | undefined;
   #protocol = TCP;
   /** Null until either side has sent. */
@@ -94,7 +96,7 @@ export class Session implements Link {
     if (call?.isSent !== true || call.rule?.isEnded === false) return false;
     // The response of a slow server must be lost even if the rule has ended and the client has pipelined more.
     if (call.rule?.fault.action === "drop-response") return false;
-    return this.#endpoint.clock.wallMs() >= call.startMs + UNANSWERED_MS;
+    return this.#hasWaited(call);
   }
 
   begin(request: Request, bytes: Buffer): Call {
@@ -105,7 +107,6 @@ export class Session implements Link {
       inputs: new Set(request.inputs),
       isSent: false,
       hasResponse: false,
-      isAbandoned: false,
       result: null,
       rule: undefined,
     };
@@ -131,7 +132,10 @@ export class Session implements Link {
   end(call: Call): void {
     const open = this.#oldest();
     if (open === undefined || open !== call) return;
-    this.#record(open, open.result?.status ?? null);
+    if (open.hasResponse && this.#delays.size > 0) {
+      this.#calls.delete(open);
+      this.#delayed.add(open);
+    } else this.#record(open, open.result?.status ?? null);
     const next = this.#oldest();
     if (next !== undefined && isAnsweredByRelay(next)) this.#fail(next);
   }
@@ -181,6 +185,7 @@ export class Session implements Link {
     this.#state = "closed";
     this.#pause?.cancel();
     for (const timer of this.#delays) timer.cancel();
+    for (const call of this.#delayed) this.#record(call, null);
     this.#recordAll();
   }
 
@@ -188,7 +193,7 @@ export class Session implements Link {
     this.#pause?.cancel();
     if (this.#state === "closed") return;
     if (typeof segment === "string") {
-      for (const call of this.#calls) call.isAbandoned ||= this.#stalls.size > 0;
+      this.#abandonCalls();
       this.send(this.#framer?.takeUnsent?.() ?? Buffer.alloc(0));
       this.#connection.requests.push(segment);
       return;
@@ -198,6 +203,19 @@ export class Session implements Link {
       this.#framer = this.#protocol.open(this);
     }
     this.#framer.onRequest(segment);
+  }
+
+  /** A client that sends its FIN right after a request may still read the response, so that alone abandons nothing. */
+  #abandonCalls(): void {
+    const isHeld = this.#stalls.size > 0 || this.#delays.size > 0;
+    for (const call of [...this.#delayed, ...this.#calls]) {
+      if (isHeld || (!call.hasResponse && this.#hasWaited(call)))
+        call.abandonedMs ??= this.#endpoint.clock.wallMs();
+    }
+  }
+
+  #hasWaited(call: OpenCall): boolean {
+    return this.#endpoint.clock.wallMs() >= call.startMs + UNANSWERED_MS;
   }
 
   #onResponse(segment: Segment): void {
@@ -267,6 +285,8 @@ export class Session implements Link {
   #delay(ms: number): void {
     const timer = this.#endpoint.clock.after(ms, () => {
       this.#delays.delete(timer);
+      if (this.#delays.size > 0) return;
+      for (const call of this.#delayed) this.#record(call, call.result?.status ?? null);
       this.#connection.advance();
     });
     this.#delays.add(timer);
@@ -301,7 +321,9 @@ export class Session implements Link {
   }
 
   #record(call: OpenCall, status: string | null): void {
+    const { abandonedMs } = call;
     this.#calls.delete(call);
+    this.#delayed.delete(call);
     this.#endpoint.record({
       kind: "dependency-call",
       endpoint: this.#endpoint.name,
@@ -310,7 +332,7 @@ export class Session implements Link {
       inputs: [...call.inputs],
       clientPort: this.#clientPort,
       startMs: call.startMs,
-      status: call.isAbandoned ? null : status,
+      ...(abandonedMs === undefined ? { status } : { status: null, abandonedMs }),
       fault: call.rule?.fault.action ?? null,
       effect: call.result?.effect ?? (call.isSent ? "unknown" : "none"),
     });

@@ -136,13 +136,54 @@ test("a slow response is lost although the client has sent more meanwhile", asyn
 });
 
 test("a delayed response arrives after its delay", async () => {
-  const { client, clock, calls, relays } = await start();
+  const { client, clock, calls, relays, server, open } = await start();
   relays.add({ fault: { action: "delay-response", ms: 500 } });
   client.socket.write(ORDER);
-  await spinUntil(() => calls().length > 0);
-  expect(client.received).toBe("hello");
+  await spinUntil(() => server.received === ORDER);
+  // The relay reads the response before it has served a later connection.
+  await open();
+  expect([client.received, calls()]).toEqual(["hello", []]);
   await clock.advance(500);
   await spinUntil(() => client.received === "hellook");
+  expect(calls()).toEqual(["call [3] delay-response applied"]);
+});
+
+test.for([
+  ["a delayed response", { action: "delay-response", ms: 500 }],
+  ["the end of a stall", { action: "stall" }],
+] as const)("a call has failed if its client disconnects before %s", async ([, fault]) => {
+  const { client, clock, events, relays, open } = await start();
+  const rule = relays.add({ times: 1, fault });
+  client.socket.write(ORDER);
+  await rule.waitForHit(1000);
+  await open();
+  const abandonedMs = clock.wallMs();
+  await new Promise<void>((resolve) => client.socket.end(resolve));
+  await open();
+  await clock.advance(500);
+  rule.end();
+  await spinUntil(() => events.length > 0);
+  expect(events).toMatchObject([{ effect: "applied", abandonedMs }]);
+  expect(hasFailed({ ...events[0]!, timeMs: 0 })).toBe(true);
+});
+
+test.for([
+  ["has failed if its client has waited", 100, true],
+  ["succeeds if its client has only half-closed", 0, false],
+] as const)("a call that is answered after a FIN %s", async ([, waitMs, isFailure]) => {
+  let isReceived = false;
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    socket.on("data", () => (isReceived = true)).on("end", () => socket.end("ok"));
+  });
+  const clock = new ManualClock();
+  const { port, events } = await startRelay(await listening(server), { clock });
+  const client = new RawClient(port);
+  client.socket.write(ORDER);
+  await spinUntil(() => isReceived);
+  await clock.advance(waitMs);
+  client.socket.end();
+  await client.closed;
+  expect(events.map((event) => hasFailed({ ...event, timeMs: 0 }))).toEqual([isFailure]);
 });
 
 test("a dependency that is down resets its open and new connections, until the rule ends", async () => {
