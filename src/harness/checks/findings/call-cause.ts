@@ -7,6 +7,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import { type Call, isDelayed } from "../calls.ts";
 import type { Explanation } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
+import type { StoredSighting } from "./last-seen.ts";
 import { faultNear, isInterruption } from "./nearby-fault.ts";
 
 /**
@@ -17,15 +18,14 @@ export function explainFailedCall(
   evidence: Evidence,
   input: number,
   acceptedMs: number,
-  consumer: { readonly clientId: string | null } | null,
+  consumer: Pick<StoredSighting, "clientId" | "commit"> | null,
 ): Explanation | undefined {
   const isCommitted = consumer !== null;
   const fix = clientFix(evidence, consumer?.clientId ?? null, ["retry-or-stop"]);
   const call = evidence.failedCalls.abandoned(input);
-  // A call that has only waited may have ended with its process.
-  if (call !== undefined && (call.status !== null || !hasWaited(call))) {
+  if (call !== undefined && !mayHaveEndedWithProcess(evidence, call, consumer?.commit?.timeMs)) {
     const cause = { code: "call-abandoned", ...summaryOf(call), isCommitted } as const;
-    return { fault: faultBehind(evidence, call), cause, fix };
+    return { fault: faultBehind(evidence, call) ?? faultThatHeld(evidence, call), cause, fix };
   }
   const fault = faultNear(evidence, call?.startMs ?? acceptedMs);
   if (fault === null || !lastsUntil(fault, acceptedMs - FAULT_TIME_SLACK_MS)) return undefined;
@@ -49,7 +49,7 @@ export function explainRepeatedCall(
 
 /**
  * Explains a duplicate of an input that was not delivered again, and whose calls have taken effect more often than
- * usual. The relay cannot see a client's timeout, so none of them need have failed.
+ * usual. The relay cannot see a timeout after which the client stays connected, so none of them need have failed.
  */
 export function explainExtraCall(
   evidence: Evidence,
@@ -61,8 +61,7 @@ export function explainExtraCall(
   const { call, lastMs } = series;
   const fix = generalFix("idempotent-call");
   if (isDelayed(call)) {
-    // A scenario that holds the output records only its main fault.
-    const fault = faultBehind(evidence, call) ?? faultNear(evidence, call.startMs);
+    const fault = faultBehind(evidence, call) ?? faultThatHeld(evidence, call);
     return { fault, cause: { code: "delayed-call-repeated", ...nameOf(call) }, fix };
   }
   const isBetween = (fault: LedgerFault): boolean =>
@@ -71,8 +70,28 @@ export function explainExtraCall(
   return { fault, cause: { code: "call-repeated-unexplained", ...nameOf(call) }, fix };
 }
 
-function hasWaited(call: Call): boolean {
-  return call.fault === null || isDelayed(call);
+/**
+ * Whether a failed call has only waited, and nothing shows that its process went on afterwards. A disconnect shows that
+ * unless the process was being killed or stopped. During a shutdown, a commit after the disconnect shows it.
+ */
+function mayHaveEndedWithProcess({ cluster }: Evidence, call: Call, commitMs = -Infinity): boolean {
+  const { status, abandonedMs } = call;
+  if (status !== null || (call.fault !== null && !isDelayed(call))) return false;
+  if (abandonedMs === undefined) return true;
+  return cluster.faults.some((fault) => {
+    const isDuring = (timeMs: number): boolean =>
+      fault.startMs - FAULT_TIME_SLACK_MS <= timeMs && timeMs <= (fault.endMs ?? Infinity);
+    if (!isDuring(abandonedMs)) return false;
+    const hasGoneOn = abandonedMs <= commitMs && isDuring(commitMs);
+    return (
+      fault.kind === "application-crash" || (fault.kind === "application-restart" && !hasGoneOn)
+    );
+  });
+}
+
+/** A scenario that holds the output records only its main fault. */
+function faultThatHeld(evidence: Evidence, call: Call): LedgerFault | null {
+  return isDelayed(call) ? faultNear(evidence, call.startMs) : null;
 }
 
 /** A fault on a dependency is recorded just after its first hit. */

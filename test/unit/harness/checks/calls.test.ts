@@ -77,6 +77,65 @@ describe("a missing id", () => {
   });
 });
 
+describe("a missing id whose client has disconnected from a hung call", () => {
+  /** The call hangs from 0 to 12 s. The process gets SIGTERM, or its group rebalances, from 1 to 6 s. */
+  async function pairOf(
+    meanwhile: "application-restart" | "rebalance",
+    { abandonedMs, commitMs }: { abandonedMs: number; commitMs: number },
+    retries: readonly Partial<Call>[] = [],
+  ) {
+    const [script, scenario] = [new Script(), "dependency-hang-pair"];
+    script.send(IDS, { clientId: FEED_CLIENT_ID });
+    script.join();
+    script.fetch(0, 3);
+    script.fault("dependency-hang", [], { scenario, durationMs: 12_000 });
+    const startMs = script.nowMs;
+    script.wait(1_000);
+    script.fault(meanwhile, [], { scenario, durationMs: 5_000 });
+    script.wait(startMs + commitMs - script.nowMs);
+    script.commit(4);
+    script.wait(12_000);
+    const call: Call = {
+      ...{ kind: "dependency-call", endpoint: "db", protocol: "tcp", operation: "call" },
+      ...{ inputs: [1], clientPort: 1, startMs, timeMs: startMs + abandonedMs + 10 },
+      ...{ status: null, fault: null, effect: "applied" },
+    };
+    const hung = { timeMs: startMs + 12_000, abandonedMs: startMs + abandonedMs };
+    const calls = [...retries, { ...hung, fault: "stall" } as const];
+    const runEvents = [
+      ...delivered([0, 2, 3]).runEvents,
+      ...calls.map((each) => ({ ...call, ...each })),
+    ];
+    return (await script.audit({ runEvents })).findings[0]!;
+  }
+
+  test.for([
+    ["call-abandoned", "dependency-hang", "application-restart", 3_000, 3_040],
+    ["call-abandoned", "dependency-hang", "rebalance", 3_000, 3_040],
+    ["call-abandoned", "dependency-hang", "rebalance", 3_000, 2_000],
+    ["committed-before-interruption", "application-restart", "application-restart", 3_000, 2_950],
+    ["dropped-after-restart", "application-restart", "application-restart", 3_000, 8_000],
+  ] as const)(
+    "is %s by %s, with %s, the disconnect at %i ms and the commit at %i ms",
+    async ([code, kind, meanwhile, abandonedMs, commitMs]) => {
+      const { causeCode, fault } = await pairOf(meanwhile, { abandonedMs, commitMs });
+      expect([causeCode, fault?.kind]).toEqual([code, kind]);
+    },
+  );
+
+  test("has the time of the disconnect in its trace", async () => {
+    const { trace } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs: 3_040 });
+    expect(trace.outcome).toMatch(
+      /^A call to db took effect, but got no response before the application disconnected; the group committed past it \d\d ms later\./,
+    );
+  });
+
+  test("is not blamed on it if a retry has succeeded during the hang", async () => {
+    const { causeCode } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs: 3_040 }, [{}]);
+    expect(causeCode).not.toBe("call-abandoned");
+  });
+});
+
 test.for([
   ["applied", "call-repeated"],
   ["uncommitted", "repeated-unexplained"],
