@@ -162,8 +162,8 @@ async function crashBehind(run: ScenarioRun, hold: Hold): Promise<void> {
 }
 
 /**
- * Freezes the sender of a commit, and kills it if that commit turns out to be early. Resolves with whether it has.
- * A commit that is ahead of a short job shows only so: the output would arrive before the sinks are read.
+ * Freezes the sender of a commit, and kills it if that commit turns out to be early. Resolves with whether it has
+ * killed an instance. Without the freeze, a short job would deliver its output before the sinks are read again.
  */
 async function crashAtBriefEarlyCommit(run: ScenarioRun): Promise<boolean> {
   for (let count = 0; run.output !== null && count < FROZEN_COMMITS.count; count += 1) {
@@ -171,9 +171,13 @@ async function crashAtBriefEarlyCommit(run: ScenarioRun): Promise<boolean> {
     if (commit === null) break;
     const hasKilled = await run.crashApplicationIf(commit.clientPort, async () => {
       await run.allowTrafficUntilServed(commit);
-      return (await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs)) !== null;
+      const early = await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs);
+      return early !== null && (early.clientPort ?? commit.clientPort) === commit.clientPort;
     });
-    if (hasKilled) return true;
+    // The other instances have gone on, so the early commit may be one of theirs.
+    const other = hasKilled ? null : run.output.earlyCommit;
+    if (hasKilled || (other !== null && (await run.crashApplicationAt(other.clientPort))))
+      return true;
     await run.allowTraffic();
   }
   return false;

@@ -214,3 +214,23 @@ test.for([1, 3, 4])(
     expect([afterKill !== undefined, calls.includes("skip")]).toEqual([number <= 3, number > 3]);
   },
 );
+
+test("application-crash-after-early-commit spares the frozen instance if another has committed early", async () => {
+  const target = new FakeTarget(["OffsetCommit", "OffsetCommit"]);
+  const ports: (number | null)[] = [];
+  const instanceAt: ApplicationControl["instanceAt"] = (port) => {
+    ports.push(port);
+    return target.application.instanceAt(port);
+  };
+  const output = {
+    ...VIEW,
+    watchedMs: 60_000,
+    get earlyCommit() {
+      return ports.length === 0 ? null : { ...EARLY.earlyCommit, clientPort: 40_001 };
+    },
+  };
+  const control = { output, instanceAt };
+  const { calls } = await play("application-crash-after-early-commit", target, {}, control);
+  expect(ports).toEqual([40_000, 40_001]);
+  expect(calls).toContain(`resume | SIGSTOP | ${KILL}`);
+});
