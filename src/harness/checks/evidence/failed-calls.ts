@@ -4,13 +4,18 @@ import { getOrCreate } from "./collections.ts";
 
 /** The calls to dependencies that have failed, by the inputs whose ids they carry. */
 export class FailedCalls {
+  /** When processes of the application have exited, for any reason. An exit ends the calls in flight. */
+  readonly exitsMs: number[] = [];
   /** For each input, the call of each operation that has ended last. */
   readonly #last = new Map<number, Map<string, Call>>();
   /** For each input, the first failed call that has taken effect, or may have. */
   readonly #effective = new Map<number, Call>();
 
   constructor(events: Iterable<RunEvent>) {
-    for (const event of events) if (event.kind === "dependency-call") this.#add(event);
+    for (const event of events) {
+      if (event.kind === "dependency-call") this.#add(event);
+      else if (event.kind === "process-exit") this.exitsMs.push(event.timeMs);
+    }
   }
 
   /** Returns the last failed call with an input that the application did not repeat with success. */

@@ -72,19 +72,22 @@ export function explainExtraCall(
 
 /**
  * Whether a failed call has only waited, and nothing shows that its process went on afterwards. A disconnect shows that
- * unless the process was being killed or stopped. During a shutdown, a commit after the disconnect shows it.
+ * unless the process was exiting, by a fault or by itself. Then only a commit between the disconnect and the exit shows
+ * it, and nothing does for a kill.
  */
-function mayHaveEndedWithProcess({ cluster }: Evidence, call: Call, commitMs = -Infinity): boolean {
+function mayHaveEndedWithProcess(evidence: Evidence, call: Call, commitMs = -Infinity): boolean {
   const { status, abandonedMs } = call;
   if (status !== null || (call.fault !== null && !isDelayed(call))) return false;
   if (abandonedMs === undefined) return true;
-  return cluster.faults.some((fault) => {
-    const isDuring = (timeMs: number): boolean =>
-      fault.startMs - FAULT_TIME_SLACK_MS <= timeMs && timeMs <= (fault.endMs ?? Infinity);
-    if (!isDuring(abandonedMs)) return false;
-    const hasGoneOn = abandonedMs <= commitMs && isDuring(commitMs);
+  const hasCommittedBy = (endMs: number): boolean => abandonedMs <= commitMs && commitMs <= endMs;
+  const isAtExit = (exitMs: number): boolean =>
+    Math.abs(exitMs - abandonedMs) <= FAULT_TIME_SLACK_MS && !hasCommittedBy(exitMs);
+  if (evidence.failedCalls.exitsMs.some(isAtExit)) return true;
+  return evidence.cluster.faults.some(({ kind, startMs, endMs }) => {
+    const lastMs = endMs ?? Infinity;
+    if (abandonedMs < startMs - FAULT_TIME_SLACK_MS || abandonedMs > lastMs) return false;
     return (
-      fault.kind === "application-crash" || (fault.kind === "application-restart" && !hasGoneOn)
+      kind === "application-crash" || (kind === "application-restart" && !hasCommittedBy(lastMs))
     );
   });
 }

@@ -81,7 +81,7 @@ describe("a missing id whose client has disconnected from a hung call", () => {
   /** The call hangs from 0 to 12 s. The process gets SIGTERM, or its group rebalances, from 1 to 6 s. */
   async function pairOf(
     meanwhile: "application-restart" | "rebalance",
-    { abandonedMs, commitMs }: { abandonedMs: number; commitMs: number },
+    { abandonedMs, commitMs, exitMs }: { abandonedMs: number; commitMs: number; exitMs?: number },
     retries: readonly Partial<Call>[] = [],
   ) {
     const [script, scenario] = [new Script(), "dependency-hang-pair"];
@@ -104,6 +104,9 @@ describe("a missing id whose client has disconnected from a hung call", () => {
     const calls = [...retries, { ...hung, fault: "stall" } as const];
     const runEvents = [
       ...delivered([0, 2, 3]).runEvents,
+      ...(exitMs === undefined
+        ? []
+        : [{ kind: "process-exit", process: "app", timeMs: startMs + exitMs } as const]),
       ...calls.map((each) => ({ ...call, ...each })),
     ];
     return (await script.audit({ runEvents })).findings[0]!;
@@ -122,6 +125,16 @@ describe("a missing id whose client has disconnected from a hung call", () => {
       expect([causeCode, fault?.kind]).toEqual([code, kind]);
     },
   );
+
+  test.for([
+    ["is not blamed on it if the process has exited by itself", 2_000, 3_010, false],
+    ["is not blamed on it if the next process has committed", 8_000, 3_010, false],
+    ["is blamed on it if the process has committed before its exit", 3_040, 3_100, true],
+    ["is blamed on it if the process has exited much later", 2_000, 5_000, true],
+  ] as const)("%s", async ([, commitMs, exitMs, isBlamed]) => {
+    const { causeCode } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs, exitMs });
+    expect(causeCode === "call-abandoned").toBe(isBlamed);
+  });
 
   test("has the time of the disconnect in its trace", async () => {
     const { trace } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs: 3_040 });
