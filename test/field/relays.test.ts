@@ -158,6 +158,31 @@ describe("PostgreSQL", () => {
     expect((await (await connect()).query(INSERT, [id(0)])).rowCount).toBe(1);
   });
 
+  test("a stalled statement whose client has disconnected takes effect without a response", async () => {
+    const { client, connect, relays, stored, statements, events } = await start();
+    const rule = relays.add({ input: 0, fault: { action: "stall" } });
+    const insert = client.query(INSERT, [id(0)]).catch(ignore);
+    await rule.waitForHit(60_000);
+    await Promise.all([client.end(), insert]);
+    // The relay reads the disconnect before it has served a later connection.
+    await connect();
+    rule.end();
+    await until(() => statements().length > 0, "the statement is recorded");
+    expect([await stored(), statements()]).toEqual([[0], ["INSERT [0] stall applied"]]);
+    expect(events.at(-1)).toHaveProperty("abandonedMs");
+  });
+
+  test("a delayed response is a success, and so is a statement just before a disconnect", async () => {
+    const { client, relays, statements } = await start();
+    relays.add({ input: 0, fault: { action: "delay-response", ms: 200 } });
+    for (const input of [0, 1]) await client.query(INSERT, [id(input)]);
+    await client.end();
+    expect(statements()).toEqual([
+      "INSERT [0] 00000 delay-response applied",
+      "INSERT [1] 00000 applied",
+    ]);
+  });
+
   test("passes messages that are too large to hold", async () => {
     const { client, statements } = await start();
     const text = `${id(0)} ${"x".repeat(5_000_000)}`;
