@@ -46,7 +46,7 @@ const INLINE_PASSWORDS = [
       "g",
     ),
   );
-/** Adds nats://SECRET@bus, where a user's name may stand too. */
+/** The passwords, and the token in nats://SECRET@bus. That position may hold a user name instead. */
 const INLINE_SECRETS = [...INLINE_PASSWORDS, /(:\/\/)[^\s/:@?#"']+(?=@)/g];
 
 export type Redact = (text: string) => string;

@@ -52,6 +52,7 @@ export function crashApplicationAt(
   });
 }
 
+/** `ScenarioRun.crashApplicationIf` documents it. */
 export async function crashApplicationIf(
   context: StepContext,
   clientPort: number,

@@ -205,7 +205,10 @@ export class Session implements Link {
     this.#framer.onRequest(segment);
   }
 
-  /** A client that sends its FIN right after a request may still read the response, so that alone abandons nothing. */
+  /**
+   * Marks the calls whose responses a client that has disconnected will not read. A FIN right after a request may be a
+   * half-close, so it counts only if a fault holds the connection.
+   */
   #abandonCalls(): void {
     const isHeld = this.#stalls.size > 0 || this.#delays.size > 0;
     for (const call of [...this.#delayed, ...this.#calls]) {
