@@ -98,6 +98,7 @@ export type {
   Until,
 } from "./harness/faults/plan.ts";
 export type { EarlyCommit, FeedControl, OutputView } from "./harness/faults/application.ts";
+export type { InputVariant } from "./harness/timeline/run-events.ts";
 export type {
   ClusterOverview,
   FailureOptions,

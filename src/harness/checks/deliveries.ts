@@ -1,6 +1,7 @@
 import type {
   DescriptionEvent,
   InputEvent,
+  InputVariant,
   RequestEvent,
   RunEvent,
   SinkGap,
@@ -33,8 +34,8 @@ export type DeliveryDoubt = Coded<{
 /**
  * Which inputs the application owes, and which of them have arrived. An input is known by its number.
  *
- * Every accepted input but a probe is owed. It has arrived if each expected sink has as many different outputs of it as
- * the baseline has shown for every input (rule `learned-shape`), or if an alternative sink has one.
+ * Every accepted input but a probe or a variant is owed. It has arrived if each expected sink has as many different
+ * outputs of it as the baseline has shown for every input (rule `learned-shape`), or if an alternative sink has one.
  */
 export class Deliveries {
   /** Null if the application's input is not described. */
@@ -45,6 +46,7 @@ export class Deliveries {
   readonly acceptedMs: number[] = [];
   readonly partitions: number[] = [];
   readonly offsets: number[] = [];
+  readonly variants = new Map<number, InputVariant>();
   /** The inputs that the last event has completed. */
   justArrived: readonly number[] = [];
   /** The number of inputs that have arrived, and the newest of them or -1. */
@@ -118,7 +120,7 @@ export class Deliveries {
   }
 
   isOwed(input: number): boolean {
-    return this.#probes?.has(input, this.partitionOf(input)) !== true;
+    return !this.variants.has(input) && this.#probes?.has(input, this.partitionOf(input)) !== true;
   }
 
   /** Whether the input has arrived at some time. It may have been lost since. */
@@ -169,7 +171,8 @@ export class Deliveries {
     ];
   }
 
-  #readInput({ id, timeMs, partition, offset }: InputEvent & { timeMs: number }): void {
+  #readInput({ id, timeMs, partition, offset, variant }: InputEvent & { timeMs: number }): void {
+    if (variant !== undefined) this.variants.set(this.ids.length, variant);
     this.ids.push(id);
     this.acceptedMs.push(timeMs);
     this.partitions.push(partition);

@@ -1,4 +1,5 @@
 // What scenarios need of the application's processes. src/harness/application/processes implements it.
+import type { InputVariant } from "../timeline/run-events.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { CallSummary, WriteSummary } from "./traffic-summary.ts";
 import type { HeldRequest } from "./target.ts";
@@ -10,7 +11,7 @@ export interface ApplicationControl {
    * is unknown or `clientPort` is null. Returns null if the owner is a driver or no longer runs.
    */
   instanceAt(clientPort: number | null): Promise<InstanceControl | null>;
-  /** Absent unless the run writes the application's input to a topic. */
+  /** Absent unless the run supplies the application's input. */
   readonly feed?: FeedControl | undefined;
   /** Absent unless the run has a sink. */
   readonly output?: OutputView | undefined;
@@ -33,9 +34,17 @@ export interface ApplicationControl {
   warn?: ((sentence: string) => void) | undefined;
 }
 
-/** The run's producer of the application's input. */
+/** The run's source of the application's input. */
 export interface FeedControl {
-  readonly topic: string;
+  /** Null unless the feed writes to a topic. */
+  readonly topic: string | null;
+  /** The variants of an input that this feed can send. */
+  readonly variants: readonly InputVariant[];
+  /**
+   * Sends further inputs at once, in this order. Null stands for an input as described. Resolves with the number of
+   * each on the timeline, or with null for one that was not accepted.
+   */
+  send(variants: readonly (InputVariant | null)[]): Promise<readonly (number | null)[]>;
   /** Returns the number of inputs that a partition has acknowledged. */
   inputCount(partition: number): number;
   /** Resolves with true when `inputCount` has reached `count`, or with false after the timeout. */

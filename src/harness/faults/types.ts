@@ -73,7 +73,7 @@ export interface Situation {
 
 /** One run of a scenario: the steps that scenarios are made of. They reject with ClusterError. */
 export interface ScenarioRun extends SessionSteps {
-  /** Null unless the run writes the application's input to a topic. */
+  /** Null unless the run supplies the application's input. */
   readonly feed: FeedControl | null;
   /** Null if the run has no sink, or if another step overlaps with the scenario. */
   readonly output: OutputView | null;

@@ -385,7 +385,12 @@ export interface InputEvent {
   readonly partition: number;
   /** Set for a record of a topic. */
   readonly offset?: number | undefined;
+  /** Set for an input that a scenario has made differently from the description. */
+  readonly variant?: InputVariant | undefined;
 }
+
+/** A way in which an input differs from the description. Such an input need not arrive. */
+export type InputVariant = "aborted";
 
 /** An input was not accepted, or the accepted ids could not be read. It is recorded when the reason changes. */
 export interface InputErrorEvent {

@@ -14,7 +14,6 @@ import { reasonOf } from "./common/text.ts";
 import { feedControlOf } from "./feeds/control.ts";
 import type { Feed, Receipt } from "./feeds/feed.ts";
 import { Feeder } from "./feeds/feeder.ts";
-import { TopicFeed } from "./feeds/topic.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
 import type { DeliverySpec } from "./spec.ts";
@@ -82,11 +81,12 @@ export class DeliveryTracker {
     });
   }
 
-  /** The means by which scenarios steer the feed, if it writes to a topic. */
+  /** The means by which scenarios steer the feed, if there is one. */
   get feedControl(): FeedControl | undefined {
     const [feed, feeder, { deliveries }] = [this.#feed, this.#feeder, this];
-    if (!(feed instanceof TopicFeed) || feeder === null) return undefined;
-    return feedControlOf({ feed, feeder, deliveries, clock: this.#dependencies.clock });
+    if (feed === null || feeder === null) return undefined;
+    const inputOf = (id: string) => this.#matcher.indexOf(id);
+    return feedControlOf({ feed, feeder, deliveries, inputOf, clock: this.#dependencies.clock });
   }
 
   /**

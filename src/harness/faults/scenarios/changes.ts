@@ -186,7 +186,7 @@ export const TRUNCATION: Scenario = {
 
 /** Returns a held fetch from the feed's topic, or null if there is none. */
 async function fetchOfInput(run: ScenarioRun, first: HeldRequest): Promise<HeldRequest | null> {
-  const topic = run.feed?.topic;
+  const topic = run.feed?.topic ?? undefined;
   if (topic === undefined) return null;
   return topic === first.topic ? first : run.next(FETCHES, undefined, { topic });
 }

@@ -11,6 +11,8 @@ afterEach(() => void vi.useRealTimers());
 /** Plays a scenario with a feed into `orders`, and returns the calls. */
 async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
   const feed: FeedControl = {
+    variants: [],
+    send: () => Promise.resolve([]),
     topic: "orders",
     inputCount: () => 0,
     waitForInputs: () => Promise.resolve(true),

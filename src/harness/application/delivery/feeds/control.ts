@@ -1,23 +1,27 @@
 import { type Clock, delay } from "../../../../base/clock.ts";
 import type { Deliveries } from "../../../checks/deliveries.ts";
 import type { FeedControl } from "../../../faults/application.ts";
+import type { Feed } from "./feed.ts";
 import type { Feeder } from "./feeder.ts";
-import type { TopicFeed } from "./topic.ts";
+import { TopicFeed } from "./topic.ts";
 
 const POLL_MS = 25;
 /** How long the application gets to deliver its input. An id that an earlier fault has lost never arrives. */
 const DRAIN_TIMEOUT_MS = 10_000;
 
 interface FeedControlDependencies {
-  readonly feed: TopicFeed;
+  readonly feed: Feed;
   readonly feeder: Feeder;
   readonly deliveries: Deliveries;
+  /** Returns the number of the input with an id, if it has been accepted. */
+  readonly inputOf: (id: string) => number | undefined;
   readonly clock: Clock;
 }
 
-/** Returns the means by which scenarios steer a topic feed. */
+/** Returns the means by which scenarios steer a feed. */
 export function feedControlOf(dependencies: FeedControlDependencies): FeedControl {
-  const { feed, feeder, deliveries, clock } = dependencies;
+  const { feed, feeder, deliveries, inputOf, clock } = dependencies;
+  const topicFeed = feed instanceof TopicFeed ? feed : null;
   const inputCount = (partition: number): number =>
     deliveries.partitions.filter((each) => each === partition).length;
   const until = async (condition: () => boolean, timeoutMs: number): Promise<boolean> => {
@@ -26,9 +30,11 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
     return condition();
   };
   return {
-    topic: feed.topic,
+    topic: topicFeed?.topic ?? null,
+    variants: feed.variants ?? [],
+    send: async (variants) => (await feeder.sendNow(variants)).map((id) => inputOf(id) ?? null),
     inputCount,
-    usePartitions: (count) => feed.usePartitions(count),
+    usePartitions: (count) => topicFeed?.usePartitions(count),
     waitForInputs: (partition, count, timeoutMs) =>
       until(() => inputCount(partition) >= count, timeoutMs),
     async whileDrained(action) {

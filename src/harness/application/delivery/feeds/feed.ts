@@ -1,9 +1,9 @@
-import type { InputEvent } from "../../../timeline/run-events.ts";
+import type { InputEvent, InputVariant } from "../../../timeline/run-events.ts";
 import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 import type { Templates } from "../common/templates.ts";
 
-/** The position at which an input was accepted. */
-export type Receipt = Pick<InputEvent, "partition" | "offset">;
+/** The position at which an input was accepted, and its variant. */
+export type Receipt = Pick<InputEvent, "partition" | "offset" | "variant">;
 
 /** A parsed `feed` option, with the traits of its kind. */
 export interface FeedSpec extends Endpoint {
@@ -22,10 +22,12 @@ export interface FeedSpec extends Endpoint {
 export interface Feed {
   /** Max calls of `send` that may be unsettled at once. */
   readonly maxInFlight: number;
+  /** The variants that `send` can make. Default: none. */
+  readonly variants?: readonly InputVariant[];
   /** Runs before the application starts. */
   prepare?(): Promise<void>;
   /** Sends one input. Resolves when it is accepted, and rejects otherwise. No id is passed twice. */
-  send(id: string): Promise<Receipt>;
+  send(id: string, variant?: InputVariant): Promise<Receipt>;
   /** Releases the connections. Inputs in flight are not accepted. */
   close?(): void;
 }

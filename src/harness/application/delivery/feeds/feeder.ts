@@ -1,6 +1,7 @@
 import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts";
 import { within } from "../../../../client/wait.ts";
 import { IdMatcher } from "../../../checks/evidence/id-matcher.ts";
+import type { InputVariant } from "../../../timeline/run-events.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Feed, Receipt } from "./feed.ts";
 
@@ -42,7 +43,8 @@ export class Feeder {
   #acceptedCount = 0;
   #state: "new" | "running" | "stopping" | "stopped" = "new";
   #stopped: Promise<void> | null = null;
-  #onSettled: (() => void) | null = null;
+  /** They wait for an input in flight to be accepted or to fail. */
+  readonly #waiters: (() => void)[] = [];
   #timer: Timer | null = null;
   /** The arrivals of the last THROUGHPUT_WINDOW_MS, oldest first. Empty if the run has no sink. */
   readonly #samples: { readonly timeMs: number; readonly arrived: number }[] = [];
@@ -81,6 +83,20 @@ export class Feeder {
     void this.#run();
   }
 
+  /**
+   * Sends further inputs in this order, as fast as the feed takes them, and also while it is paused. Null stands for an
+   * input as described. Resolves with their ids when each has been accepted or has failed.
+   */
+  async sendNow(variants: readonly (InputVariant | null)[]): Promise<string[]> {
+    const positions: number[] = [];
+    for (const variant of variants) {
+      while (this.isRunning && this.#isFull) await this.#nextSettled();
+      if (this.isRunning) positions.push(this.#send(variant ?? undefined));
+    }
+    await this.whenSettled(positions);
+    return positions.map((position) => this.idAt(position));
+  }
+
   /** Reports the number of distinct ids that have arrived, and the index of the newest. */
   onProgress(arrived: number, lastArrivedIndex: number): void {
     const timeMs = this.#options.clock.nowMs();
@@ -95,6 +111,14 @@ export class Feeder {
     return (this.#stopped ??= this.#stop());
   }
 
+  get #isFull(): boolean {
+    return this.#inFlight.size >= this.#options.feed.maxInFlight;
+  }
+
+  #nextSettled(): Promise<void> {
+    return new Promise((resolve) => void this.#waiters.push(resolve));
+  }
+
   async #stop(): Promise<void> {
     this.#state = "stopping";
     this.#timer?.cancel();
@@ -104,7 +128,7 @@ export class Feeder {
   }
 
   async #run(): Promise<void> {
-    const { clock, feed, rate } = this.#options;
+    const { clock, rate } = this.#options;
     let [dueMs, lastSentMs] = [clock.nowMs(), -Infinity];
     while (this.#state === "running") {
       const nowMs = clock.nowMs();
@@ -112,10 +136,8 @@ export class Feeder {
         await new Promise<void>((resolve) => {
           this.#timer = clock.after(dueMs - nowMs, resolve);
         });
-      } else if (this.#inFlight.size >= feed.maxInFlight) {
-        await new Promise<void>((resolve) => {
-          this.#onSettled = resolve;
-        });
+      } else if (this.#isFull) {
+        await this.#nextSettled();
       } else {
         dueMs = Math.max(dueMs, nowMs - MAX_CATCH_UP_MS) + 1_000 / (rate ?? DEFAULT_RATE);
         if (
@@ -151,25 +173,27 @@ export class Feeder {
     return this.#acceptedCount - 1 - this.#lastArrivedIndex + this.#inFlight.size >= limit;
   }
 
-  #send(): void {
+  /** Returns the position of the input in the feed. */
+  #send(variant?: InputVariant): number {
     const position = this.#sentCount;
     const id = this.idAt(position);
     this.#sentCount += 1;
     this.#sent.add(id);
-    const sending = this.#deliver(id).finally(() => {
+    const sending = this.#deliver(id, variant).finally(() => {
       this.#inFlight.delete(position);
-      this.#onSettled?.();
+      for (const resolve of this.#waiters.splice(0)) resolve();
     });
     this.#inFlight.set(position, sending);
+    return position;
   }
 
-  async #deliver(id: string): Promise<void> {
+  async #deliver(id: string, variant?: InputVariant): Promise<void> {
     const { feed, onAccepted, onResult } = this.#options;
     try {
-      const receipt = await feed.send(id);
+      const receipt = await feed.send(id, variant);
       if (this.#state === "stopped") return;
       this.#acceptedCount += 1;
-      onAccepted(id, receipt);
+      onAccepted(id, variant === undefined ? receipt : { ...receipt, variant });
       onResult(null);
     } catch (error) {
       if (this.#state !== "stopped") onResult(reasonOf(error));

@@ -42,6 +42,23 @@ test("keeps the default rate although most ids are lost", async () => {
   expect(ids).toHaveLength(100);
 });
 
+test("sends further inputs in order while it is paused, within the feed's limit", async () => {
+  const sent: string[] = [];
+  let [count, maxCount] = [0, 0];
+  const { clock, feeder } = start(1, async (id, variant) => {
+    sent.push(`${id} ${variant ?? "as described"}`);
+    maxCount = Math.max(maxCount, (count += 1));
+    await Promise.resolve();
+    count -= 1;
+    return { partition: 0 };
+  });
+  await clock.advance(1);
+  feeder.isPaused = true;
+  expect(await feeder.sendNow([null, "aborted", null])).toEqual(["2", "3", "4"]);
+  expect(sent.slice(1)).toEqual(["2 as described", "3 aborted", "4 as described"]);
+  expect(maxCount).toBe(2);
+});
+
 test("never sends a failed id again", async () => {
   const { clock, ids, results } = start(1, (id) =>
     id === "1" ? Promise.reject(new Error("refused")) : Promise.resolve({ partition: 0 }),
