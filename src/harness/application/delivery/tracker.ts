@@ -14,6 +14,7 @@ import { reasonOf } from "./common/text.ts";
 import { feedControlOf } from "./feeds/control.ts";
 import type { Feed, Receipt } from "./feeds/feed.ts";
 import { Feeder } from "./feeds/feeder.ts";
+import { Inputs } from "./feeds/inputs.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
 import type { DeliverySpec } from "./spec.ts";
@@ -43,6 +44,7 @@ export class DeliveryTracker {
   readonly #spec: DeliverySpec;
   readonly #dependencies: DeliveryTrackerDependencies;
   readonly #matcher: IdMatcher;
+  readonly #inputs: Inputs;
   readonly #feed: Feed | null;
   readonly #feeder: Feeder | null;
   readonly #accepted: AcceptedIds | null;
@@ -61,7 +63,8 @@ export class DeliveryTracker {
     this.#spec = spec;
     this.#dependencies = dependencies;
     this.#matcher = matcher;
-    this.#feed = spec.feed?.open(spec.templates, dependencies) ?? null;
+    this.#inputs = new Inputs(spec.templates);
+    this.#feed = spec.feed?.open(this.#inputs, dependencies) ?? null;
     this.#feeder =
       this.#feed &&
       new Feeder({

@@ -13,7 +13,7 @@ export async function httpRequest(
     timeoutMs,
     ...options
   }: RequestOptions & {
-    readonly body?: string;
+    readonly body?: string | Buffer;
     readonly timeoutMs: number;
     readonly signal: AbortSignal;
   },

@@ -1,6 +1,6 @@
 import type { InputEvent, InputVariant } from "../../../timeline/run-events.ts";
 import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
-import type { Templates } from "../common/templates.ts";
+import type { Inputs } from "./inputs.ts";
 
 /** The position at which an input was accepted, and its variant. */
 export type Receipt = Pick<InputEvent, "partition" | "offset" | "variant">;
@@ -15,7 +15,7 @@ export interface FeedSpec extends Endpoint {
   readonly usesStdin?: true;
   /** How long it must pause before a graceful shutdown, for the application to read what was written. */
   readonly drainMs?: number;
-  open(templates: Templates, context: EndpointContext): Feed;
+  open(inputs: Inputs, context: EndpointContext): Feed;
 }
 
 /** A way to supply input to the application. */

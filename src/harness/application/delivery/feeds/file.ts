@@ -1,13 +1,13 @@
 import { appendFile } from "node:fs/promises";
 import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
-import { render } from "../common/templates.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+import type { Inputs } from "./inputs.ts";
 
 export const FILE_FEED: EndpointKind<FeedSpec> = {
   ...FILE,
   parse(argument) {
     const endpoint = parseFile(argument);
-    const open: FeedSpec["open"] = ({ value }) => new FileFeed(endpoint.path, value);
+    const open: FeedSpec["open"] = (inputs) => new FileFeed(endpoint.path, inputs);
     return { ...endpoint, carries: "line", isPiped: false, open };
   },
 };
@@ -16,15 +16,15 @@ export const FILE_FEED: EndpointKind<FeedSpec> = {
 class FileFeed implements Feed {
   readonly maxInFlight = 1;
   readonly #path: string;
-  readonly #template: string;
+  readonly #inputs: Inputs;
 
-  constructor(path: string, template: string) {
+  constructor(path: string, inputs: Inputs) {
     this.#path = path;
-    this.#template = template;
+    this.#inputs = inputs;
   }
 
   async send(id: string): Promise<Receipt> {
-    await appendFile(this.#path, `${render(this.#template, id)}\n`);
+    await appendFile(this.#path, `${this.#inputs.textOf(id).value}\n`);
     return { partition: 0 };
   }
 }

@@ -1,10 +1,15 @@
 import { setMaxListeners } from "node:events";
 import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { httpRequest } from "../common/http-request.ts";
-import { render, type Templates } from "../common/templates.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+import type { Inputs } from "./inputs.ts";
 
 const TIMEOUT_MS = 10_000;
+const CONTENT_TYPES = {
+  avro: "avro/binary",
+  protobuf: "application/x-protobuf",
+  "json-schema": "application/json",
+};
 
 export const HTTP_FEED: EndpointKind<FeedSpec> = {
   ...HTTP,
@@ -12,7 +17,7 @@ export const HTTP_FEED: EndpointKind<FeedSpec> = {
     ...parseUrl(url),
     carries: "request",
     isPiped: false,
-    open: (templates) => new HttpFeed(url, templates),
+    open: (inputs) => new HttpFeed(url, inputs),
   }),
 };
 
@@ -20,30 +25,28 @@ export const HTTP_FEED: EndpointKind<FeedSpec> = {
 class HttpFeed implements Feed {
   readonly maxInFlight = 8;
   readonly #url: string;
-  readonly #templates: Templates;
+  readonly #inputs: Inputs;
   readonly #closed = new AbortController();
   #startedCount = 0;
   #inFlightCount = 0;
 
-  constructor(url: string, templates: Templates) {
+  constructor(url: string, inputs: Inputs) {
     this.#url = url;
-    this.#templates = templates;
+    this.#inputs = inputs;
     // Each request listens to the signal.
     setMaxListeners(0, this.#closed.signal);
   }
 
   async send(id: string): Promise<Receipt> {
-    const body = render(this.#templates.value, id);
-    const headers = { "content-type": /^\s*[[{]/.test(body) ? "application/json" : "text/plain" };
-    for (const [name, template] of Object.entries(this.#templates.headers)) {
-      Object.assign(headers, { [name.toLowerCase()]: render(template, id) });
-    }
+    const { value: body, headers: given } = this.#inputs.bytesOf(id);
+    const headers: Record<string, string> = { "content-type": this.#contentTypeOf(id) };
+    for (const { key, value } of given) headers[key.toLowerCase()] = value.toString();
     const wasIdle = this.#inFlightCount === 0;
     const number = ++this.#startedCount;
     this.#inFlightCount += 1;
     try {
       const { signal } = this.#closed;
-      await httpRequest(render(this.#url, id), {
+      await httpRequest(this.#inputs.render(this.#url, id), {
         method: "POST",
         headers,
         body,
@@ -58,5 +61,11 @@ class HttpFeed implements Feed {
 
   close(): void {
     this.#closed.abort();
+  }
+
+  #contentTypeOf(id: string): string {
+    const { format } = this.#inputs.encoding;
+    if (format !== "text") return CONTENT_TYPES[format];
+    return /^\s*[[{]/.test(this.#inputs.textOf(id).value) ? "application/json" : "text/plain";
   }
 }

@@ -1,6 +1,6 @@
 import type { EndpointKind } from "../common/endpoint.ts";
-import { render } from "../common/templates.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+import type { Inputs } from "./inputs.ts";
 
 export const STDIN_FEED: EndpointKind<FeedSpec> = {
   form: "stdin",
@@ -10,8 +10,8 @@ export const STDIN_FEED: EndpointKind<FeedSpec> = {
     carries: "line",
     isPiped: true,
     usesStdin: true,
-    open: ({ value }, { writeStdin, instanceCount }) =>
-      new StdinFeed(writeStdin, value, instanceCount),
+    open: (inputs, { writeStdin, instanceCount }) =>
+      new StdinFeed(writeStdin, inputs, instanceCount),
   }),
 };
 
@@ -19,22 +19,22 @@ export const STDIN_FEED: EndpointKind<FeedSpec> = {
 class StdinFeed implements Feed {
   readonly maxInFlight = 1;
   readonly #writeLine: (line: string) => Promise<boolean>;
-  readonly #template: string;
+  readonly #inputs: Inputs;
   readonly #partition: number;
 
   /** The lines that go to different instances have no defined order. */
   constructor(
     writeLine: (line: string) => Promise<boolean>,
-    template: string,
+    inputs: Inputs,
     instanceCount: number,
   ) {
     this.#writeLine = writeLine;
-    this.#template = template;
+    this.#inputs = inputs;
     this.#partition = instanceCount === 1 ? 0 : -1;
   }
 
   async send(id: string): Promise<Receipt> {
-    if (await this.#writeLine(render(this.#template, id))) return { partition: this.#partition };
+    if (await this.#writeLine(this.#inputs.textOf(id).value)) return { partition: this.#partition };
     throw new Error("no running process has its stdin open");
   }
 }

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { ignore } from "../../../../base/ignore.ts";
 import type { EndpointKind } from "../common/endpoint.ts";
-import { render } from "../common/templates.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+import type { Inputs } from "./inputs.ts";
 
 export const TCP_FEED: EndpointKind<FeedSpec> = {
   form: "tcp:PORT",
@@ -17,7 +17,7 @@ export const TCP_FEED: EndpointKind<FeedSpec> = {
       isPiped: true,
       // As behind a load balancer: a line is lost with a socket that the application has not read.
       drainMs: 1_000,
-      open: ({ value }) => new TcpFeed(port, value),
+      open: (inputs) => new TcpFeed(port, inputs),
     };
   },
 };
@@ -26,20 +26,20 @@ export const TCP_FEED: EndpointKind<FeedSpec> = {
 class TcpFeed implements Feed {
   readonly maxInFlight = 1;
   readonly #port: number;
-  readonly #template: string;
+  readonly #inputs: Inputs;
   #socket: Socket | null = null;
   /** The number of the current connection. */
   #partition = -1;
 
-  constructor(port: number, template: string) {
+  constructor(port: number, inputs: Inputs) {
     this.#port = port;
-    this.#template = template;
+    this.#inputs = inputs;
   }
 
   async send(id: string): Promise<Receipt> {
     const socket = this.#socket?.writable === true ? this.#socket : await this.#connect();
     await new Promise<void>((resolve, reject) => {
-      socket.write(`${render(this.#template, id)}\n`, (error) =>
+      socket.write(`${this.#inputs.textOf(id).value}\n`, (error) =>
         error ? reject(error) : resolve(),
       );
     });

@@ -8,8 +8,8 @@ import { APIS } from "../../../../protocol/apis.ts";
 import { errorName, isRetriable } from "../../../../protocol/errors/kafka-error.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
-import { render, type Templates } from "../common/templates.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
+import type { Inputs } from "./inputs.ts";
 
 const NEW_TOPIC_PARTITIONS = 3;
 const CREATE_TIMEOUT_MS = 5_000;
@@ -20,8 +20,8 @@ export const TOPIC_FEED: EndpointKind<FeedSpec> = {
     ...parseTopic(topic),
     carries: "record",
     isPiped: false,
-    open: (templates, { connect, mayCreateTopics }) =>
-      new TopicFeed(connect(FEED_CLIENT_ID), topic, templates, { mayCreate: mayCreateTopics }),
+    open: (inputs, { connect, mayCreateTopics }) =>
+      new TopicFeed(connect(FEED_CLIENT_ID), topic, inputs, { mayCreate: mayCreateTopics }),
   }),
 };
 
@@ -30,21 +30,16 @@ export class TopicFeed implements Feed {
   readonly maxInFlight = 10_000;
   readonly topic: string;
   readonly #client: ClusterClient;
-  readonly #templates: Templates;
+  readonly #inputs: Inputs;
   readonly #mayCreate: boolean;
   readonly #closed = new AbortController();
   readonly #producers: PartitionProducer[] = [];
 
-  constructor(
-    client: ClusterClient,
-    topic: string,
-    templates: Templates,
-    { mayCreate = true } = {},
-  ) {
+  constructor(client: ClusterClient, topic: string, inputs: Inputs, { mayCreate = true } = {}) {
     this.#mayCreate = mayCreate;
     this.#client = client;
     this.topic = topic;
-    this.#templates = templates;
+    this.#inputs = inputs;
   }
 
   /** Creates the topic if it does not exist, or rejects if it may not. */
@@ -70,18 +65,11 @@ export class TopicFeed implements Feed {
   }
 
   async send(id: string): Promise<Receipt> {
-    const bytesOf = (template: string) => Buffer.from(render(template, id));
-    const key = this.#templates.key === null ? this.#sharedKeyOf(id) : bytesOf(this.#templates.key);
-    const headers = Object.entries(this.#templates.headers).map(([name, template]) => ({
-      key: name,
-      value: bytesOf(template),
-    }));
+    const input = this.#inputs.bytesOf(id);
+    const key = input.key ?? this.#sharedKeyOf(id);
     const partition = partitionForKey(key, this.#producers.length);
     const producer = must(this.#producers[partition], "the feed has been prepared");
-    return {
-      partition,
-      offset: await producer.send({ key, value: bytesOf(this.#templates.value), headers }),
-    };
+    return { partition, offset: await producer.send({ ...input, key }) };
   }
 
   close(): void {
