@@ -29,6 +29,7 @@ export async function startSharedCluster(options: ClusterOptions = {}): Promise<
   const cluster = await startCluster(options);
   const replaced = replaceEnvironment({
     KAFKA_BOOTSTRAP_SERVERS: cluster.bootstrapServers,
+    SCHEMA_REGISTRY_URL: cluster.schemaRegistryUrl,
     HOLDFAST_CONTROL_URL: cluster.controlUrl,
     HOLDFAST_CONTROL_TOKEN: options.control?.token ?? process.env["HOLDFAST_CONTROL_TOKEN"],
   });

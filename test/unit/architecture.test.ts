@@ -38,7 +38,8 @@ const LAYERS: Readonly<Record<string, string>> = {
     "calls.ts, deliveries.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
-  "src/harness/targets": ". < security < nodes < holdfast, kafka, external < supervisor",
+  "src/harness/targets":
+    ". < security, schema-registry < nodes < holdfast, kafka, external < supervisor",
   "src/harness/application":
     "execution, dependency-option.ts < delivery < . < processes < dependencies < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
@@ -138,7 +139,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   },
   { module: /^(node:)?(worker_threads|cluster|dgram|http2)$/, files: /^$/ },
   { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },
-  { module: /^protobufjs/, files: /^src\/rpc\/protobuf\.ts$/ },
+  { module: /^protobufjs/, files: /^src\/(rpc|harness\/.*)\/protobuf\.ts$/ },
 ];
 
 describe("architecture", () => {

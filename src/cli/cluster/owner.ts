@@ -99,6 +99,7 @@ export class ClusterOwner {
       warnings.map((warning) => `warning: ${warning}`).join("\n"),
       [
         `Bootstrap servers: ${bootstrapServers}`,
+        `Schema registry:   ${info.schemaRegistryUrl}`,
         `Console:           ${info.controlUrl}/`,
         `Control API:       ${info.controlUrl}`,
         `Profile:           ${info.profile}`,

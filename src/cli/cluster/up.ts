@@ -30,6 +30,7 @@ interface UpOptions extends ClusterLocation, SecurityFlags, TargetFlags {
   readonly advertise?: Readonly<Record<string, string>>;
   readonly controlHost?: string;
   readonly controlPort?: number;
+  readonly schemaRegistryPort?: number;
   readonly ledger: boolean;
   readonly timeoutMs: number;
   readonly detach?: boolean;
@@ -66,8 +67,17 @@ export function upCommand(): Command {
     .option("--control-port <port>", "The control API's port (default: a free one)", parseInteger)
     .option("--no-ledger", "Do not record requests for audits, which takes up to 4 GiB per node")
     .option("--timeout-ms <ms>", "Time limit", parseInteger, 60_000);
-  const { profile, config, topics, host, advertise, security } = CLUSTER_OPTIONS;
-  addFlags(command, { profile, config, topics, host, advertise, ...TARGET_OPTIONS });
+  const { profile, config, topics, host, advertise, schemaRegistryPort, security } =
+    CLUSTER_OPTIONS;
+  addFlags(command, {
+    profile,
+    config,
+    topics,
+    host,
+    advertise,
+    schemaRegistryPort,
+    ...TARGET_OPTIONS,
+  });
   return addFlags(command, { ...SECURITY_FLAGS, security }).action((file?: string) =>
     up(file, command.optsWithGlobals()),
   );
@@ -98,6 +108,7 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     host: options.host,
     advertise: options.advertise,
     control: { host: options.controlHost, port: options.controlPort, token: controlToken() },
+    schemaRegistryPort: options.schemaRegistryPort,
     ledger: options.ledger,
     timeoutMs: options.timeoutMs,
   };

@@ -28,6 +28,11 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
    * or `HOST:PORT`, or `NAME=ADDRESS` for `{NAME}` in arguments and `env`. The application gets the address of a relay.
    */
   readonly dependencies?: readonly (string | DependencyOptions)[] | undefined;
+  /**
+   * The URL of your own schema registry, which may have a login. The application reaches it through a relay, at
+   * `{schema-registry}` and in `SCHEMA_REGISTRY_URL`. Default: the cluster's registry.
+   */
+  readonly schemaRegistry?: string | undefined;
   /** Variables to add to the command's environment. They are not saved. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**

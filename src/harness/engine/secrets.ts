@@ -159,12 +159,12 @@ function secretArgumentsOf(command: readonly string[]): string[] {
 
 /** Returns the texts that may be the address of a dependency. */
 function addressesOf(options: RunOptions, inherited: Environment, project: Environment): string[] {
-  const { dependencies = [], processes = {} } = options;
+  const { dependencies = [], processes = {}, schemaRegistry = [] } = options;
   const environments = [inherited, options.env, ...Object.values(processes).map(({ env }) => env)];
   const named = dependencies
     .map(longFormOf)
     .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []));
-  return [...named, ...Object.values(project).flatMap((value) => value ?? [])];
+  return [named, schemaRegistry, Object.values(project).flatMap((value) => value ?? [])].flat();
 }
 
 function credentialsOf(

@@ -202,6 +202,7 @@ function trackerOf(
     catchUp,
     env: dependencies.direct({ command: [], env: options.env ?? {} }).env,
     mayCreateTopics: !cluster.isShared,
+    schemaRegistryUrl: options.schemaRegistry ?? cluster.owned.cluster.schemaRegistryUrl,
     instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
     hasDriver: targets.length < processes.length,
     connect: (clientId) => clientOf(cluster, clientId),

@@ -84,6 +84,7 @@ export const clusterSpec = input({
     port: port.or(z.literal(0)).optional(),
     token: name.optional(),
   }).optional(),
+  schemaRegistryPort: port.optional(),
   ledger: z
     .union(
       [z.boolean(), input({ maxBytes: z.int().min(0).optional() })],
@@ -157,6 +158,7 @@ export const faultInfo: z.ZodType<FaultInfo> = z.discriminatedUnion("kind", [
 export const clusterInfo: z.ZodType<ClusterInfo> = z.object({
   target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),
   controlUrl: z.string(),
+  schemaRegistryUrl: z.string(),
   dataDir: z.string(),
   profile,
   security: securityInfo,

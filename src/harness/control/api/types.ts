@@ -96,6 +96,8 @@ export interface ClusterSpec {
   readonly advertise?: Readonly<Record<number, string>> | undefined;
   /** The address of the HTTP control API. Default: a free port on 127.0.0.1. */
   readonly control?: ControlOptions | undefined;
+  /** The port of the schema registry, which listens on the host of the control API. Default: a free port. */
+  readonly schemaRegistryPort?: number | undefined;
   /**
    * Whether the brokers record the clients' requests in `dataDir`, as {@link Cluster.audit} needs. The
    * ledger takes about as much space as one replica of the records. A node that reaches `maxBytes`
@@ -156,6 +158,7 @@ export interface NodeInfo {
 export interface ClusterInfo {
   readonly target: TargetInfo;
   readonly controlUrl: string;
+  readonly schemaRegistryUrl: string;
   readonly dataDir: string;
   readonly profile: ClusterProfile;
   readonly security: SecurityInfo;

@@ -106,6 +106,11 @@ export class Cluster {
     return this.#connection.info.controlUrl;
   }
 
+  /** The URL of the cluster's schema registry, for `schema.registry.url`. It does not check compatibility. */
+  get schemaRegistryUrl(): string {
+    return this.#connection.info.schemaRegistryUrl;
+  }
+
   /** The directory that holds the nodes' data directories and log files. */
   get dataDir(): string {
     return this.#connection.info.dataDir;

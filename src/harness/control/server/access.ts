@@ -4,7 +4,7 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { ControlOptions } from "../api/types.ts";
 
 /** The subject of a server's error messages. */
-export type ServerName = "control API" | "console";
+export type ServerName = "control API" | "console" | "schema registry";
 
 const LOOPBACK = new BlockList();
 LOOPBACK.addSubnet("127.0.0.0", 8, "ipv4");

@@ -31,6 +31,14 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
+/** The rules in which a server for another protocol differs from the control API. */
+export interface ServerRules {
+  readonly maxBodyBytes: number;
+  /** Throws unless the client of a request may call the server. */
+  readonly checkClient: (request: FastifyRequest) => void;
+  readonly sendError: (error: unknown, request: FastifyRequest, reply: FastifyReply) => void;
+}
+
 /** The options of a route that needs no token. */
 export const PUBLIC_ROUTE = { config: { isPublic: true } } as const;
 
@@ -40,6 +48,8 @@ export const MAX_CONNECTIONS = 256;
 /** Max time that a client may take to send a request. The time to respond has no limit. */
 const REQUEST_TIMEOUT_MS = 10_000;
 const CLOSE_GRACE_MS = 1000;
+/** The max length of a parameter in a path. The subject of a schema may join the names of a topic and a class. */
+const MAX_PARAMETER_LENGTH = 1024;
 
 /**
  * Starts a server with the limits and access checks of the control API, and with the routes that
@@ -50,43 +60,43 @@ export async function startHttpServer(
   name: ServerName,
   { host = "127.0.0.1", port = 0, token }: ControlOptions,
   addRoutes: (app: FastifyInstance) => void,
+  rules = controlRulesOf(name, host, token),
 ): Promise<HttpServer> {
   assert(isLoopback(host) || (token ?? "") !== "", "a server that is not on loopback has a token");
   const app = fastify({
-    bodyLimit: MAX_BODY_BYTES,
+    bodyLimit: rules.maxBodyBytes,
+    routerOptions: { maxParamLength: MAX_PARAMETER_LENGTH },
     requestTimeout: REQUEST_TIMEOUT_MS,
     http: { headersTimeout: REQUEST_TIMEOUT_MS, connectionsCheckingInterval: REQUEST_TIMEOUT_MS },
     // Fastify's own responses do not have the form of a ClusterErrorBody.
     return503OnClosing: false,
-    frameworkErrors: sendError,
+    frameworkErrors: rules.sendError,
   });
   app.server.maxConnections = MAX_CONNECTIONS;
-  restrictAccess(app, name, host, token);
+  app.addHook("onRequest", (request, _reply, done) => {
+    rules.checkClient(request);
+    checkSameOrigin(name, request.headers.origin, request.headers.host);
+    done();
+  });
   acceptOnlyJson(app);
   addRoutes(app);
-  app.setErrorHandler(sendError);
+  app.setErrorHandler(rules.sendError);
   const close = gracefulCloseOf(app);
   // Given "localhost", Fastify would add a second server for IPv6, without the limits above.
   return { url: await listen(app, name, host === "localhost" ? "127.0.0.1" : host, port), close };
 }
 
-function restrictAccess(
-  app: FastifyInstance,
-  name: ServerName,
-  host: string,
-  token: string | undefined,
-): void {
+function controlRulesOf(name: ServerName, host: string, token: string | undefined): ServerRules {
   const isLocal = isLoopback(host);
-  app.addHook("onRequest", ({ headers, routeOptions }, _reply, done) => {
+  const checkClient = ({ headers, routeOptions }: FastifyRequest): void => {
     // Off loopback, clients use names that the server cannot know, such as a container's. The token
     // protects against DNS rebinding there.
     if (isLocal) checkHostIsLoopback(name, headers.host);
-    checkSameOrigin(name, headers.origin, headers.host);
     if (token !== undefined && routeOptions.config.isPublic !== true) {
       checkToken(name, headers.authorization, token);
     }
-    done();
-  });
+  };
+  return { maxBodyBytes: MAX_BODY_BYTES, checkClient, sendError };
 }
 
 /**

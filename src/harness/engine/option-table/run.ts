@@ -50,6 +50,13 @@ export const APPLICATION_OPTIONS = {
     help: "Also break a server that the application calls: the VARIABLE with its URL, or NAME=ADDRESS for {NAME}",
     save: save.withoutLogins,
   },
+  schemaRegistry: {
+    type: values.text,
+    flag: "--schema-registry <url>",
+    help: "Your own schema registry. The application gets its relay as {schema-registry} and SCHEMA_REGISTRY_URL",
+    defaultHelp: "the cluster's",
+    save: save.withoutLogin,
+  },
   feed: {
     type: values.text,
     flag: "--feed <source>",
@@ -329,6 +336,16 @@ export const CLUSTER_OPTIONS = {
     type: values.mapOf(({ cluster }) => cluster.advertise.unwrap()),
     flag: "--advertise <id=host:port>",
     help: "The address that a broker advertises to clients",
+    save: save.asIs,
+  },
+  schemaRegistryPort: {
+    type: {
+      ...values.integer,
+      schema: ({ cluster }: SchemaKit) => cluster.schemaRegistryPort.unwrap(),
+    },
+    flag: "--schema-registry-port <port>",
+    help: "The port on which clients reach the schema registry",
+    defaultHelp: "a free one",
     save: save.asIs,
   },
   nodes: {

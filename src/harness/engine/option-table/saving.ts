@@ -48,6 +48,12 @@ export function withoutLogins(dependencies: Value<"dependencies">, withhold: Wit
   });
 }
 
+export function withoutLogin(url: string, withhold: Withhold): string | undefined {
+  if (originOf(url) === url.replace(/\/$/, "")) return url;
+  withhold("");
+  return undefined;
+}
+
 /** A credential can have any name, so only templates and the headers that describe the content are saved. */
 export function publicHeaders(headers: Value<"headers">, withhold: Withhold): Value<"headers"> {
   return entriesWhere(

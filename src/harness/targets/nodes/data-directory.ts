@@ -19,7 +19,7 @@ import { ClusterError } from "../../../client/errors.ts";
 const MANIFEST_FILE = "cluster.json";
 /** Matches the names that a cluster creates in its directory. */
 const CLUSTER_ENTRY =
-  /^(cluster\.json(\.new)?|audit-timeline|security|node-\d+(\.log|\.jvm|\.requests\.jsonl(\.1)?)?)$/;
+  /^(cluster\.json(\.new)?|audit-timeline|security|schemas\.jsonl|node-\d+(\.log|\.jvm|\.requests\.jsonl(\.1)?)?)$/;
 /** Matches the names that a log directory may hold before a broker has formatted it. */
 const UNFORMATTED_ENTRY =
   /^(\.lock|\.page-cache|\.unlinked|\.DS_Store$|meta\.properties|lost\+found$)/;
@@ -36,7 +36,7 @@ const manifestSchema = z.object({
 export type Manifest = z.infer<typeof manifestSchema>;
 
 /**
- * The directory of one cluster. It holds `cluster.json`, `audit-timeline`, `security`, and for each node
+ * The directory of one cluster. It holds `cluster.json`, `audit-timeline`, `security`, `schemas.jsonl`, and for each node
  * `node-N`, `node-N.log` and the request log `node-N.requests.jsonl`. An Apache Kafka node also has `node-N.jvm`.
  */
 export class DataDirectory {
@@ -81,6 +81,11 @@ export class DataDirectory {
           : `Cannot use ${path} for the cluster's data (${error instanceof Error ? error.message : String(error)})`;
       throw new ClusterError("START_FAILED", message, { cause: error });
     }
+  }
+
+  /** The file of the schema registry, or null if no later cluster can start from this directory. */
+  get schemasPath(): string | null {
+    return this.isTemporary ? null : join(this.path, "schemas.jsonl");
   }
 
   /** Returns the manifest of the cluster that last ran here, or null. Throws START_FAILED. */

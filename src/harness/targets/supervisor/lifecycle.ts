@@ -40,6 +40,7 @@ export class ClusterLifecycle {
   #backend: Backend | null = null;
   #supervisor: Supervisor | null = null;
   #control: HttpServer | null = null;
+  #schemaRegistry: HttpServer | null = null;
   #hasStarted = false;
   #starting: Promise<unknown> = Promise.resolve();
   #releasing: Promise<void> | null = null;
@@ -90,6 +91,12 @@ export class ClusterLifecycle {
     await supervisor.launch(spec);
     // Load the HTTP server while the nodes are starting.
     const startServer = await this.#host.loadServer();
+    const { startSchemaRegistry } = await import("../schema-registry/server.ts");
+    this.#schemaRegistry = await startSchemaRegistry(
+      { ...spec.control, port: spec.schemaRegistryPort },
+      directory.schemasPath,
+    );
+    supervisor.schemaRegistryUrl = this.#schemaRegistry.url;
     await supervisor.bootstrap(spec.topics, deadline);
     // Listen last, so that a client that finds the control API open finds the cluster ready.
     const control = (this.#control = await startServer(supervisor, spec.control ?? {}));
@@ -120,6 +127,7 @@ export class ClusterLifecycle {
   }
 
   async #releaseResources(): Promise<void> {
+    await this.#schemaRegistry?.close();
     await this.#backend?.close?.();
     this.#ports?.release();
     await (this.#hasStarted ? this.#directory?.close() : this.#directory?.discard());

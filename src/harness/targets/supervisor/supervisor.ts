@@ -73,8 +73,9 @@ export class Supervisor implements Operations {
   readonly security: Backend["security"];
   readonly external: Backend["external"];
   readonly target: ClusterTarget;
-  /** The URL of the control API. It is empty until that has started. */
+  /** The URLs of the control API and the schema registry. Each is empty until its server has started. */
   controlUrl = "";
+  schemaRegistryUrl = "";
   readonly #host: SupervisorHost;
   readonly #backend: Backend;
   readonly #capabilities: Capabilities;
@@ -129,6 +130,7 @@ export class Supervisor implements Operations {
     return {
       target: this.#backend.info,
       controlUrl: this.controlUrl,
+      schemaRegistryUrl: this.schemaRegistryUrl,
       dataDir: this.#host.dataDir,
       profile: this.#backend.profile,
       security: (this.security ?? this.external)?.info ?? {

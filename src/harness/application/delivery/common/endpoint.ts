@@ -31,6 +31,8 @@ export interface EndpointContext {
   /** Creates a client for the cluster with this client id. Its user closes it. */
   readonly connect: (clientId: string) => ClusterClient;
   readonly mayCreateTopics: boolean;
+  /** The real address of the run's schema registry: the user's, which may have a login, or else the cluster's. */
+  readonly schemaRegistryUrl: string;
   /** The variables that the run adds to the environment of a command. */
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The number of instances of the application, without its drivers. */

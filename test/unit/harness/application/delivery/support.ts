@@ -33,6 +33,7 @@ export function trackerOf(
     hasDriver: false,
     mayCreateTopics: true,
     connect: () => expect.unreachable(),
+    schemaRegistryUrl: "",
     requestsTo: () => expect.unreachable(),
     writeStdin: () => expect.unreachable(),
     ...dependencies,

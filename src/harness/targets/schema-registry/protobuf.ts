@@ -1,0 +1,214 @@
+// Converts between the two spellings of a Protobuf schema. Confluent's Java and Go clients exchange the text of a
+// .proto file, and its Python, JavaScript and .NET clients a FileDescriptorProto in base64. A schema that one
+// kind registers, the other must be able to read. Only the messages and enums are converted.
+import protobuf from "protobufjs";
+import descriptor from "protobufjs/ext/descriptor/index.js";
+
+// The parts of descriptor.proto that define the encoding of a message.
+interface Scope {
+  readonly name?: string;
+  readonly enumType: readonly { name: string; value: { name: string; number: number }[] }[];
+}
+interface File extends Scope {
+  readonly syntax?: string;
+  readonly package?: string | undefined;
+  readonly dependency: readonly string[];
+  readonly messageType: readonly Message[];
+  readonly options?: Readonly<Record<string, unknown>> | undefined;
+}
+interface Message extends Scope {
+  readonly field: readonly Field[];
+  readonly nestedType: readonly Message[];
+  readonly oneofDecl: readonly { readonly name: string }[];
+  readonly options?: { readonly mapEntry?: boolean };
+}
+interface Field {
+  readonly name: string;
+  readonly number: number;
+  readonly label: string;
+  readonly type: string;
+  readonly typeName?: string;
+  readonly oneofIndex?: number | undefined;
+  readonly proto3Optional?: boolean | undefined;
+}
+
+const BASE64 = /^[\w+/]+=*$/;
+/** The options from which Java's deserializer derives the class of a message. */
+const JAVA_OPTIONS = {
+  java_package: "javaPackage",
+  java_outer_classname: "javaOuterClassname",
+  java_multiple_files: "javaMultipleFiles",
+};
+
+/** The `Format` of Protobuf. */
+export function parseProtobuf(schema: string, referenced: readonly string[]) {
+  const { FileDescriptorProto } = descriptor;
+  if (BASE64.test(schema)) {
+    const decoded = FileDescriptorProto.decode(Buffer.from(schema, "base64"));
+    // The conversion fills in the lists, and names the values of enums.
+    const file = FileDescriptorProto.toObject(decoded, { arrays: true, enums: String }) as File;
+    return { text: textOf(file), serialized: schema, canonical: canonicalOf(file) };
+  }
+  const file = fileOf(schema, referenced);
+  const bytes = FileDescriptorProto.encode(FileDescriptorProto.fromObject(file)).finish();
+  const serialized = Buffer.from(bytes).toString("base64");
+  return { text: schema, serialized, canonical: canonicalOf(file) };
+}
+
+function canonicalOf(file: File): string {
+  return textOf({ ...file, options: undefined });
+}
+
+function fileOf(text: string, referenced: readonly string[]): File {
+  const { root, package: name, imports = [] } = protobuf.parse(text, { keepCase: true });
+  const scope = root.define(name?.split(".") ?? []);
+  // The references come second, because they may add to the same package.
+  const own = [...scope.nestedArray];
+  for (const each of referenced) protobuf.parse(each, root, { keepCase: true });
+  return {
+    // A registry does not know the name of a file. This is Confluent's.
+    name: "default",
+    syntax: /\bsyntax\s*=\s*["']proto3/.test(text) ? "proto3" : "proto2",
+    package: name,
+    dependency: imports,
+    messageType: own.filter((each) => each instanceof protobuf.Type).map(messageOf),
+    enumType: enumsIn(own),
+  };
+}
+
+function enumsIn(members: readonly protobuf.ReflectionObject[]): Scope["enumType"] {
+  return members
+    .filter((each) => each instanceof protobuf.Enum)
+    .map(({ name, values }) => ({
+      name,
+      value: Object.entries(values).map(([key, number]) => ({ name: key, number })),
+    }));
+}
+
+function messageOf(type: protobuf.Type): Message {
+  const { name, fieldsArray, nestedArray } = type;
+  // An optional field of proto3 has a oneof to itself, which must follow the declared ones.
+  const oneofs = type.oneofsArray.toSorted(
+    (a, b) => Number(isOptional(a.fieldsArray[0])) - Number(isOptional(b.fieldsArray[0])),
+  );
+  const nestedType = nestedArray.filter((each) => each instanceof protobuf.Type).map(messageOf);
+  const fieldOf = (field: protobuf.Field): Field => {
+    const common = { name: field.name, number: field.id };
+    if (field instanceof protobuf.MapField) {
+      const entry = entryOf(field, type);
+      nestedType.push(entry);
+      const typeName = `${type.fullName}.${entry.name}`;
+      return { ...common, label: "LABEL_REPEATED", type: "TYPE_MESSAGE", typeName };
+    }
+    const { rule = "optional" } = field.toJSON();
+    return {
+      ...common,
+      label: `LABEL_${rule.toUpperCase()}`,
+      ...typeOf(field.type, type),
+      oneofIndex: field.partOf === null ? undefined : oneofs.indexOf(field.partOf),
+      proto3Optional: isOptional(field) || undefined,
+    };
+  };
+  return {
+    name,
+    field: fieldsArray.map(fieldOf),
+    nestedType,
+    enumType: enumsIn(nestedArray),
+    oneofDecl: oneofs.map((oneof) => ({ name: oneof.name })),
+  };
+}
+
+function isOptional(field: protobuf.Field | undefined): boolean {
+  return field?.getOption("proto3_optional") === true;
+}
+
+/** Returns the message that protoc generates for the entries of a map. */
+function entryOf({ name, keyType, type }: protobuf.MapField, scope: protobuf.Type): Message {
+  const label = "LABEL_OPTIONAL";
+  return {
+    name: `${name.replace(/(?:^|_)+(.)/g, (_, first: string) => first.toUpperCase())}Entry`,
+    field: [
+      { name: "key", number: 1, label, ...typeOf(keyType, scope) },
+      { name: "value", number: 2, label, ...typeOf(type, scope) },
+    ],
+    nestedType: [],
+    enumType: [],
+    oneofDecl: [],
+    options: { mapEntry: true },
+  };
+}
+
+function typeOf(name: string, scope: protobuf.Type): Pick<Field, "type" | "typeName"> {
+  if (Object.hasOwn(protobuf.types.basic, name)) return { type: `TYPE_${name.toUpperCase()}` };
+  const found = scope.lookup(name, [protobuf.Type, protobuf.Enum]);
+  return {
+    type: found instanceof protobuf.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE",
+    // Clients bring the types of Google and Confluent themselves, so those need no reference.
+    typeName: found?.fullName ?? name.replace(/^\.?/, "."),
+  };
+}
+
+function textOf(file: File): string {
+  const isProto2 = file.syntax !== "proto3";
+  const options = Object.entries(JAVA_OPTIONS).flatMap(([name, key]) => {
+    const value = file.options?.[key];
+    return value === undefined ? [] : `option ${name} = ${JSON.stringify(value)};`;
+  });
+  return [
+    `syntax = "${isProto2 ? "proto2" : "proto3"}";`,
+    ...((file.package ?? "") === "" ? [] : [`package ${file.package};`]),
+    ...file.dependency.map((path) => `import "${path}";`),
+    ...options,
+    ...file.messageType.flatMap((message) => messageLinesOf(message, isProto2)),
+    ...enumLinesOf(file),
+    "",
+  ].join("\n");
+}
+
+function messageLinesOf(message: Message, isProto2: boolean): string[] {
+  const entries = message.nestedType.filter(({ options }) => options?.mapEntry === true);
+  const oneofOf = ({ oneofIndex = -1, proto3Optional }: Field) =>
+    proto3Optional === true ? undefined : message.oneofDecl[oneofIndex];
+  const lineOf = (field: Field): string => {
+    const label = field.label.replace("LABEL_", "").toLowerCase();
+    const entry = entries.find(({ name }) => field.typeName?.endsWith(`.${name}`) === true);
+    const isLabelled = label === "repeated" || isProto2 || field.proto3Optional === true;
+    const prefix = isLabelled && oneofOf(field) === undefined ? `${label} ` : "";
+    const type =
+      entry === undefined
+        ? prefix + typeNameOf(field)
+        : `map<${entry.field.map(typeNameOf).join(", ")}>`;
+    return `${type} ${field.name} = ${field.number};`;
+  };
+  return block(`message ${message.name}`, [
+    ...message.field.flatMap((field) => {
+      const oneof = oneofOf(field);
+      if (oneof === undefined) return lineOf(field);
+      const members = message.field.filter((each) => oneofOf(each) === oneof);
+      return field === members[0] ? block(`oneof ${oneof.name}`, members.map(lineOf)) : [];
+    }),
+    ...message.nestedType
+      .filter((nested) => !entries.includes(nested))
+      .flatMap((nested) => messageLinesOf(nested, isProto2)),
+    ...enumLinesOf(message),
+  ]);
+}
+
+function typeNameOf({ type, typeName }: Field): string {
+  return typeName ?? type.replace("TYPE_", "").toLowerCase();
+}
+
+function enumLinesOf({ enumType }: Scope): string[] {
+  return enumType.flatMap(({ name, value }) =>
+    block(`enum ${name}`, [
+      ...(new Set(value.map(({ number }) => number)).size < value.length
+        ? ["option allow_alias = true;"]
+        : []),
+      ...value.map((each) => `${each.name} = ${each.number};`),
+    ]),
+  );
+}
+
+function block(head: string, lines: readonly string[]): string[] {
+  return [`${head} {`, ...lines.map((line) => `  ${line}`), "}"];
+}
