@@ -115,13 +115,14 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     ([, { command }]) => `Replaying ${directory}: ${command.map(shellQuoted).join(" ")}`,
   );
   const checks = processesOf(options).map(([, { ready }]) => ready);
-  const { reset, feed, accepted, expect, orExpect } = options;
+  const { reset, feed, accepted, expect, orExpect, check } = options;
   for (const [name, values] of Object.entries({
     reset,
     feed,
     accepted,
     expect,
     "or-expect": orExpect,
+    check,
     ready: checks,
     dependency: options.dependencies
       ?.map(longFormOf)

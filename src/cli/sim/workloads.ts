@@ -116,7 +116,11 @@ const AUDIT_WORKLOAD: Workload<AuditRunResult> = {
     );
   },
   countsOf: ({ storedCount }) => ({ "stored records": storedCount }),
-  requiredCoverage: { names: FINDING_KINDS, minSeeds: 50 },
+  // Only a command of the user's can find a wrong output.
+  requiredCoverage: {
+    names: FINDING_KINDS.filter((kind) => kind !== "wrong-output"),
+    minSeeds: 50,
+  },
 };
 
 /** The workloads, by the name that `--workload` takes. */

@@ -38,8 +38,9 @@ export async function runChecks(
   const collected = new Findings(sampleKeyCount);
   const run = readRun(evidence);
   const { arrivals = null, output = [] } = run ?? {};
+  const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {
-    mustBeUnique: arrivals === null && failingKindsOf(options).includes("duplicated"),
+    mustBeUnique: scope === "brokers" && failingKindsOf(options).includes("duplicated"),
     haveProducersFinished: run?.liveness.hasCommandSucceeded === true,
     suspectsPerPass,
   });
@@ -56,7 +57,7 @@ export async function runChecks(
   return {
     verdict,
     ok: verdict === "passed",
-    scope: arrivals === null ? ("brokers" as const) : ("end-to-end" as const),
+    scope,
     doubts,
     ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
@@ -76,6 +77,11 @@ export async function runChecks(
     arrivals,
     output,
   };
+}
+
+function scopeOf(run: CheckedRun | undefined): "end-to-end" | "aggregate" | "brokers" {
+  if (run !== undefined && run.arrivals !== null) return "end-to-end";
+  return run?.hasCheck === true ? "aggregate" : "brokers";
 }
 
 function dependencyScopeOf({ dependencies: { scope } }: CheckedRun) {
@@ -149,12 +155,16 @@ function auditRun(
   findings: Findings,
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
-  const { liveness, arrivals } = run;
+  const { liveness, arrivals, wrongOutput } = run;
   const kinds = { failOn: options.failOn ?? [], failingKinds: failingKindsOf(options) };
   const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
   arrivals?.excuse(excusedIndexes);
   for (const { onRun } of Object.values(CHECKS))
-    onRun?.(evidence, { stalls, pauses: liveness.pauses, arrivals, ...kinds }, findings);
+    onRun?.(
+      evidence,
+      { stalls, pauses: liveness.pauses, arrivals, wrongOutput, ...kinds },
+      findings,
+    );
   return [...run.doubts, ...doubts];
 }
 
@@ -170,13 +180,16 @@ function severityOf(
 ): Incident["severity"] {
   const { incident } = tally;
   const { kind, severity } = incident;
-  const isExempt = isOnTheWay(incident, run?.arrivals ?? null);
+  const isExempt = isOnTheWay(incident, run);
   if ((isExempt ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind)) return "error";
   return run?.fatalExits.explains(tally) === true ? "warning" : severity;
 }
 
-function isOnTheWay({ kind, isEndToEnd, log }: Incident, arrivals: Arrivals | null): boolean {
-  if (arrivals === null || log === null || isEndToEnd === true) return false;
+function isOnTheWay({ kind, isEndToEnd, log }: Incident, run: CheckedRun | undefined): boolean {
+  if (run === undefined || log === null || isEndToEnd === true) return false;
+  const { arrivals, hasCheck } = run;
+  // The command of the option `check` decides what a duplicate does to the output. It cannot see the order.
+  if (arrivals === null) return hasCheck && kind !== "reordered";
   if (kind === "aborted-read" && arrivals.deliveries.source?.hasDriver === true) return false;
   return !arrivals.isSinkTopic(log.topic);
 }

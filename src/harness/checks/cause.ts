@@ -11,6 +11,11 @@ interface Retry {
   readonly after: Failure | "other-partition-failed" | "success";
 }
 
+/** The scenarios, or else the kinds of the faults, since an output was last right. */
+interface Suspects {
+  readonly suspects: readonly string[];
+}
+
 /** A call to a dependency. TCP has no `operation`. */
 export interface CallName {
   readonly endpoint: string;
@@ -72,6 +77,10 @@ export type Cause =
       "committed-without-result": object;
       "call-abandoned": FailedCall & { isCommitted: boolean };
       "dropped-while-dependency-failed": { isCommitted: boolean };
+      // wrong-output
+      "wrong-without-fault": Suspects;
+      "wrong-after-restart": Suspects;
+      "wrong-unexplained": Suspects;
       // stalled
       stall: { stalls: readonly Stall[] };
       pause: { pause: Pause };
@@ -170,6 +179,8 @@ export type GeneralChange =
   | "idempotent-sink"
   | "idempotent-processing"
   | "keep-order"
+  | "state-with-offsets"
+  | "compare-with-check"
   | "find-wait"
   | "follow-failover"
   | "shorten-pause"

@@ -88,6 +88,12 @@ export class Deliveries {
     return this.hasComeThrough && (this.#probes?.silentPartitions.length ?? 0) === 0;
   }
 
+  /** Whether there is input, and the probes have ended on each partition that has got some. */
+  get isOwedEverywhere(): boolean {
+    const newest = new Map(this.ids.map((_, input) => [this.partitionOf(input), input]));
+    return newest.size > 0 && [...newest.values()].every((input) => this.isOwed(input));
+  }
+
   read(event: RunEvent): void {
     this.justArrived = [];
     if (event.kind === "description") {
@@ -106,7 +112,7 @@ export class Deliveries {
       this.#readOutputs(event.sink, event.inputs, (sink) => sink.readContents(event, inputCount));
     } else if (this.#isInBaseline) {
       if (event.kind === "request") this.#readRequest(event);
-      if (event.kind === "step-begin") this.#probes?.onFault();
+      if (event.kind === "step-begin") this.#probes?.trustPositions();
     }
   }
 
@@ -183,8 +189,9 @@ export class Deliveries {
   #readPhase(isBaseline: boolean): void {
     if (isBaseline && this.source?.isFed === true) {
       this.#probes = new Probes();
-      // Only the consumer of a topic needs a position.
-      if (this.source.topic === null) this.#probes.onPosition(0);
+      if (this.sinks.length === 0) this.#probes.trustPositions();
+      // Only the consumer of a topic needs a position, if a sink shows when the application works.
+      else if (this.source.topic === null) this.#probes.onPosition(0);
     }
     if (this.#isInBaseline) {
       this.#probes?.onBaselineEnd();
@@ -195,11 +202,13 @@ export class Deliveries {
   }
 
   #readRequest({ request: { api, topics, fault } }: RequestEvent): void {
-    if (fault !== null) this.#probes?.onFault();
+    const [probes, inputTopic] = [this.#probes, this.source?.topic];
+    if (fault !== null) probes?.trustPositions();
+    if (inputTopic === null && ["Produce", "Fetch"].includes(api)) probes?.onPosition(0);
     for (const { topic, partitions } of api === "Fetch" ? topics : []) {
       this.fetchedTopics.add(topic);
-      if (topic !== this.source?.topic) continue;
-      for (const partition of partitions) this.#probes?.onPosition(partition);
+      if (topic !== inputTopic) continue;
+      for (const partition of partitions) probes?.onPosition(partition);
     }
   }
 

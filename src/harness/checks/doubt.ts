@@ -3,11 +3,13 @@ import type { TargetInfo } from "../timeline/source.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
+import type { AggregateDoubt } from "./aggregate.ts";
 
 /** A reason why neither a pass nor harm is shown. report/doubts.ts has the words for each code. */
 export type CodedDoubt =
   | LivenessDoubt
   | DeliveryDoubt
+  | AggregateDoubt
   | Obstacle
   | {
       readonly code: "unsupported-faults";

@@ -46,8 +46,11 @@ export class Probes {
     this.#firstTrusted = Math.min(this.#firstTrusted, this.#inputCount);
   }
 
-  /** A fault at the application's start may destroy the first inputs, and that loss must not pass for a slow start. */
-  onFault(): void {
+  /**
+   * Lets a position alone end the probes of a partition. Without a sink, none is seen to come through. And a fault at the
+   * application's start may destroy the first inputs, and that loss must not pass for a slow start.
+   */
+  trustPositions(): void {
     this.#firstTrusted = 0;
   }
 

@@ -7,6 +7,7 @@ import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import { FatalExits } from "./fatal-exits.ts";
 import { type FinalSinks, Liveness, type LivenessResult } from "./liveness/liveness.ts";
+import type { WrongOutput } from "./aggregate.ts";
 
 /** The last lines of the application's output that traces can quote. */
 const MAX_OUTPUT_LINES = 20_000;
@@ -22,6 +23,9 @@ export interface CheckedRun {
   readonly fatalExits: FatalExits;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
+  /** Whether the run has the option `check`, and what that has found. */
+  readonly hasCheck: boolean;
+  readonly wrongOutput: WrongOutput | undefined;
   readonly output: readonly OutputLine[];
   readonly doubts: readonly CodedDoubt[];
 }
@@ -44,7 +48,7 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "output") keepRecent(output, event);
   }
-  const { deliveries } = check;
+  const { deliveries, aggregate } = check;
   const arrivals = deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries);
   const result = check.result(arrivals && finalSinksOf(arrivals));
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
@@ -55,7 +59,10 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
   }
   const doubts = fatalExits.unanswered([...liveness.doubts, ...obstacles, ...deliveries.doubts()]);
   const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
+  const checked = checkOutput(check, liveness, hasEndedEarly);
   return {
+    hasCheck: aggregate.isChecked,
+    wrongOutput: checked.wrongOutput,
     liveness,
     coverage,
     dependencies,
@@ -64,10 +71,27 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
     output,
     doubts: [
       ...doubts,
-      ...dependencies.doubts({ hasEndedEarly }),
-      ...coverage.doubts({ hasEndedEarly }),
-      ...doubtUnchecked(deliveries),
+      ...dependencies.doubts(checked),
+      ...coverage.doubts(checked),
+      ...checked.doubts,
     ],
+  };
+}
+
+/** Adds the result of the option `check`, which ends a run early unless it passes. */
+function checkOutput(
+  { aggregate, deliveries, lastStatus }: Liveness,
+  { hasRecoveryEnded }: LivenessResult,
+  hasEndedEarly: boolean,
+): Pick<CheckedRun, "wrongOutput" | "doubts"> & { readonly hasEndedEarly: boolean } {
+  if (!aggregate.isChecked)
+    return { wrongOutput: undefined, doubts: doubtUnchecked(deliveries), hasEndedEarly };
+  const hasHadTime = hasRecoveryEnded && lastStatus.state === "overdue";
+  const { wrongOutput, doubt } = aggregate.result({ hasHadTime, hasEndedEarly });
+  return {
+    wrongOutput,
+    doubts: doubt === undefined ? [] : [doubt],
+    hasEndedEarly: hasEndedEarly || !aggregate.isRight,
   };
 }
 

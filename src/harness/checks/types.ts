@@ -3,6 +3,7 @@ import type { FaultKind } from "../faults/faults.ts";
 /** The kinds of finding, in the order in which a report lists them. docs/testing/findings.md defines each. */
 export const FINDING_KINDS = [
   "missing",
+  "wrong-output",
   "stalled",
   "lost",
   "read-then-lost",

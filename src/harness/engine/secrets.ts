@@ -123,6 +123,7 @@ export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): 
   if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
   if (fact.kind === "application-exit") return { ...fact, status: redact(fact.status) };
   if (fact.kind === "cluster-health") return { ...fact, problems: fact.problems.map(redact) };
+  if (fact.kind === "check-result") return { ...fact, lines: fact.lines.map(redact) };
   if (fact.kind === "description") {
     const sinks = fact.sinks.map((sink) => ({ ...sink, name: redactSink(sink.name) }));
     return { ...fact, source: { ...fact.source, name: redact(fact.source.name) }, sinks };

@@ -8,7 +8,7 @@ import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import { Dependencies } from "../application/dependencies/dependencies.ts";
 import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
-import { processesOf, type Routes } from "../application/processes/spec.ts";
+import { processesOf, type Routes, sharedEnvironmentOf } from "../application/processes/spec.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Reporter, RunPhase } from "../report/reporter.ts";
@@ -26,6 +26,7 @@ import type { Reporters } from "./reporters.ts";
 import type { Redact } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
+import { waitForCheck } from "./phases/check.ts";
 
 const MAX_WARNING_COUNT = 100;
 
@@ -75,6 +76,7 @@ export interface TrialParts extends TrialOutputs {
   readonly tracker: DeliveryTracker;
   readonly monitor: Monitor;
   readonly faults: FaultPhase;
+  readonly recovery: Recovery;
   readonly phases: Phases;
   /** Set if other clients may use the cluster. */
   readonly shared: SharedCluster | undefined;
@@ -88,18 +90,10 @@ export function partsOf(
 ): TrialParts {
   const { config, owned } = cluster;
   const { timeline, announcer } = outputs;
-  const { application, dependencies, tracker } = applicationPartsOf(cluster, outputs);
+  const parts = applicationPartsOf(cluster, outputs);
+  const { application, dependencies, tracker } = parts;
   const shared = sharedClusterOf(cluster, tracker);
-  const state = new Monitor({
-    timeline,
-    requestLogPaths: () =>
-      owned.cluster.nodes.map(({ id }) => requestLogPathOf(owned.cluster.dataDir, id)),
-    ownPorts: () => [...clusterPortsOf(cluster), ...dependencies.relayPorts],
-    shared,
-    application,
-    tracker,
-    client: clientOf(cluster, SUPERVISOR_CLIENT_ID),
-  });
+  const state = monitorOf(cluster, { ...outputs, ...parts, shared });
   const recovery = new Recovery(state, timeline);
   const { sink, survivesKill } = config.situation;
   timeline.append(descriptionOf(cluster));
@@ -109,6 +103,7 @@ export function partsOf(
       state,
       recovery,
       strategy,
+      waitForCheck: (signal) => waitForCheck({ state, tracker, recovery }, signal),
       target: aimedAt(application, owned.target),
       application: {
         ...withDraining(application.control, tracker),
@@ -138,7 +133,7 @@ export function partsOf(
     },
     config,
   );
-  return { ...outputs, application, dependencies, tracker, monitor: state, faults, phases, shared };
+  return { ...outputs, ...parts, monitor: state, faults, recovery, phases, shared };
 }
 
 /** Creates the application, and what surrounds it: its input, its output and its dependencies. */
@@ -153,6 +148,23 @@ function applicationPartsOf(cluster: TrialCluster, outputs: TrialOutputs) {
   );
   const tracker = trackerOf(cluster, timeline, application, dependencies);
   return { application, dependencies, tracker };
+}
+
+function monitorOf(
+  cluster: TrialCluster,
+  parts: Pick<TrialParts, "timeline" | "application" | "dependencies" | "tracker" | "shared">,
+): Monitor {
+  const [{ owned }, { timeline, application, dependencies, tracker, shared }] = [cluster, parts];
+  return new Monitor({
+    timeline,
+    requestLogPaths: () =>
+      owned.cluster.nodes.map(({ id }) => requestLogPathOf(owned.cluster.dataDir, id)),
+    ownPorts: () => [...clusterPortsOf(cluster), ...dependencies.relayPorts],
+    shared,
+    application,
+    tracker,
+    client: clientOf(cluster, SUPERVISOR_CLIENT_ID),
+  });
 }
 
 function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
@@ -201,6 +213,7 @@ function trackerOf(
     timeline,
     catchUp,
     env: dependencies.direct({ command: [], env: options.env ?? {} }).env,
+    checkContext: checkContextOf(cluster, dependencies),
     mayCreateTopics: !cluster.isShared,
     schemaRegistryUrl: options.schemaRegistry ?? cluster.owned.cluster.schemaRegistryUrl,
     instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
@@ -209,6 +222,16 @@ function trackerOf(
     requestsTo: (variable) => dependencies.requestsTo(variable),
     writeStdin: (line) => application.writeStdin(line),
   });
+}
+
+function checkContextOf(
+  { config: { options }, owned, clientEnvironment }: TrialCluster,
+  dependencies: Dependencies,
+) {
+  const [{ guarantee = ["at-least-once"] }, brokers] = [options, owned.cluster.bootstrapServers];
+  const own = { ...clientEnvironment, HOLDFAST_GUARANTEE: guarantee.join(",") };
+  const env = sharedEnvironmentOf(options, brokers, own);
+  return { brokers, env: dependencies.direct({ command: [], env }).env };
 }
 
 function sharedClusterOf(

@@ -141,7 +141,7 @@ async function prepare(
 /** Saves the plan that was played, reads the sinks for the last time, and runs the checks. */
 async function check(
   { config, owned, directory, stack }: TrialCluster,
-  { faults, tracker, timeline, announcer, redact }: TrialParts,
+  { faults, tracker, recovery, timeline, announcer, redact }: TrialParts,
   { obstacles = [], replay }: TrialContext,
 ): Promise<AuditReport> {
   const {
@@ -153,6 +153,8 @@ async function check(
     stack?.variables,
   );
   announcer.enter("auditing");
+  // An application may write its last output only when it is stopped.
+  if (recovery.isCheckPending) await tracker.check?.run(new AbortController().signal);
   await tracker.finish();
   for (const obstacle of [...obstacles, ...(stack?.obstacles() ?? [])])
     timeline.append({ kind: "obstacle", ...obstacle });

@@ -363,6 +363,11 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Make sure that processing a record twice has the same effect as processing it once.",
   "keep-order":
     "Finish each record, including its retries, before you start the next one of its partition or source.",
+  "state-with-offsets":
+    "Make the state and the input's position durable together, in one transaction or snapshot, and restore both at each " +
+    "start and rebalance. Then each input counts exactly once, also if it is delivered again.",
+  "compare-with-check":
+    "Compare the output with the inputs to see whether the application or the command of --check is wrong.",
   "find-wait":
     "Find what the process waits for after its last request, for example in a thread dump. After an error " +
     "from which the client does not recover, replace the client or exit. If the process is only slow, raise --recovery-timeout.",

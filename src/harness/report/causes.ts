@@ -107,6 +107,17 @@ const WORDS: WordsByCode<Cause, string> = {
   "dropped-while-dependency-failed": (cause) =>
     `The application had these records while its dependency was failing, and did not complete them afterwards. ${describeGivingUp(cause)}`,
 
+  "wrong-without-fault": () =>
+    "The cause is not known: no fault was injected after the check had last passed.",
+  "wrong-after-restart": ({ suspects }) =>
+    `The only faults since the check last passed were restarts (${suspects.join(", ")}). ` +
+    "That points at state that does not match the position in the input from which the application resumes.",
+  "wrong-unexplained": ({ suspects }) =>
+    `The cause is not known. The faults since the check last passed were ${list(suspects)}.` +
+    (suspects.length > 1
+      ? " To find the one that matters, use holdfast explore, or --faults with each."
+      : ""),
+
   stall: ({ stalls }) =>
     `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
   pause: () => "The pause exceeded the recovery timeout, and ended without any help.",

@@ -46,7 +46,7 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
   }),
   "output-unchecked": ({ source }) => ({
     reason: `Nothing checked what became of the inputs of ${source}.`,
-    remedy: "Say with --expect where each id must arrive.",
+    remedy: "Say with --expect where each id must arrive, or check an aggregate with --check.",
   }),
   "nothing-arrived": ({ inputCount, isFed, sinks, hasEmptyTopic, hasOtherOutput }) => ({
     reason: `Even without faults, none of ${inputCount} accepted inputs reached ${list(sinks)}.`,

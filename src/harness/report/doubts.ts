@@ -4,6 +4,7 @@ import { DELIVERY_WORDS } from "./delivery.ts";
 import { LIVENESS_WORDS } from "./liveness.ts";
 import { describeLimit } from "./target.ts";
 import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
+import { AGGREGATE_WORDS } from "./aggregate.ts";
 
 /** The beginning of the remedy for unsupported faults, by their origin. */
 const WITHOUT_UNSUPPORTED = {
@@ -17,6 +18,7 @@ const WITHOUT_UNSUPPORTED = {
 const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   ...LIVENESS_WORDS,
   ...DELIVERY_WORDS,
+  ...AGGREGATE_WORDS,
   "unsupported-faults": ({ target, limit, origin }) => ({
     reason: describeLimit(target, limit),
     remedy: `${WITHOUT_UNSUPPORTED[origin]} --target holdfast, which can do all of them.`,

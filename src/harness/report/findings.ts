@@ -5,6 +5,7 @@ import { describeCause } from "./causes.ts";
 import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
 import { agree, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
+import { describeCheck } from "./aggregate.ts";
 
 interface KindWords {
   /** The words of a title, as in "12 acknowledged records lost": what it counts, and what happened to those. */
@@ -38,6 +39,12 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
         ? ""
         : ` ${agree(count, "Its id was", "Their ids were")} written to ${unnamedTopic}, which the description does not name. ` +
           `If that is a valid outcome, add --or-expect topic:${unnamedTopic}.`),
+  },
+  "wrong-output": {
+    noun: "output",
+    fate: "wrong",
+    message: ({ wrongOutput }) =>
+      `After the recovery, the command of --check ${wrongOutput === undefined ? "failed." : describeCheck(wrongOutput.result)}`,
   },
   stalled: { noun: "record", fate: "pending in a stalled application", message: describeStall },
   lost: {

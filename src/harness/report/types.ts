@@ -16,8 +16,11 @@ export interface AuditReport {
   readonly verdict: Verdict;
   /** Whether the verdict is `passed`. */
   readonly ok: boolean;
-  /** `end-to-end` if accepted ids were compared with a sink. `brokers` covers only what reached a broker. */
-  readonly scope: "end-to-end" | "brokers";
+  /**
+   * `end-to-end` if accepted ids were compared with a sink, and else `aggregate` if the command of the option `check` has
+   * read the output. `brokers` covers only what reached a broker.
+   */
+  readonly scope: "end-to-end" | "aggregate" | "brokers";
   /** The reasons why the audit cannot pass even without an error, such as an unreadable ledger. */
   readonly doubts: readonly Doubt[];
   /** The faults that have hit, and those that have not. Only the audit of a run has it. */
@@ -77,6 +80,7 @@ export const TRACE_STEP_KINDS = [
   "call",
   "commit",
   "stall",
+  "check",
   "output",
 ] as const;
 

@@ -75,6 +75,7 @@ export function titlesOf(findings: readonly Finding[]): string {
     const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
     const rest = totalOf(group) - counted;
     if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;
+    if (kind === "wrong-output") return `${noun} ${fate} according to --check`;
     if (kind !== "stalled") return [];
     return errorsIn({ findings: group }).length > 0 ? "application stalled" : "application paused";
   });
@@ -92,6 +93,7 @@ function passingHeadline({ findings, totals, scope }: AuditReport): string {
     return `No loss other than what may be on purpose${but}`;
   if (missing.length > 0) return `No loss that the application could have prevented${but}`;
   if (scope === "end-to-end") return `Every accepted record arrived (end to end)${but}`;
+  if (scope === "aggregate") return `The output is right according to --check${but}`;
   const isIdle = findings.length + totals.sent + totals.delivered === 0;
   const fact = isIdle ? "No record was produced or consumed" : "No acknowledged record lost";
   return `${fact} (at the brokers only)${but}`;

@@ -38,6 +38,7 @@ export type RunFact =
   | DescriptionEvent
   | InputEvent
   | InputErrorEvent
+  | CheckResultEvent
   | SinkReadEvent
   | SinkContentsEvent;
 
@@ -90,10 +91,11 @@ export interface PhaseEvent {
 
 /**
  * The run has begun to wait for the application. For `recovery` and `catch-up`, a fault has ended and the cluster is
- * healthy. For `end`, the faults are over and the input has stopped.
+ * healthy. For `end`, the faults are over and the input has stopped. For `check`, no input flows, and the option
+ * `check` is polled.
  */
 export type WaitBeginEvent = { readonly kind: "wait-begin" } & WaitGoal;
-export type WaitGoal = { readonly goal: "recovery" | "catch-up" | "end" } | FailoverGoal;
+export type WaitGoal = { readonly goal: "recovery" | "catch-up" | "check" | "end" } | FailoverGoal;
 
 /** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
 export interface FailoverGoal {
@@ -366,6 +368,8 @@ export interface DescriptionEvent {
     readonly hasDriver: boolean;
   };
   readonly sinks: readonly SinkDescription[];
+  /** Whether the option `check` names a command that compares the output with the inputs. */
+  readonly hasCheck?: boolean | undefined;
 }
 
 /** A place where the outputs of the application arrive. */
@@ -397,6 +401,18 @@ export interface InputErrorEvent {
   readonly kind: "input-error";
   /** For example "connect ECONNREFUSED" or "HTTP 400". Null after the next success. */
   readonly error: string | null;
+}
+
+/** The command of the option `check` has ended. */
+export interface CheckResultEvent {
+  readonly kind: "check-result";
+  readonly startMs: number;
+  /** Null if it could not start, did not finish in time, or got a signal. */
+  readonly code: number | null;
+  /** Such as "exited with code 1". */
+  readonly status: string;
+  /** Its last lines, on stdout and stderr. */
+  readonly lines: readonly string[];
 }
 
 /** A sink has been read while the application runs. An output is a record or line with the id of an input. */

@@ -29,6 +29,7 @@ ErrorCode = Literal[
 
 FindingKind = Literal[
     "missing",
+    "wrong-output",
     "stalled",
     "lost",
     "read-then-lost",

@@ -43,6 +43,11 @@ export interface DeliveryOptions {
   readonly expect?: readonly string[] | undefined;
   /** The sinks in any of which an id may arrive instead, such as a dead letter topic. */
   readonly orExpect?: readonly string[] | undefined;
+  /**
+   * For an output without ids, such as a count: a shell command that exits 0 if the output is right. It reads the inputs
+   * of `feed` on stdin, as JSON lines with `id`, `status` (`accepted`, `uncertain` or `aborted`), `key` and `value`.
+   */
+  readonly check?: string | undefined;
   /** Decides whether duplicates and reordering fail the run. Default: `["at-least-once"]`. */
   readonly guarantee?: readonly Guarantee[] | undefined;
 }
@@ -54,6 +59,8 @@ export interface DeliverySpec {
   /** Inputs per second, or null to adapt to the application. */
   readonly rate: number | null;
   readonly accepted: AcceptedSpec | null;
+  /** The command of the option `check`. */
+  readonly check: string | null;
   readonly sinks: readonly (SinkSpec & { readonly isAlternative: boolean })[];
 }
 
@@ -76,12 +83,14 @@ export function deliverySpecOf(
     templates: { key, value, headers },
     rate,
     accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED),
+    check: options.check === undefined ? null : withAddresses(options.check, options.dependencies),
     sinks: [
       ...sinksOf("--expect", options.expect),
       ...sinksOf("--or-expect", options.orExpect, true),
     ],
   };
   checkCombination(spec);
+  checkCommand(spec);
   checkDistinct(spec);
   checkFeedOptions(spec.feed, options);
   checkRate(rate);
@@ -135,6 +144,13 @@ function checkCombination({ feed, accepted, sinks }: DeliverySpec): void {
       "--accepted needs a sink in which to look for the ids. Add --expect, such as --expect topic:NAME.",
     );
   }
+}
+
+function checkCommand({ feed, check }: DeliverySpec): void {
+  if (check?.trim() === "")
+    fail("--check is empty. Pass a command that exits 0 if the output is right.");
+  if (check !== null && feed === null)
+    fail("--check compares the output with the inputs of --feed. Add --feed.");
 }
 
 function checkDistinct({ feed, accepted, sinks }: DeliverySpec): void {

@@ -18,9 +18,13 @@ import { Inputs } from "./feeds/inputs.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
 import type { DeliverySpec } from "./spec.ts";
+import { CheckCommand, type SentInput } from "./check-command.ts";
+import { withPlaceholder } from "../dependency-option.ts";
 
 export interface DeliveryTrackerDependencies extends EndpointContext {
-  readonly timeline: Pick<TimelineWriter, "append" | "follow">;
+  readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
+  /** The cluster as the command of the option `check` gets it: in `{brokers}`, and in its variables. */
+  readonly checkContext?: { readonly brokers: string; readonly env: EndpointContext["env"] };
   /** Whether a process that only supplies input is part of the application. */
   readonly hasDriver: boolean;
   /** Whether the run waits for every id, so that more input is of no use while one is late. */
@@ -41,6 +45,7 @@ const LATE_MS = 6_000;
 export class DeliveryTracker {
   /** The inputs that the application owes, and those that have arrived so far. */
   readonly deliveries: Deliveries;
+  readonly check: CheckCommand | undefined;
   readonly #spec: DeliverySpec;
   readonly #dependencies: DeliveryTrackerDependencies;
   readonly #matcher: IdMatcher;
@@ -82,6 +87,7 @@ export class DeliveryTracker {
       const watcher = new SinkWatcher({ timeline, name, sink, matcher, deliveries, clock });
       return { name, sink, watcher };
     });
+    this.check = spec.check === null ? undefined : this.#checkOf(spec.check);
   }
 
   /** The means by which scenarios steer the feed, if there is one. */
@@ -163,6 +169,18 @@ export class DeliveryTracker {
     if (this.#feeder !== null) this.#feeder.isPaused = isPaused;
   }
 
+  /** Runs `action` while the feed is paused, and no input is in flight. */
+  async withoutInput<Result>(action: () => Promise<Result>): Promise<Result> {
+    const wasPaused = this.#feeder?.isPaused === true;
+    this.pauseFeed(true);
+    try {
+      await this.#feeder?.whenIdle();
+      return await action();
+    } finally {
+      this.pauseFeed(wasPaused);
+    }
+  }
+
   /** Stops the feed for good. Resolves when no input is in flight, and abandons those that take too long. */
   async stopFeed(): Promise<void> {
     await this.#feeder?.stop();
@@ -195,6 +213,28 @@ export class DeliveryTracker {
     if (path !== undefined && this.#isPrepared) await releaseFile(path);
   }
 
+  #checkOf(command: string): CheckCommand {
+    const { timeline, checkContext: { brokers = "", env = {} } = {} } = this.#dependencies;
+    const hasKeys = this.#spec.feed?.carries === "record";
+    const sentOf = (id: string): SentInput => {
+      const { key, value } = this.#inputs.textOf(id);
+      const input = this.#matcher.indexOf(id);
+      return {
+        id,
+        key: hasKeys ? (key ?? this.#feed?.chosenKeys?.get(id) ?? null) : null,
+        value,
+        input,
+      };
+    };
+    return new CheckCommand({
+      command: withPlaceholder(command, "brokers", brokers),
+      env,
+      timeline,
+      deliveries: this.deliveries,
+      sent: () => this.#feeder?.sentIds.map(sentOf) ?? [],
+    });
+  }
+
   #describe(): void {
     const { timeline, hasDriver } = this.#dependencies;
     const { feed, accepted, sinks } = this.#spec;
@@ -213,6 +253,7 @@ export class DeliveryTracker {
         topic,
         isAlternative,
       })),
+      ...(this.check && { hasCheck: true }),
     });
   }
 

@@ -84,6 +84,11 @@ export class ProcessExecution implements Execution {
     return new Promise((resolve) => void stdin.write(`${line}\n`, (error) => resolve(!error)));
   }
 
+  /** Writes the rest of its input, and closes stdin. */
+  endInput(text: string): void {
+    this.#child?.stdin?.end(text);
+  }
+
   async localPorts(): Promise<readonly number[]> {
     const sockets = await this.sockets();
     const ports = sockets.flatMap(({ localPort, remote }) => (remote === null ? [] : localPort));

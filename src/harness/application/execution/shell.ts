@@ -6,14 +6,23 @@ import { SHELL } from "./process-tree.ts";
 
 const MAX_STDOUT_LENGTH = 256 * 1024 ** 2;
 const MAX_QUOTED_LENGTH = 500;
+const MAX_TAIL_LENGTH = 1_000;
 
 export interface ShellOptions extends Pick<ProcessExecutionOptions, "env"> {
+  /** The lines of its input, which it need not read. */
+  readonly stdin?: readonly string[];
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
 
 export interface ShellResult {
   readonly stdout: string;
+  /** The end of stdout, and then that of stderr. */
+  readonly tail: string;
+  /** Null unless it has exited by itself. */
+  readonly code: number | null;
+  /** Continues the sentence "The command". */
+  readonly status: string;
   /** Null if the command has succeeded. Otherwise it continues the sentence "The command", and quotes its last output. */
   readonly failure: string | null;
 }
@@ -21,31 +30,47 @@ export interface ShellResult {
 /** Runs a shell command, and then kills whatever it has left running, other than daemons. */
 export async function runShell(
   command: string,
-  { timeoutMs, signal, ...options }: ShellOptions,
+  { stdin, timeoutMs, signal, ...options }: ShellOptions,
 ): Promise<ShellResult> {
   const output = { stdout: "", stderr: "" };
   const ended = new AbortController();
   const execution = new ProcessExecution({
     ...options,
     command: [...SHELL, command],
-    stdin: "ignore",
+    stdin: stdin === undefined ? "ignore" : "pipe",
     onText(text, stream) {
-      if (stream === "stderr") output.stderr = (output.stderr + text).slice(-MAX_QUOTED_LENGTH);
+      if (stream === "stderr") output.stderr = (output.stderr + text).slice(-2 * MAX_TAIL_LENGTH);
       else if (output.stdout.length <= MAX_STDOUT_LENGTH) output.stdout += text;
       else ended.abort();
     },
   });
+  if (stdin !== undefined) execution.endInput(stdin.map((line) => `${line}\n`).join(""));
   const timeout = sleep(timeoutMs, AbortSignal.any([signal, ended.signal]));
   const outcome = await Promise.race([execution.exited, timeout]);
   ended.abort();
   execution.requestStop("SIGKILL");
   await execution.close(0);
   const { stdout, stderr } = output;
-  if (stdout.length > MAX_STDOUT_LENGTH)
-    return { stdout, failure: `printed more than ${MAX_STDOUT_LENGTH} characters` };
-  if (outcome === 0) return { stdout, failure: null };
+  const isFlood = stdout.length > MAX_STDOUT_LENGTH;
+  const code = typeof outcome === "number" && !isFlood ? outcome : null;
+  const result = { stdout, tail: `${tailOf(stdout)}\n${tailOf(stderr)}`, code };
+  if (isFlood) {
+    const status = `printed more than ${MAX_STDOUT_LENGTH} characters`;
+    return { ...result, status, failure: status };
+  }
   const unfinished = signal.aborted ? "was interrupted" : `did not finish within ${timeoutMs} ms`;
   const status = outcome === undefined ? unfinished : exitOf(outcome, null).status;
-  const quote = (stderr.trim() || stdout.slice(-MAX_QUOTED_LENGTH).trim()).replaceAll(/\s+/g, " ");
-  return { stdout, failure: quote === "" ? status : `${status} (${printable(quote)})` };
+  if (code === 0) return { ...result, status, failure: null };
+  const quote = (quoteOf(stderr) || quoteOf(stdout)).replaceAll(/\s+/g, " ");
+  return { ...result, status, failure: quote === "" ? status : `${status} (${printable(quote)})` };
+}
+
+function quoteOf(text: string): string {
+  return text.slice(-MAX_QUOTED_LENGTH).trim();
+}
+
+/** Leaves out a word that has lost its beginning: the rest of a secret would not be recognized. */
+function tailOf(text: string): string {
+  if (text.length <= MAX_TAIL_LENGTH) return text;
+  return text.slice(-MAX_TAIL_LENGTH).replace(/^\S*/, "…");
 }

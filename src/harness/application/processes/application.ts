@@ -149,10 +149,13 @@ export class Application {
   }
 
   /** Returns the instance that owns the client end of a connection, or null if that cannot be found out. */
-  async instanceAt(clientPort: number): Promise<{ name: string; isDriver: boolean } | null> {
+  async instanceAt(
+    clientPort: number,
+    { mayBeOther = false } = {},
+  ): Promise<{ name: string; isDriver: boolean } | null> {
     const bystander = this.#bystanderAt(clientPort);
     if (bystander !== null) return { name: bystander, isDriver: true };
-    const instance = await this.#ownerOf(clientPort);
+    const instance = await this.#ownerOf(clientPort, mayBeOther);
     instance?.addPort(clientPort);
     return instance && { name: instance.spec.name, isDriver: instance.spec.isDriver };
   }
@@ -307,10 +310,11 @@ export class Application {
     return this.#instances.some(({ spec }) => spec.name === name) ? null : name;
   }
 
-  async #ownerOf(port: number): Promise<Instance | null> {
+  /** A single instance is taken for the owner of every connection, unless the client `mayBeOther`. */
+  async #ownerOf(port: number, mayBeOther = false): Promise<Instance | null> {
     const name = this.#dependencies.deployment?.clientAt(port);
     if (name !== undefined) return this.#instances.find(({ spec }) => spec.name === name) ?? null;
-    if (this.#instances.length === 1) return this.#instances[0] ?? null;
+    if (this.#instances.length === 1 && !mayBeOther) return this.#instances[0] ?? null;
     if (!this.#owners.has(port)) await this.#findOwners();
     return this.#owners.get(port) ?? null;
   }

@@ -11,10 +11,12 @@ import { findReordered } from "./reordered.ts";
 import { findLateArrivals, findRepeatedArrivals } from "./sink-arrivals.ts";
 import { findSkipped } from "./skipped.ts";
 import { findStalled } from "./stalled.ts";
+import { findWrongOutput } from "./wrong-output.ts";
 
 /** The check for each kind of finding. A kind without one does not compile. */
 export const CHECKS: Readonly<Record<FindingKind, Check>> = {
   missing: { onRun: findMissing },
+  "wrong-output": { onRun: findWrongOutput },
   stalled: { onRun: findStalled },
   lost: { onSuspects: findLost },
   "read-then-lost": { onPartition: findReadThenLost },

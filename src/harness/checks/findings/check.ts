@@ -8,6 +8,7 @@ import type { OffsetSet } from "../evidence/offset-set.ts";
 import type { SortedHistories } from "../evidence/retries.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Findings } from "./findings.ts";
+import type { WrongOutput } from "../aggregate.ts";
 
 /**
  * The search for one kind of finding. It has a function for each subject that it looks at, and adds what it
@@ -30,6 +31,7 @@ export interface RunEvidence {
   readonly pauses: readonly Pause[];
   /** Null if the run had no sink. */
   readonly arrivals: Arrivals | null;
+  readonly wrongOutput?: WrongOutput | undefined;
   readonly failOn: readonly FindingKind[];
   /** Those of `failOn`, and those that the guarantees rule out. */
   readonly failingKinds: readonly FindingKind[];

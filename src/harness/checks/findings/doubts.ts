@@ -21,6 +21,7 @@ export interface CheckResults {
 /** The results of the earlier checks of a run. */
 interface RunResults {
   readonly liveness: LivenessResult;
+  readonly hasCheck: boolean;
   readonly fatalExits: { unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] };
   readonly doubts: readonly CodedDoubt[];
 }
@@ -49,8 +50,12 @@ export function findDoubts(
     ...source.incomplete.map((problem) => ({ code: "incomplete-evidence", problem }) as const),
     ...(arrivals === null
       ? [
-          ...doubtAbandoned(results.findings),
-          ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
+          ...(run?.hasCheck === true
+            ? []
+            : [
+                ...doubtAbandoned(results.findings),
+                ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
+              ]),
           ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
         ]
       : doubtArrivals(options, arrivals, run?.doubts ?? [])),

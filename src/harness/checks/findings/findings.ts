@@ -12,6 +12,7 @@ import {
   type FindingKind,
   type OffsetRange,
 } from "../types.ts";
+import type { WrongOutput } from "../aggregate.ts";
 
 /** Records of one partition and one client that met the same fate for the same reason. */
 export interface CodedFinding {
@@ -20,7 +21,7 @@ export interface CodedFinding {
   /** Null, like `partition`, for a stall and for records that were in no partition or went to another kind of sink. */
   readonly topic: string | null;
   readonly partition: number | null;
-  /** The number of records. It can be 0 only for `stalled`. */
+  /** The number of records. It can be 0 only for `stalled`, and is for `wrong-output`. */
   readonly count: number;
   /** Their offsets, in ascending order. Empty for records that never had one. */
   readonly offsets: readonly OffsetRange[];
@@ -86,6 +87,8 @@ export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs
   readonly unnamedTopic?: string | undefined;
   /** For `lost`, the producer's `acks`. */
   readonly acks?: number;
+  /** For `wrong-output`, the results of the option `check`. */
+  readonly wrongOutput?: WrongOutput;
 }
 
 /** A finding, and the records from which it was made. A report traces one of them. */
@@ -94,6 +97,8 @@ export interface TalliedFinding extends CodedFinding {
 }
 
 const SAMPLE_KEYS = 5;
+/** The kinds of finding that need no records. */
+const UNCOUNTED: ReadonlySet<FindingKind> = new Set(["stalled", "wrong-output"] as const);
 
 /** The records of one finding. */
 export class Tally {
@@ -226,7 +231,7 @@ export class Findings {
       tally.offsets.addAll(kept);
       tally.count = countOffsets(kept);
     }
-    return tallies.filter(({ count, incident }) => count > 0 || incident.kind === "stalled");
+    return tallies.filter(({ count, incident }) => count > 0 || UNCOUNTED.has(incident.kind));
   }
 
   /** Returns the findings: errors first, then by kind, then oldest first. Call it after the last check. */

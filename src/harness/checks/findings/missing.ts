@@ -24,6 +24,7 @@ import {
 } from "./missing-cause.ts";
 import { faultNear, isInterruption } from "./nearby-fault.ts";
 import { tallyOfStall } from "./stalled.ts";
+import type { Send } from "../evidence/sends.ts";
 
 /** The number of arrived ids that are looked up to learn whether records contain their ids as text. */
 const SAMPLE_COUNT = 20;
@@ -136,17 +137,8 @@ class MissingRecords {
   addIfLostInput(index: number, { send, index: position, isMissing }: IdentifiedAttempt): boolean {
     const log = this.#evidence.logs.of(send);
     if (send.clientId !== FEED_CLIENT_ID || !isMissing || log === undefined) return false;
-    const { nodeId, acks, resultMs: timeMs } = send;
     const offset = send.baseOffset + position;
-    const tally = this.#findings.tally({
-      kind: "lost",
-      severity: severityOfLoss(this.#evidence, log, timeMs),
-      isEndToEnd: true,
-      log,
-      clientId: null,
-      group: null,
-      explanation: explainLoss(this.#evidence, { log, offset, nodeId, acks, timeMs }),
-    });
+    const tally = tallyOfLostInput(this.#evidence, this.#findings, { log, send, offset });
     tally.addId(this.#arrivals.deliveries.ids[index], offset, send.arrivalMs);
     return true;
   }
@@ -254,4 +246,22 @@ class MissingRecords {
           incident.clientId === clientId && startMs <= timeMs && timeMs <= endMs,
       );
   }
+}
+
+/** Returns the finding for an input that the cluster has lost after it had acknowledged the feed's write. */
+export function tallyOfLostInput(
+  evidence: Evidence,
+  findings: Findings,
+  { log, send, offset }: { readonly log: LogIndex; readonly send: Send; readonly offset: number },
+): Tally {
+  const { nodeId, acks, resultMs: timeMs } = send;
+  return findings.tally({
+    kind: "lost",
+    severity: severityOfLoss(evidence, log, timeMs),
+    isEndToEnd: true,
+    log,
+    clientId: null,
+    group: null,
+    explanation: explainLoss(evidence, { log, offset, nodeId, acks, timeMs }),
+  });
 }

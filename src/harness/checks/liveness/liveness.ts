@@ -6,6 +6,8 @@ import { FailoverWait } from "./failover-wait.ts";
 import type { LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
 import { type AfterFault, DrainWait, exitWait, RecoveryWait } from "./waits.ts";
 import { Work } from "./work.ts";
+import type { Aggregate } from "../aggregate.ts";
+import { CheckWait } from "./check-wait.ts";
 
 /** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
 export interface LivenessResult {
@@ -71,6 +73,10 @@ export class Liveness {
     return this.#work.deliveries;
   }
 
+  get aggregate(): Aggregate {
+    return this.#work.aggregate;
+  }
+
   read(event: RunEvent): void {
     this.#work.read(event);
     this.#completion.read(event);
@@ -134,6 +140,7 @@ export class Liveness {
   #beginWait(event: WaitBeginEvent, beginMs: number): Wait {
     const work = this.#work;
     if (event.goal === "failover") return new FailoverWait(work, event, beginMs);
+    if (event.goal === "check") return new CheckWait(work, beginMs);
     if (event.goal === "end")
       return work.run.isService
         ? new DrainWait(work, beginMs, this.#afterFault)
@@ -148,6 +155,8 @@ export class Liveness {
     const status = wait.statusAt(timeMs);
     this.#current = null;
     this.lastStatus = status;
+    // `Aggregate` decides what follows from it.
+    if (wait instanceof CheckWait) return;
     this.#pauses.push(...wait.pauses);
     if (wait === this.#afterFault?.wait) this.#afterFault.status = status;
     else if (!(wait instanceof FailoverWait)) this.#endDrain(status, timeMs);

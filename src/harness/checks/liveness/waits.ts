@@ -83,8 +83,10 @@ export class DrainWait extends Progress {
     return (
       findBlindSpot(this, nowMs) ??
       findStall(this, this.#afterFault?.wait ?? this, nowMs) ??
-      // The sink is incomplete, which another check reports, or a group is only slow to commit.
-      (work.hasSink ? OVERDUE : unknown({ code: "no-progress", waitedMs, hasSink: false }))
+      // The output is incomplete, which another check reports, or a group is only slow to commit.
+      (work.hasSink || work.aggregate.isChecked
+        ? OVERDUE
+        : unknown({ code: "no-progress", waitedMs, hasSink: false }))
     );
   }
 

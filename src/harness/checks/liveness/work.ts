@@ -3,6 +3,7 @@ import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
 import { Deliveries } from "../deliveries.ts";
 import { Traffic } from "../traffic.ts";
 import { Starts } from "./starts.ts";
+import { Aggregate } from "../aggregate.ts";
 
 /** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
 const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };
@@ -16,6 +17,7 @@ const BROKER_SESSION_TIMEOUT_MS = 45_000;
 export class Work {
   readonly traffic = new Traffic();
   readonly deliveries = new Deliveries();
+  readonly aggregate = new Aggregate();
   readonly starts = new Starts();
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
@@ -69,12 +71,17 @@ export class Work {
         ? BROKER_SESSION_TIMEOUT_MS
         : 0;
     const clientMs = Math.max(traffic.maxTimeoutMs, sessionMs) + marginMs;
-    const ownMs = Math.max(minMs, clientMs, 2 * this.#maxLatencyMs);
+    const ownMs = Math.max(
+      minMs,
+      clientMs,
+      2 * Math.max(this.#maxLatencyMs, this.aggregate.maxLatencyMs),
+    );
     return run.recoveryTimeoutMs ?? Math.min(ownMs, maxMs);
   }
 
   read(event: RunEvent): void {
-    for (const reader of [this.traffic, this.deliveries, this.starts]) reader.read(event);
+    for (const reader of [this.traffic, this.deliveries, this.aggregate, this.starts])
+      reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
     else if (event.kind === "input")

@@ -93,7 +93,7 @@ const partitionChange = z.object({
 export const auditReport: z.ZodType<AuditReport> = z.object({
   verdict: z.enum(VERDICTS),
   ok: z.boolean().describe("Whether the verdict is passed"),
-  scope: z.enum(["end-to-end", "brokers"]),
+  scope: z.enum(["end-to-end", "aggregate", "brokers"]),
   doubts: z
     .array(
       z.object({

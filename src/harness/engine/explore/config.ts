@@ -170,6 +170,7 @@ function sharedResourceOf(options: RunOptions): string | null {
     "the port of the control API": control?.port,
     "the directory of --data-dir": dataDir,
     "the state that --reset clears": reset,
+    "the output that --check reads": options.check,
     "the server of --dependency": options.dependencies?.[0],
   };
   return Object.entries(others).find(([, value]) => value !== undefined)?.[0] ?? null;

@@ -95,7 +95,7 @@ export const APPLICATION_OPTIONS = {
     type: values.text,
     flag: "--accepted <from>",
     help: "Instead of --feed, the ids that the application has accepted: stdout:REGEX or file:PATH",
-    overrides: ["feed", "key", "value", "headers", "rate"],
+    overrides: ["feed", "key", "value", "headers", "rate", "check"],
     save: save.asIs,
   },
   expect: {
@@ -108,6 +108,12 @@ export const APPLICATION_OPTIONS = {
     type: values.texts,
     flag: "--or-expect <sink>",
     help: "Where an id may arrive instead, such as a dead letter topic",
+    save: save.asIs,
+  },
+  check: {
+    type: values.text,
+    flag: "--check <command>",
+    help: "For an aggregate: a command that reads the inputs as JSON lines on stdin, and exits 0 if the output is right",
     save: save.asIs,
   },
   guarantee: {

@@ -8,10 +8,15 @@ import type { LiveState } from "./monitor.ts";
 const OBSERVATION_MS = 2_000;
 /** The number of inputs from which the latter is learned. A slow application is watched for longer, up to `maxMs`. */
 const SAMPLE = { inputCount: 5, maxMs: 6_000 };
+/** Without a sink, nothing shows what became of a probe, and each makes the option `check` less exact. */
+const RARE_PROBE_MS = 10_000;
 
 export interface BaselineDependencies {
   readonly state: Pick<LiveState, "traffic" | "nowMs" | "until">;
-  readonly tracker: Pick<DeliveryTracker, "startFeed" | "deliveries">;
+  readonly tracker: Pick<
+    DeliveryTracker,
+    "startFeed" | "pauseFeed" | "feedControl" | "deliveries" | "check"
+  >;
   readonly startTimeoutMs: number;
   /** When the application must be working, in ms since the epoch. */
   readonly deadlineMs: number;
@@ -34,7 +39,15 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
       return condition() || nowMs > deadlineMs;
     }, signal);
   };
+  const hasOnlyCheck = tracker.check !== undefined && deliveries.sinks.length === 0;
+  if (hasOnlyCheck) tracker.pauseFeed(true);
   tracker.startFeed();
+  if (hasOnlyCheck) {
+    await probeRarely(dependencies, (isReady) => waitFor("the application to start", isReady));
+    tracker.pauseFeed(false);
+    await waitFor("the application to take input", () => deliveries.isOwedEverywhere);
+    if (!deliveries.ids.some((_, input) => deliveries.isOwed(input))) return false;
+  }
   const expected = deliveries.sinks.filter(({ isAlternative }) => !isAlternative);
   if (expected.length > 0) {
     const names = expected.map(({ name }) => name).join(" and ");
@@ -48,6 +61,23 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   const startMs = state.nowMs;
   await state.until((nowMs) => hasSample(deliveries, nowMs - startMs), signal);
   return true;
+}
+
+/** Waits for the first Fetch of the input, or with another feed for any work. Some applications need an input for that. */
+async function probeRarely(
+  { state, tracker }: BaselineDependencies,
+  wait: (isReady: () => boolean) => Promise<unknown>,
+): Promise<void> {
+  const { source, fetchedTopics } = tracker.deliveries;
+  const topic = source?.topic ?? null;
+  let probeMs = state.nowMs;
+  await wait(() => {
+    if (state.nowMs > probeMs + RARE_PROBE_MS) {
+      probeMs = state.nowMs;
+      void tracker.feedControl?.send([null]);
+    }
+    return topic === null ? state.traffic.isActive : fetchedTopics.has(topic);
+  });
 }
 
 function hasSample({ sinks }: Deliveries, observedMs: number): boolean {

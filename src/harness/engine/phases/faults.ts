@@ -35,6 +35,8 @@ export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenar
   readonly state: LiveState;
   readonly recovery: Recovery;
   readonly strategy: Strategy;
+  /** Resolves with whether the option `check` passes, if there is one. */
+  readonly waitForCheck?: (signal: AbortSignal) => Promise<boolean>;
 }
 
 /** Injects the faults of a run, and lets the application make progress between them. */
@@ -295,8 +297,9 @@ export class FaultPhase {
   /** Resolves with whether the next fault may follow. */
   async #waitForRecovery(signal: AbortSignal): Promise<boolean> {
     const [{ catchUp, isService }, startMs] = [this.#config, clock.nowMs()];
-    const { recovery } = this.#dependencies;
+    const { recovery, waitForCheck } = this.#dependencies;
     if (!(await recovery.waitAfterFault(catchUp && isService, signal))) return false;
+    if (catchUp && (await waitForCheck?.(signal)) === false) return false;
     // A client that backs off further after each fault would otherwise get ever less done.
     if ((this.#rounds?.count ?? 0) > 0)
       await sleep(Math.min(clock.nowMs() - startMs, MAX_EXTRA_PAUSE_MS), signal);

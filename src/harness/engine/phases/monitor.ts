@@ -30,7 +30,7 @@ export interface MonitorDependencies {
   readonly application: Pick<Application, "instanceAt" | "names" | "servers">;
   /** Returns the ports at which the run serves the application now: those of the brokers, the relays and the control API. */
   readonly ownPorts: () => readonly number[];
-  readonly tracker: Pick<DeliveryTracker, "poll">;
+  readonly tracker: Pick<DeliveryTracker, "poll" | "check">;
   /** A client whose requests get no faults. The monitor closes it. */
   readonly client: ClusterClient;
   /** Set if other clients may use the cluster. */
@@ -120,13 +120,15 @@ export class Monitor implements LiveState {
   }
 
   async #readTraffic(): Promise<void> {
-    const { application, requestLogPaths } = this.#dependencies;
+    const { application, requestLogPaths, tracker } = this.#dependencies;
     const newPaths = requestLogPaths().slice(this.#tails.length);
     this.#tails.push(...newPaths.map((path) => new RequestLogTail(path)));
     for (const request of this.#tails.flatMap((tail) => [...tail.read()])) {
       if (request.timestampMs < this.#startMs || request.clientId === FEED_CLIENT_ID) continue;
-      const instance = await application.instanceAt(request.sender.port);
-      if (instance?.isDriver === true) continue;
+      // The command of the option `check` may be a Kafka client too.
+      const mayBeOther = tracker.check?.wasRunningAt(request.timestampMs) === true;
+      const instance = await application.instanceAt(request.sender.port, { mayBeOther });
+      if (instance?.isDriver ?? mayBeOther) continue;
       const [only = UNKNOWN_PROCESS, ...others] = application.names;
       const process = instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS);
       this.append({ kind: "request", process, request });

@@ -10,6 +10,7 @@ import { waitForBaseline } from "./baseline.ts";
 import type { FaultPhase } from "./faults.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
+import { waitForCheck } from "./check.ts";
 
 /** How long a command may run on after the last fault before a warning says why the run is waiting. */
 const WARNING_DELAY_MS = 5_000;
@@ -53,6 +54,7 @@ export class Phases {
         if (!(await this.#start(signal))) return;
         do await this.#injectFaults(signal);
         while (!signal.aborted && (await this.#waitForEnd(signal)));
+        if (this.#dependencies.recovery.hasRecovered) await this.#waitForCheck(signal);
       } finally {
         await faults.stop();
       }
@@ -84,7 +86,7 @@ export class Phases {
     // The time that a fault at the first start takes is not the application's.
     const faultMs = await faults.waitForArmedSteps();
     const onWait = (subject: string): void => void (this.waitingFor = subject);
-    return await waitForBaseline({
+    const works = await waitForBaseline({
       state,
       tracker,
       startTimeoutMs: config.startTimeoutMs,
@@ -92,6 +94,13 @@ export class Phases {
       signal,
       onWait,
     });
+    return works && (await this.#waitForCheck(signal));
+  }
+
+  async #waitForCheck(signal: AbortSignal): Promise<boolean> {
+    if (signal.aborted) return true;
+    if (this.#dependencies.tracker.check !== undefined) this.waitingFor = "--check to pass";
+    return await waitForCheck(this.#dependencies, signal);
   }
 
   async #injectFaults(signal: AbortSignal): Promise<void> {

@@ -6,6 +6,11 @@ import type { WaitGoal } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import type { LiveState } from "./monitor.ts";
 
+interface WaitHooks {
+  readonly onBegin?: () => void;
+  readonly isCalledOff?: () => boolean;
+}
+
 /** Waits for the application for as long as the liveness check says. It records each wait, and decides nothing. */
 export class Recovery {
   readonly #state: LiveState;
@@ -56,13 +61,25 @@ export class Recovery {
    * this or an earlier wait has run out of time.
    */
   async waitForEnd(isCalledOff: () => boolean, signal: AbortSignal): Promise<boolean> {
-    const { state } = await this.#wait({ goal: "end" }, signal, isCalledOff);
+    const { state } = await this.#wait({ goal: "end" }, signal, { isCalledOff });
     return state !== "waiting" && (state !== "recovered" || !this.hasRecovered);
   }
 
+  /** Waits until the option `check` passes, and resolves with whether it has. */
+  async waitForCheck(onBegin: () => void, signal: AbortSignal): Promise<boolean> {
+    const { state } = await this.#wait({ goal: "check" }, signal, { onBegin });
+    return state === "recovered";
+  }
+
+  /** Whether the application had passed the option `check`, and does not now. */
+  get isCheckPending(): boolean {
+    const { hasPassed, isRight } = this.#liveness.aggregate;
+    return hasPassed && !isRight;
+  }
+
   /** A timeline has one wait at a time, so those that a user's scenario begins together take turns. */
-  #wait(goal: WaitGoal, signal: AbortSignal, isCalledOff = () => false): Promise<WaitStatus> {
-    const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, isCalledOff));
+  #wait(goal: WaitGoal, signal: AbortSignal, hooks: WaitHooks = {}): Promise<WaitStatus> {
+    const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, hooks));
     this.#lastWait = wait.catch(ignore);
     return wait;
   }
@@ -70,14 +87,15 @@ export class Recovery {
   async #waitNow(
     goal: WaitGoal,
     signal: AbortSignal,
-    isCalledOff: () => boolean,
+    { onBegin, isCalledOff }: WaitHooks,
   ): Promise<WaitStatus> {
     const [state, liveness, callMs] = [this.#state, this.#liveness, this.#state.nowMs];
     // The inputs and arrivals from before the wait must precede it on the timeline.
     await state.until(() => state.deliveryPollMs >= callMs, signal);
     state.append({ kind: "wait-begin", ...goal });
+    onBegin?.();
     await state.until(
-      (nowMs) => liveness.statusAt(nowMs).state !== "waiting" || isCalledOff(),
+      (nowMs) => liveness.statusAt(nowMs).state !== "waiting" || isCalledOff?.() === true,
       signal,
     );
     state.append({ kind: "wait-end" });

@@ -89,13 +89,13 @@ export class Rounds implements Strategy {
   }
 
   /**
-   * For a service with a sink, a set plans only for requests that recur, unlike the writes that a consumer makes at
+   * For a service with a sink or a check, a set plans only for requests that recur, unlike the writes that a consumer makes at
    * its start. The others are tried too, because they may recur slowly. The calls to a dependency must always recur.
    * Traffic that begins to recur after the last round, as on an error path, adds nothing to the plan.
    */
   planned(): readonly Point[] {
     const { isService, options } = this.#config;
-    const hasSink = isService && (options.expect ?? []).length > 0;
+    const hasSink = isService && ((options.expect ?? []).length > 0 || options.check !== undefined);
     const isOwed = (point: ScenarioPoint): boolean =>
       (!hasSink && point.steps[0].endpoint === undefined) || this.#recurs(point);
     return this.#selected.flatMap((selected) =>

@@ -49,6 +49,7 @@ function headlineOf({ verdict, scope, end, points, failures }: ExplorationReport
   }
   if (verdict === "passed") {
     const survived = countOf(countIn(points, "survived"), "fault point");
+    if (scope === "aggregate") return `The output is right according to --check at ${survived}`;
     return scope === "end-to-end"
       ? `Every accepted record arrived at ${survived} (end to end)`
       : `No acknowledged record lost at ${survived} (at the brokers only)`;

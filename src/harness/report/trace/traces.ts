@@ -48,6 +48,7 @@ export function traceFindings(
       ...(ledgerSteps.get(subject.journey) ?? []),
       ...(callSteps.get(index) ?? []),
       ...stallSteps(subject.tally),
+      ...checkSteps(subject.tally),
     ].sort(byTime);
     const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
     const steps = [
@@ -91,6 +92,15 @@ function stallSteps({ incident }: Tally): TraceStep[] {
   });
 }
 
+function checkSteps({ incident: { wrongOutput } }: Tally): TraceStep[] {
+  if (wrongOutput === undefined) return [];
+  const { lastPassMs, result } = wrongOutput;
+  return [
+    { kind: "check", timeMs: lastPassMs, text: "The check passed for the last time." },
+    { kind: "check", timeMs: result.timeMs, text: `The check still ${result.status}.` },
+  ];
+}
+
 function byTime(a: TraceStep, b: TraceStep): number {
   return a.timeMs - b.timeMs;
 }
@@ -98,6 +108,7 @@ function byTime(a: TraceStep, b: TraceStep): number {
 function labelOf({ id, key, offset, tally }: Subject): string {
   const { log } = tally.incident;
   if (id !== undefined) return `id ${id}`;
+  if (tally.incident.kind === "wrong-output") return "the output";
   if (log === null) return "the pending work";
   const place =
     offset === undefined ? `for ${nameOf(log)}` : `at offset ${offset} of ${nameOf(log)}`;
@@ -169,7 +180,8 @@ function outcomeOf(
   if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
   if (deliveries !== null && index !== undefined)
     sentences.push(describeArrivals(deliveries, index));
-  if (explanation.cause.code === "stall") sentences.push("The run stopped waiting for progress.");
+  if (explanation.cause.code === "stall" || kind === "wrong-output")
+    sentences.push("The run stopped waiting for progress.");
   if (explanation.cause.code === "committed-before-interruption")
     sentences.push("The commit had passed it before its output was acknowledged.");
   if (kind === "reordered") sentences.push("A later record is ahead of it.");

@@ -27,6 +27,7 @@ export type Harm = "missing" | "duplicated" | "reordered" | "stalled";
 /** The harm that must be true if a report has an error of this kind. */
 const HARMS: Readonly<Record<FindingKind, Harm>> = {
   missing: "missing",
+  "wrong-output": "missing",
   stalled: "stalled",
   lost: "missing",
   "read-then-lost": "missing",

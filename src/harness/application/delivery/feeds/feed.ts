@@ -24,6 +24,8 @@ export interface Feed {
   readonly maxInFlight: number;
   /** The variants that `send` can make. Default: none. */
   readonly variants?: readonly InputVariant[];
+  /** The keys that the feed has chosen itself, by id. */
+  readonly chosenKeys?: ReadonlyMap<string, string>;
   /** Runs before the application starts. */
   prepare?(): Promise<void>;
   /** Sends one input. Resolves when it is accepted, and rejects otherwise. No id is passed twice. */

@@ -63,6 +63,11 @@ export class Feeder {
     return this.#inFlight.size === 0;
   }
 
+  /** The ids that have been sent, whether they have been accepted or not. */
+  get sentIds(): string[] {
+    return Array.from({ length: this.#sentCount }, (_, position) => this.idAt(position));
+  }
+
   idAt(position: number): string {
     return String(this.#options.firstId + position);
   }
@@ -75,6 +80,11 @@ export class Feeder {
   /** Resolves when the inputs at these positions have been accepted or have failed. */
   async whenSettled(positions: readonly number[]): Promise<void> {
     for (const position of positions) await this.#inFlight.get(position);
+  }
+
+  /** Resolves when the inputs in flight have been accepted or have failed, or when they take too long. */
+  async whenIdle(): Promise<void> {
+    await within(STOP_TIMEOUT_MS, Promise.all(this.#inFlight.values()), this.#options.clock);
   }
 
   start(): void {
@@ -122,7 +132,7 @@ export class Feeder {
   async #stop(): Promise<void> {
     this.#state = "stopping";
     this.#timer?.cancel();
-    await within(STOP_TIMEOUT_MS, Promise.all(this.#inFlight.values()), this.#options.clock);
+    await this.whenIdle();
     this.#state = "stopped";
     this.#options.feed.close?.();
   }

@@ -29,6 +29,7 @@ export const TOPIC_FEED: EndpointKind<FeedSpec> = {
 export class TopicFeed implements Feed {
   readonly maxInFlight = 10_000;
   readonly topic: string;
+  readonly chosenKeys = new Map<string, string>();
   readonly #client: ClusterClient;
   readonly #inputs: Inputs;
   readonly #mayCreate: boolean;
@@ -82,7 +83,9 @@ export class TopicFeed implements Feed {
     const { length } = this.#producers;
     for (let number = 0; ; number += 1) {
       const key = Buffer.from(`key-${number}`);
-      if (partitionForKey(key, length) === Number(id) % length) return key;
+      if (partitionForKey(key, length) !== Number(id) % length) continue;
+      this.chosenKeys.set(id, key.toString());
+      return key;
     }
   }
 

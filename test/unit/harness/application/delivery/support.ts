@@ -19,6 +19,7 @@ export function trackerOf(
   const readers: EventReader[] = [];
   return new DeliveryTracker(deliverySpecOf(options), {
     timeline: {
+      nowMs: () => clock.wallMs(),
       follow(reader) {
         readers.push(reader);
         return reader;

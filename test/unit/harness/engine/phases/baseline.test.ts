@@ -29,7 +29,13 @@ async function baseline(
         return Promise.resolve(true);
       },
     },
-    tracker: { deliveries: run.deliveries, startFeed: () => (isFeeding = true) },
+    tracker: {
+      deliveries: run.deliveries,
+      check: undefined,
+      feedControl: undefined,
+      pauseFeed: () => undefined,
+      startFeed: () => (isFeeding = true),
+    },
     startTimeoutMs: START_TIMEOUT_MS,
     deadlineMs: startMs + START_TIMEOUT_MS,
     signal: new AbortController().signal,

@@ -1,0 +1,104 @@
+import type { CheckResultEvent, RunEvent } from "../timeline/run-events.ts";
+import type { Coded } from "./cause.ts";
+
+/** A shell reports with the exit codes from this one on that it could not start a program, or that a signal ended it. */
+const FIRST_SHELL_CODE = 126;
+
+/** A result of the command, with the time at which it ended. */
+export type CheckResult = CheckResultEvent & { readonly timeMs: number };
+
+type Quote = Pick<CheckResult, "status" | "lines">;
+
+/** The reasons why the option `check` has not decided whether the output is right. */
+export type AggregateDoubt = Coded<{
+  "check-never-passed": Quote;
+  "check-broke": Quote;
+  "check-unsettled": Quote;
+  "check-unfinished": object;
+}>;
+
+/** An output that was right at `lastPassMs`, and is wrong for good. */
+export interface WrongOutput {
+  readonly lastPassMs: number;
+  readonly result: CheckResult;
+}
+
+/** Whether the command has said that the output is right or wrong. */
+export function hasAnswered({ code }: CheckResult): boolean {
+  return code !== null && code < FIRST_SHELL_CODE;
+}
+
+/**
+ * Rule `checked-aggregate`: decides from the results of the user's command (the option `check`) whether an output
+ * without ids is right. It must pass in the baseline, and again after the recovery.
+ */
+export class Aggregate {
+  /** Whether the run has such a command. */
+  isChecked = false;
+  /** The last result before the application was stopped. */
+  last: CheckResult | null = null;
+  /** Whether no earlier result of the same wait has the lines of the last. */
+  hasChanged = false;
+  /** The number of different results in the current wait. */
+  changeCount = 0;
+  /** The longest wait for a pass in the baseline. */
+  maxLatencyMs = 0;
+  #phase = "starting";
+  #waitBeginMs = 0;
+  readonly #seen = new Set<string>();
+  #lastPassMs: number | null = null;
+  /** Whether `last` is from after the recovery. */
+  #isFinal = false;
+  /** Whether the command has passed after the last input. */
+  isRight = false;
+
+  /** Whether the command has ever passed. If not, it shows nothing about the faults. */
+  get hasPassed(): boolean {
+    return this.#lastPassMs !== null;
+  }
+
+  read(event: RunEvent): void {
+    if (event.kind === "description") this.isChecked = event.hasCheck === true;
+    else if (event.kind === "phase") this.#phase = event.phase;
+    else if (event.kind === "input" || event.kind === "step-begin") this.isRight = false;
+    else if (event.kind === "check-result") this.#readResult(event);
+    else if (event.kind === "wait-begin") {
+      this.#waitBeginMs = event.timeMs;
+      this.#seen.clear();
+    }
+  }
+
+  /**
+   * Returns the harm or the doubt, if there is one. `hasHadTime` is whether the last wait for a pass has run out, and
+   * `hasEndedEarly` whether a stall or another doubt explains whatever the output lacks.
+   */
+  result({ hasHadTime, hasEndedEarly }: { hasHadTime: boolean; hasEndedEarly: boolean }): {
+    readonly wrongOutput?: WrongOutput;
+    readonly doubt?: AggregateDoubt;
+  } {
+    const [result, lastPassMs] = [this.last, this.#lastPassMs];
+    if (this.isRight) return {};
+    if (result === null) return hasEndedEarly ? {} : { doubt: { code: "check-unfinished" } };
+    const quote = { status: result.status, lines: result.lines };
+    if (lastPassMs !== null && hasEndedEarly) return {};
+    if (!hasAnswered(result)) return { doubt: { code: "check-broke", ...quote } };
+    if (lastPassMs === null) return { doubt: { code: "check-never-passed", ...quote } };
+    if (!hasHadTime || !this.#isFinal) return { doubt: { code: "check-unfinished" } };
+    if (this.hasChanged) return { doubt: { code: "check-unsettled", ...quote } };
+    return { wrongOutput: { lastPassMs, result } };
+  }
+
+  #readResult(result: CheckResult): void {
+    this.isRight = result.code === 0;
+    // The command may query the application, so only a pass counts after that has stopped.
+    if (this.#phase === "stopping" || this.#phase === "auditing") return;
+    const text = JSON.stringify([result.code, result.lines]);
+    this.hasChanged = !this.#seen.has(text);
+    this.changeCount = this.#seen.add(text).size;
+    this.last = result;
+    this.#isFinal = this.#phase === "recovery";
+    if (!this.isRight) return;
+    if (!this.hasPassed) this.maxLatencyMs = result.timeMs - this.#waitBeginMs;
+    this.#lastPassMs = result.timeMs;
+  }
+}

@@ -1,0 +1,118 @@
+import { describe, expect, test } from "vitest";
+import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
+import { Script } from "./support/script.ts";
+import { ScriptedRun } from "./support/scripted-run.ts";
+
+type Answer = readonly [code: number | null, line?: string];
+
+const RIGHT = (): Answer => [0];
+const WRONG = (): Answer => [1, "expected 2, found 1"];
+
+/** A run with a feed and a check, but no sink. Its recovery timeout is 30 seconds. */
+class CheckedRun extends ScriptedRun {
+  constructor(baseline: (second: number) => Answer = RIGHT) {
+    super({ source: null });
+    const source = { name: "topic:orders", topic: "orders", isFed: true, hasDriver: false };
+    this.append({ kind: "description", source, sinks: [], hasCheck: true });
+    this.append({ kind: "phase", phase: "baseline" });
+    this.accept(0);
+    this.send("Fetch");
+    this.accept(0, 1);
+    this.poll(baseline);
+  }
+
+  answer([code, line]: Answer): void {
+    const lines = line === undefined ? [] : [line];
+    this.append({ kind: "check-result", startMs: this.nowMs, code, status: "ended", lines });
+  }
+
+  poll(answerAt: (second: number) => Answer): void {
+    this.wait({ goal: "check" }, (second) => this.answer(answerAt(second)));
+  }
+
+  recover(answerAt: (second: number) => Answer): this {
+    this.accept(0);
+    this.append({ kind: "phase", phase: "recovery" });
+    this.wait("end");
+    this.poll(answerAt);
+    return this;
+  }
+
+  async audit({ afterStop, last }: { afterStop?: Answer; last?: RunFact } = {}) {
+    if (last !== undefined) this.append(last);
+    this.append({ kind: "phase", phase: "auditing" });
+    if (afterStop !== undefined) this.answer(afterStop);
+    const report = await new Script().audit({ runEvents: this.events });
+    // The scripted ledger is empty.
+    const doubts = report.doubts.filter(({ code }) => code !== "nothing-received");
+    const codes = [...report.findings.map(({ kind }) => kind), ...doubts.map(({ code }) => code)];
+    return { report, doubts, codes };
+  }
+}
+
+describe("checked-aggregate", () => {
+  test("the probes of a partition end with its first fetch", () => {
+    const { deliveries } = new CheckedRun().liveness;
+    expect([0, 1, 2].map((input) => deliveries.isOwed(input))).toEqual([false, true, false]);
+    expect(deliveries.isOwedEverywhere).toBe(false);
+  });
+
+  test("a check that passes after a flush leaves no doubt, and the headline names it", async () => {
+    const run = new CheckedRun().recover((second) => (second < 30 ? WRONG() : RIGHT()));
+    const { report, codes } = await run.audit();
+    expect(codes).toEqual([]);
+    expect(conclusionOf({ ...report, verdict: "passed" }).headline).toContain("--check");
+  });
+
+  test("a check that fails after the recovery is a finding with its last lines", async () => {
+    const { report, codes } = await new CheckedRun().recover(WRONG).audit({ afterStop: [127] });
+    expect(codes).toEqual(["wrong-output"]);
+    expect(report.findings).toMatchObject([
+      { severity: "error", causeCode: "wrong-without-fault" },
+    ]);
+    expect(report.findings[0]?.message).toContain("expected 2, found 1");
+  });
+
+  test("an application may flush when it is stopped", async () => {
+    expect((await new CheckedRun().recover(WRONG).audit({ afterStop: [0] })).codes).toEqual([]);
+  });
+
+  test("a check that never passes gets the start timeout, and is a doubt", async () => {
+    const run = new CheckedRun(WRONG);
+    const { codes, doubts } = await run.audit();
+    expect([run.waitedMs, codes]).toEqual([61_000, ["check-never-passed"]]);
+    expect(doubts[0]?.reason).toContain("expected 2, found 1");
+  });
+
+  test.each([126, 127, 137, null])("the exit code %s is no answer", async (code) => {
+    const early = new CheckedRun(() => [code]);
+    expect([early.waitedMs, (await early.audit()).codes]).toEqual([1_000, ["check-broke"]]);
+    expect((await new CheckedRun().recover(() => [code]).audit()).codes).toEqual(["check-broke"]);
+  });
+
+  test("new lines prolong the wait, but not for ever", async () => {
+    const slow = new CheckedRun().recover((second) => [second < 150 ? 1 : 0, `found ${second}`]);
+    expect((await slow.audit()).codes).toEqual([]);
+    const noisy = new CheckedRun().recover((second) => [1, `it is ${second}`]);
+    expect((await noisy.audit()).codes).toEqual(["check-unsettled"]);
+  });
+
+  test("a slow baseline prolongs the last wait", async () => {
+    const flushing = (second: number): Answer => (second < 50 ? WRONG() : RIGHT());
+    expect((await new CheckedRun(flushing).recover(flushing).audit()).codes).toEqual([]);
+  });
+
+  test("a failing check is no harm in a run that was interrupted", async () => {
+    const last = { kind: "interruption", signal: "SIGINT", isRegularEnd: false } as const;
+    expect((await new CheckedRun().recover(WRONG).audit({ last })).codes).toEqual(["run-broke"]);
+  });
+
+  test("a failing check is no further harm after a stall", async () => {
+    const run = new CheckedRun();
+    run.send("Fetch", { group: "counter" });
+    run.lags.set("counter", { pending: 2, committed: 1 });
+    run.tick();
+    expect((await run.recover(WRONG).audit()).codes).toEqual(["stalled"]);
+  });
+});
