@@ -18,6 +18,11 @@ interface Session {
   nextSequence: number;
 }
 
+/** A producer that has added the partition to its open transaction. */
+interface TransactionOwner extends Omit<Session, "nextSequence"> {
+  readonly transactionalId: string;
+}
+
 const MAX_BATCH_BYTES = 256 * 1024;
 const RECORD_OVERHEAD_BYTES = 32;
 /** How long the leader may wait for its followers before it responds with REQUEST_TIMED_OUT. */
@@ -33,21 +38,25 @@ export class PartitionProducer {
   readonly #client: ClusterClient;
   readonly #target: { readonly topic: string; readonly partition: number };
   readonly #signal: AbortSignal;
+  readonly #owner: TransactionOwner | undefined;
   readonly #queue: QueuedRecord[] = [];
   #isSending = false;
   #session: Session | null = null;
   /** The broker that acknowledged the last batch. */
   #leader: Broker | null = null;
 
-  /** `signal` ends the retries. */
+  /** `signal` ends the retries. With `owner`, it writes in that transaction, which must be aborted after a rejection. */
   constructor(
     client: ClusterClient,
     target: { readonly topic: string; readonly partition: number },
     signal: AbortSignal,
+    owner?: TransactionOwner,
   ) {
     this.#client = client;
     this.#target = target;
     this.#signal = signal;
+    this.#owner = owner;
+    if (owner !== undefined) this.#session = { ...owner, nextSequence: 0 };
   }
 
   /** Resolves with the record's offset. After a rejection, the record may or may not be in the log. */
@@ -94,10 +103,12 @@ export class PartitionProducer {
       producerId,
       producerEpoch,
       baseSequence,
+      isTransactional: this.#owner !== undefined,
     });
     const { topic: name, partition: index } = this.#target;
     const attempt = async (broker: Broker): Promise<number> => {
       const { responses } = await broker.send(APIS.produce, 9, {
+        transactionalId: this.#owner?.transactionalId ?? null,
         acks: -1,
         timeoutMs: REPLICATION_TIMEOUT_MS,
         topicData: [{ name, partitionData: [{ index, records: batch }] }],

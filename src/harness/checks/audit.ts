@@ -155,14 +155,15 @@ function auditRun(
   findings: Findings,
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
-  const { liveness, arrivals, wrongOutput } = run;
-  const kinds = { failOn: options.failOn ?? [], failingKinds: failingKindsOf(options) };
+  const { liveness, arrivals, wrongOutput, output } = run;
+  const { failOn = [], guarantee = [] } = options;
+  const asked = { failOn, guarantee, failingKinds: failingKindsOf(options) };
   const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
   arrivals?.excuse(excusedIndexes);
   for (const { onRun } of Object.values(CHECKS))
     onRun?.(
       evidence,
-      { stalls, pauses: liveness.pauses, arrivals, wrongOutput, ...kinds },
+      { stalls, pauses: liveness.pauses, arrivals, wrongOutput, output, ...asked },
       findings,
     );
   return [...run.doubts, ...doubts];

@@ -25,6 +25,12 @@ export interface CallName {
 /** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE. */
 export interface FailedCall extends CallName, Failure {}
 
+/** A process, and the line of its output that names an error, if there is one. */
+export interface ProcessError {
+  readonly process: string;
+  readonly line: string | null;
+}
+
 /** A topic's policy for fsync. */
 export type FlushPolicy = Pick<TopicDurability, "flushMessages" | "flushMs">;
 
@@ -110,12 +116,16 @@ export type Cause =
       "delayed-call-repeated": CallName;
       "call-repeated-unexplained": CallName;
       "repeated-unexplained": object;
+      "input-repeated": object;
       // reordered
       "overtaken-retry": Failure & { isIdempotent: boolean };
       "late-after-failure": Failure;
       "late-unexplained": object;
       // aborted-read
       "read-uncommitted": object;
+      // overloaded
+      "exit-under-backlog": ProcessError;
+      "eviction-under-backlog": ProcessError;
       // hanging-transaction
       "marker-missing": {
         transactionalId: string;
@@ -178,6 +188,9 @@ export type GeneralChange =
   | "idempotent-call"
   | "idempotent-sink"
   | "idempotent-processing"
+  | "remember-ids"
+  | "poll-in-time"
+  | "bound-memory"
   | "keep-order"
   | "state-with-offsets"
   | "compare-with-check"

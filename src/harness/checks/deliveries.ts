@@ -34,7 +34,7 @@ export type DeliveryDoubt = Coded<{
 /**
  * Which inputs the application owes, and which of them have arrived. An input is known by its number.
  *
- * Every accepted input but a probe or a variant is owed. It has arrived if each expected sink has as many different
+ * Every accepted input but a probe and most variants is owed. It has arrived if each expected sink has as many different
  * outputs of it as the baseline has shown for every input (rule `learned-shape`), or if an alternative sink has one.
  */
 export class Deliveries {
@@ -47,6 +47,10 @@ export class Deliveries {
   readonly partitions: number[] = [];
   readonly offsets: number[] = [];
   readonly variants = new Map<number, InputVariant>();
+  /** The inputs that the feed has sent a second time. */
+  readonly repeated = new Set<number>();
+  /** The number of inputs by partition. */
+  readonly inputCounts = new Map<number, number>();
   /** The inputs that the last event has completed. */
   justArrived: readonly number[] = [];
   /** The number of inputs that have arrived, and the newest of them or -1. */
@@ -103,6 +107,8 @@ export class Deliveries {
       this.#readPhase(event.phase === "baseline");
     } else if (event.kind === "input") {
       this.#readInput(event);
+    } else if (event.kind === "input-repeat") {
+      this.repeated.add(event.input);
     } else if (event.kind === "input-error") {
       this.inputError = event.error;
     } else if (event.kind === "sink-read") {
@@ -126,7 +132,8 @@ export class Deliveries {
   }
 
   isOwed(input: number): boolean {
-    return !this.variants.has(input) && this.#probes?.has(input, this.partitionOf(input)) !== true;
+    const isValid = (this.variants.get(input) ?? "committed") === "committed";
+    return isValid && this.#probes?.has(input, this.partitionOf(input)) !== true;
   }
 
   /** Whether the input has arrived at some time. It may have been lost since. */
@@ -182,6 +189,7 @@ export class Deliveries {
     this.ids.push(id);
     this.acceptedMs.push(timeMs);
     this.partitions.push(partition);
+    this.inputCounts.set(partition, (this.inputCounts.get(partition) ?? 0) + 1);
     if (offset !== undefined) this.offsets.push(offset);
     if (this.#isInBaseline) this.#probes?.onInput(this.partitionOf(this.ids.length - 1));
   }

@@ -54,6 +54,8 @@ export class Traffic implements TrafficView {
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
   /** The longest timeout that a client has announced. */
   maxTimeoutMs = 0;
+  /** The shortest that a member of a group has announced, or 0. */
+  readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
   /** The last measurement of each group. Only groups that have committed have one. */
   readonly lags = new Map<string, GroupLagEvent>();
   /** The max of each group's `committedBacklog`. */
@@ -204,6 +206,11 @@ export class Traffic implements TrafficView {
   ): void {
     this.#addOccurrence(api, timestampMs);
     this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
+    if (sender.pollIntervalMs !== undefined) {
+      const known = this.memberTimeouts;
+      known.sessionMs = Math.min(known.sessionMs || Infinity, sender.timeoutMs);
+      known.pollIntervalMs = Math.min(known.pollIntervalMs || Infinity, sender.pollIntervalMs);
+    }
     if (api === "Fetch") {
       process.fetches.add(timestampMs);
       process.assignedMs = Math.min(process.assignedMs, timestampMs);

@@ -13,15 +13,17 @@ export const FINDING_KINDS = [
   "reordered",
   "aborted-read",
   "hanging-transaction",
+  "overloaded",
 ] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
 /**
  * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates and
  * reads of aborted records fail the audit, and `ordered` makes reordering within a partition fail it.
+ * `idempotent` makes duplicates fail it, also those of an input that was sent twice.
  */
 export type Guarantee = (typeof GUARANTEES)[number];
-export const GUARANTEES = ["at-least-once", "exactly-once", "ordered"] as const;
+export const GUARANTEES = ["at-least-once", "exactly-once", "ordered", "idempotent"] as const;
 
 /** The options of an audit. */
 export interface AuditOptions {

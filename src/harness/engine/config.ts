@@ -229,6 +229,8 @@ function situationOf(options: RunOptions): Situation {
     survivesKill: feed === null ? targets.length < processes.length : !feed.isPiped,
     hasDependencies:
       options.compose !== undefined || dependencySpecsOf(options, process.env).length > 0,
+    hasFeed: feed !== null,
+    isIdempotent: options.guarantee?.includes("idempotent") === true,
     sink: sinkKindOf(options),
     ...clusterSituationOf(options),
   };

@@ -5,7 +5,7 @@ import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { InstanceControl } from "./application.ts";
 import { describeHold, HOLD_MS } from "./held-output.ts";
 import type { StepContext } from "./step-context.ts";
-import type { HeldCall, HeldRequest } from "./target.ts";
+import type { HeldCall, HeldRequest, HoldFate } from "./target.ts";
 import type { Hold } from "./types.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
@@ -93,8 +93,9 @@ async function killFrozen(
 export async function restartApplication(
   context: StepContext,
   request?: HeldCall | Hold,
+  whileDown?: () => Promise<unknown>,
 ): Promise<boolean> {
-  const { session, application, log } = context;
+  const { session, application } = context;
   const hold = request !== undefined && "end" in request ? request : null;
   return withInstance(context, await senderOf(request), async (instance) => {
     const clientPorts = await instance.clientPorts();
@@ -109,13 +110,23 @@ export async function restartApplication(
     await hold?.end(fate);
     await session.releaseAll(null);
     await stopping;
-    if (hold !== null) log(describeHold(hold, fate));
-    log(`The process "${instance.name}" was stopped with SIGTERM.`);
-    if (hold !== null && hasExited) log("It exited without waiting for that output.");
+    logShutdown(context, instance, hold, fate);
     // Kafka Streams, static members and programs without a signal handler do not leave their groups.
     await session.expireClients({ clientPorts, abortsTransactions: true });
+    await whileDown?.();
     await context.beforePhase?.("startup", instance.name);
   });
+}
+
+function logShutdown(
+  { log }: StepContext,
+  { name }: InstanceControl,
+  hold: Hold | null,
+  fate: HoldFate,
+): void {
+  if (hold !== null) log(describeHold(hold, fate));
+  log(`The process "${name}" was stopped with SIGTERM.`);
+  if (hold !== null && fate === "discard") log("It exited without waiting for that output.");
 }
 
 /** `ScenarioRun.scaleApplication` documents it. */

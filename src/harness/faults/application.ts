@@ -30,14 +30,26 @@ export interface ApplicationControl {
   readonly writes?: ReadonlyMap<string, WriteSummary> | undefined;
   /** Returns false if the run knows that all input so far has arrived. */
   hasPendingInput?: (() => boolean) | undefined;
+  timeouts?: (() => ApplicationTimeouts) | undefined;
   /** Adds a sentence to the warnings of the report. */
   warn?: ((sentence: string) => void) | undefined;
+}
+
+/** The time limits of the application so far, in milliseconds. One that is not known is 0. */
+export interface ApplicationTimeouts {
+  /** How long it may make no progress. */
+  readonly recoveryMs: number;
+  /** The shortest session timeout and poll interval that a member of a group has announced. */
+  readonly sessionMs: number;
+  readonly pollIntervalMs: number;
 }
 
 /** The run's source of the application's input. */
 export interface FeedControl {
   /** Null unless the feed writes to a topic. */
   readonly topic: string | null;
+  /** Whether input waits while the application is down, as in a topic or a file. */
+  readonly isStored: boolean;
   /** The variants of an input that this feed can send. */
   readonly variants: readonly InputVariant[];
   /**
@@ -45,6 +57,14 @@ export interface FeedControl {
    * each on the timeline, or with null for one that was not accepted.
    */
   send(variants: readonly (InputVariant | null)[]): Promise<readonly (number | null)[]>;
+  /** Sends accepted inputs again, with the same bytes. Resolves with their ids. */
+  repeat(inputs: readonly number[]): Promise<readonly string[]>;
+  /** Resolves with true when these inputs have reached the sinks, or with false when none has for `idleMs`. */
+  waitForOutput(inputs: readonly number[], idleMs: number): Promise<boolean>;
+  /** Returns the number of inputs that have reached the sinks. */
+  arrivedCount(): number;
+  /** Returns the rate at which inputs have recently reached the sinks. */
+  arrivalsPerMs(): number;
   /** Returns the number of inputs that a partition has acknowledged. */
   inputCount(partition: number): number;
   /** Resolves with true when `inputCount` has reached `count`, or with false after the timeout. */

@@ -198,6 +198,7 @@ const scenarios = z.record(
     isExplored: condition.optional(),
     isDefault: condition.optional(),
     isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
+    isOnInput: z.boolean().optional(),
     isLast: z.boolean().optional(),
     appliesTo: predicate.optional(),
     play: functionOf<Scenario["play"]>(),

@@ -20,6 +20,7 @@ import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 export const DEFAULT_OUTAGE_MS = 130_000;
 /** How long a node stays down if the caller does not watch the application's requests. */
 const UNWATCHED_DOWNTIME_MS = 10_000;
+const UNKNOWN_TIMEOUTS = { recoveryMs: 0, sessionMs: 0, pollIntervalMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
 const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
@@ -75,6 +76,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     // A fault that overlaps with the scenario waits for requests, which held output would keep from coming.
     output: context.beforePhase === undefined ? (context.application?.output ?? null) : null,
     dependencies: context.application?.dependencies ?? null,
+    timeouts: () => context.application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
     wait: (durationMs) => delay(clock, durationMs),
@@ -103,7 +105,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     crashApplication: (request, action) => crashApplication(context, request, action),
     crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
     crashApplicationIf: (port, decide) => crashApplicationIf(context, port, decide),
-    restartApplication: (request) => restartApplication(context, request),
+    restartApplication: (request, whileDown) => restartApplication(context, request, whileDown),
     scaleApplication: (request) => scaleApplication(context, request),
     freezeApplication: (request) => freezeApplication(context, request),
     async waitForFailover(request) {

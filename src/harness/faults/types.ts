@@ -1,5 +1,5 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import type { FeedControl, OutputView } from "./application.ts";
+import type { ApplicationTimeouts, FeedControl, OutputView } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { Capability } from "./faults.ts";
 import type { HeldCall, HeldRequest, HoldFate, SessionSteps, TriggerApi } from "./target.ts";
@@ -25,6 +25,8 @@ export interface Scenario {
   readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
   /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
   readonly isDefaultForTopic?: TopicFilter | undefined;
+  /** Whether it supplies other input than usual. The scope of a pass names that. */
+  readonly isOnInput?: boolean | undefined;
   /** Whether the scenario changes the cluster for good. As a member of a set, it is played once, after the last round. */
   readonly isLast?: boolean | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
@@ -58,6 +60,10 @@ export interface Situation {
    */
   readonly survivesKill: boolean;
   readonly brokerCount: number;
+  /** Whether the run supplies the application's input. */
+  readonly hasFeed: boolean;
+  /** Whether the application promises that an input which is sent twice arrives once. */
+  readonly isIdempotent: boolean;
   /** Whether the run writes the application's input to a topic. */
   readonly hasTopicFeed: boolean;
   /** Whether one of the expected sinks is a topic. Null if the run has no sink. */
@@ -81,6 +87,8 @@ export interface ScenarioRun extends SessionSteps {
   readonly dependencies: DependencyControl | null;
   /** How long a long outage lasts, in milliseconds. */
   readonly outageMs: number;
+  /** Returns the time limits of the application. */
+  timeouts(): ApplicationTimeouts;
   /** Adds a sentence to the steps that the report shows. A scenario that logs none counts as not injected. */
   log(sentence: string): void;
   /** Logs why the scenario has nothing to test here, such as a partition with one replica. That is not a miss. */
@@ -132,8 +140,11 @@ export interface ScenarioRun extends SessionSteps {
   ): Promise<boolean>;
   /** Freezes the owner of a connection while `decide` runs. Then kills it, or lets it continue. Resolves with whether it has killed. */
   crashApplicationIf(clientPort: number, decide: () => Promise<boolean>): Promise<boolean>;
-  /** Stops an instance with SIGTERM, and starts it again. A hold is discarded if the instance does not wait for it. */
-  restartApplication(request?: HeldRequest | Hold): Promise<boolean>;
+  /** Stops an instance with SIGTERM, runs `whileDown`, and starts it again. A hold is discarded if the instance does not wait for it. */
+  restartApplication(
+    request?: HeldRequest | Hold,
+    whileDown?: () => Promise<unknown>,
+  ): Promise<boolean>;
   /** Stops an instance with SIGTERM until the others have taken over, and waits until it has joined them again. */
   scaleApplication(request?: HeldRequest): Promise<boolean>;
   /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */

@@ -361,6 +361,13 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "the output and commit the offsets in one transaction.",
   "idempotent-processing":
     "Make sure that processing a record twice has the same effect as processing it once.",
+  "remember-ids":
+    "Store each id together with its effect, for example as a unique key or as the call's Idempotency-Key, and skip an " +
+    "id that is already stored. A Kafka transaction does not recognize an input that was sent twice.",
+  "poll-in-time":
+    "Finish the records of one poll within the poll interval: take fewer at a time (max.poll.records), or allow more " +
+    "time (max.poll.interval.ms). If the client has no thread for heartbeats, send them during long work.",
+  "bound-memory": "If the process ran out of memory, limit the input that it holds at once.",
   "keep-order":
     "Finish each record, including its retries, before you start the next one of its partition or source.",
   "state-with-offsets":

@@ -1,4 +1,4 @@
-import type { CallName, Cause, FlushPolicy } from "../checks/cause.ts";
+import type { CallName, Cause, FlushPolicy, ProcessError } from "../checks/cause.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
@@ -165,6 +165,8 @@ const WORDS: WordsByCode<Cause, string> = {
     "The application was interrupted after it had sent these records, and then sent them again.",
   "resent-after-redelivery": () =>
     "The application's group received input again that it had not committed, and the application wrote the output again.",
+  "input-repeated": () =>
+    "The feed sent these inputs twice, as a client does that retries, and the application processed both copies.",
   "processed-again": () =>
     "The application processed these records again. After a restart, a rebalance or a failure, a " +
     "consumer resumes at its last committed offset, and receives the records after it a second time.",
@@ -193,6 +195,11 @@ const WORDS: WordsByCode<Cause, string> = {
   "read-uncommitted": () =>
     "The consumer fetches with the isolation level read_uncommitted. It receives the records of a " +
     "transaction whether or not the transaction commits.",
+
+  "exit-under-backlog": (cause) =>
+    `No fault hit it: it only had more input than usual.${printed(cause)}`,
+  "eviction-under-backlog": (cause) =>
+    `No fault hit it: it was too busy to poll or to send heartbeats in time.${printed(cause)}`,
 
   "marker-missing": ({ transactionalId, timeoutMs, topic, partition, firstOffset, wasDataLost }) =>
     `The transaction of ${quote(transactionalId)} has a timeout of ${timeoutMs} ms, but the partition has no marker for it. ` +
@@ -252,4 +259,8 @@ function describeFlush({ flushMessages, flushMs }: FlushPolicy): string {
     return `With flush.messages=${flushMessages}, up to ${flushMessages - 1} acknowledged records are only in the page cache.`;
   }
   return "Without flush.messages, which is Kafka's default, an acknowledged record is only in the page cache.";
+}
+
+function printed({ line }: ProcessError): string {
+  return line === null ? "" : ` It printed: ${line}`;
 }

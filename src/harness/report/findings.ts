@@ -109,6 +109,14 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
       `A transaction with ${records(count)} is open beyond its timeout, and blocks read_committed ` +
       `consumers of ${place}${"firstOffset" in cause ? ` at offset ${cause.firstOffset}` : ""}.`,
   },
+  overloaded: {
+    noun: "interruption",
+    fate: "under a backlog",
+    message: ({ count, explanation: { cause } }) =>
+      `Process ${quote("process" in cause ? cause.process : "")} ` +
+      `${cause.code === "exit-under-backlog" ? "exited" : "was evicted from its group"} ` +
+      `${count === 1 ? "once" : `${count} times`} while it worked off a backlog.`,
+  },
 };
 
 /** Puts a finding into words. */

@@ -4,6 +4,7 @@ import type { DependencyScope } from "../checks/dependency-use.ts";
 import { isOnApplication } from "../checks/evidence/cluster-history.ts";
 import type { FaultEvent } from "../checks/types.ts";
 import { isDependencyFault } from "../faults/plan.ts";
+import { SCENARIOS } from "../faults/scenarios/table.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { passLimitsOf } from "./target.ts";
 import { formatList, list } from "./text.ts";
@@ -42,9 +43,18 @@ function describeBroken(report: AuditReport): string {
 
 export function breakageOf({
   timeline: { faults },
+  coverage,
   dependencies = NO_DEPENDENCIES,
 }: AuditReport): Breakage {
-  return { kafka: faults.some(isOnKafka), process: faults.some(isOnApplication), dependencies };
+  const hasHitInput = Object.entries(SCENARIOS).some(
+    ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
+  );
+  return {
+    kafka: faults.some(isOnKafka),
+    process: faults.some(isOnApplication),
+    ...(hasHitInput && { input: true }),
+    dependencies,
+  };
 }
 
 /** Returns what several runs have broken together. */
@@ -59,18 +69,20 @@ export function mergeBreakages(all: readonly Breakage[]): Breakage {
   return {
     kafka: all.some(({ kafka }) => kafka),
     process: all.some(({ process }) => process),
+    ...(all.some(({ input }) => input) && { input: true }),
     dependencies: { broken, spared, unused, undescribed: namesOf("undescribed") },
   };
 }
 
 export function describeBreakage(
-  { kafka, process, dependencies }: Breakage,
+  { kafka, process, input, dependencies }: Breakage,
   target: TargetInfo,
 ): string {
   const broken: string[] = [];
   const spared: string[] = [];
   (kafka ? broken : spared).push(traitsOf(target).isShared ? "the requests to Kafka" : "Kafka");
   (process ? broken : spared).push("the process");
+  if (input === true) broken.push("the input");
   broken.push(...dependencies.broken);
   spared.push(...sparedServersOf(dependencies));
   if (broken.length === 0) return "No fault was injected.";

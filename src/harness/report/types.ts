@@ -128,5 +128,7 @@ export interface Breakage {
   readonly kafka: boolean;
   /** Whether a process of the application has. */
   readonly process: boolean;
+  /** Set if a scenario has supplied other input than usual. */
+  readonly input?: true | undefined;
   readonly dependencies: DependencyScope;
 }

@@ -37,6 +37,7 @@ export type RunFact =
   | GroupMembersEvent
   | DescriptionEvent
   | InputEvent
+  | InputRepeatEvent
   | InputErrorEvent
   | CheckResultEvent
   | SinkReadEvent
@@ -393,8 +394,14 @@ export interface InputEvent {
   readonly variant?: InputVariant | undefined;
 }
 
-/** A way in which an input differs from the description. Such an input need not arrive. */
-export type InputVariant = "aborted";
+/** A way in which an input differs from the description. Such an input need not arrive, unless it is `committed`. */
+export type InputVariant = "aborted" | "committed";
+
+/** The feed sends an accepted input again, with the same bytes. */
+export interface InputRepeatEvent {
+  readonly kind: "input-repeat";
+  readonly input: number;
+}
 
 /** An input was not accepted, or the accepted ids could not be read. It is recorded when the reason changes. */
 export interface InputErrorEvent {

@@ -167,13 +167,14 @@ export class ClientRequest {
     // A producer without transactions fills in that timeout with any value.
     const isIdempotentOnly = api === APIS.initProducerId && request["transactionalId"] === null;
     const timeoutField = isIdempotentOnly ? undefined : TIMEOUT_FIELDS[api.name];
-    const { memberId } = request;
+    const { memberId, rebalanceTimeoutMs } = request;
     return {
       memberId: typeof memberId === "string" && memberId !== "" ? memberId : undefined,
       port: Number(/:(\d+)-\d+$/.exec(context.connectionId)?.[1] ?? 0),
       acks: api === APIS.produce ? Number(request["acks"]) : null,
       isIdempotent: this.sequencedBatches().length > 0 || undefined,
       timeoutMs: timeoutField === undefined ? 0 : Number(request[timeoutField]),
+      pollIntervalMs: Number(rebalanceTimeoutMs) > 0 ? Number(rebalanceTimeoutMs) : undefined,
     };
   }
 

@@ -43,6 +43,8 @@ export interface Sender {
   readonly isIdempotent?: boolean | undefined;
   /** The request, session or transaction timeout that the request announces, or 0. */
   readonly timeoutMs: number;
+  /** The rebalance timeout that a member of a group announces. Most clients send their max poll interval. */
+  readonly pollIntervalMs?: number | undefined;
   /** The member id in a request to a group coordinator, if it has one. */
   readonly memberId?: string | undefined;
 }

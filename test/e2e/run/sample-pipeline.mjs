@@ -1,4 +1,5 @@
 // A service for the tests of `holdfast run`. It copies the topic `orders` to `invoices`, at least once.
+import { appendFileSync, statSync } from "node:fs";
 import { parseArgs } from "node:util";
 import kafkajs from "kafkajs";
 
@@ -10,6 +11,12 @@ const { values } = parseArgs({
     "write-behind": { type: "boolean", default: false },
     // It commits each batch without waiting for the acknowledgement of its output.
     "fire-and-forget": { type: "boolean", default: false },
+    // It also reads the records of aborted transactions.
+    "read-uncommitted": { type: "boolean", default: false },
+    // It skips the inputs that this process has already copied.
+    deduplicate: { type: "boolean", default: false },
+    // It counts its starts in this file, and exits at the first batch of the second.
+    "choke-after-restart": { type: "string" },
   },
 });
 
@@ -24,6 +31,7 @@ const consumer = kafka.consumer({
   groupId: "billing",
   heartbeatInterval: 300,
   maxWaitTimeInMs: 200,
+  readUncommitted: values["read-uncommitted"],
 });
 
 process.on("SIGTERM", () => {
@@ -32,12 +40,23 @@ process.on("SIGTERM", () => {
 });
 
 let heldBack = [];
+const copied = new Set();
+
+const startsFile = values["choke-after-restart"];
+if (startsFile !== undefined) appendFileSync(startsFile, ".");
+const chokes = startsFile !== undefined && statSync(startsFile).size === 2;
 
 await Promise.all([producer.connect(), consumer.connect()]);
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
 await consumer.run({
   async eachBatch({ batch }) {
+    if (chokes) {
+      console.error("RangeError: the batch does not fit");
+      process.exit(1);
+    }
     let messages = batch.messages.map(({ value }) => ({ value }));
+    if (values.deduplicate)
+      messages = messages.filter(({ value }) => copied.size < copied.add(String(value)).size);
     if (values["write-behind"]) [messages, heldBack] = [heldBack, messages];
     try {
       const sending = producer.send({ topic: "invoices", messages });

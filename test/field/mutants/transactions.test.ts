@@ -7,6 +7,13 @@ describeMutants({
   guarantee: "exactly-once",
   mutants: {
     "abort-without-rewind": { edits: { "raise SystemExit(error)": "continue" } },
+    "read-uncommitted": {
+      harm: "aborted",
+      edits: {
+        '"enable.auto.commit": False':
+          '"enable.auto.commit": False, "isolation.level": "read_uncommitted"',
+      },
+    },
     "offsets-before-transaction": {
       edits: {
         "producer.begin_transaction()":

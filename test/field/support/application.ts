@@ -4,7 +4,8 @@ import type { Advice } from "../../../src/harness/report/types.ts";
 /** A config that a report advises. */
 export type AdvisedConfig = Advice["configs"][number];
 
-export type Harm = "missing" | "duplicated";
+/** `aborted` is the output of an input that was never committed. */
+export type Harm = "missing" | "duplicated" | "aborted";
 
 /** An application under test. Its folder has `holdfast.yaml`, its sources, and a config file for each variant. */
 export interface FieldApplication {

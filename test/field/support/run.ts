@@ -28,6 +28,8 @@ interface Truth {
   readonly missing: number;
   /** The arrivals beyond the first of each id. */
   readonly duplicated: number;
+  /** The arrivals of ids that the committed input does not have. */
+  readonly aborted: number;
 }
 
 export interface Outcome {
@@ -103,6 +105,8 @@ export function expectTrueCounts({ report, truth }: Outcome): void {
     arrived: report.totals.arrived,
     missing: count("missing") + count("stalled"),
     duplicated: count("duplicated"),
+    // Only exactly-once makes a run count these.
+    aborted: truth.aborted,
   }).toEqual({ ...truth, arrived: truth.accepted - truth.missing });
 }
 
@@ -140,12 +144,14 @@ async function truthOf(observer: Observer, folder: string): Promise<Truth> {
       new Set(ids.arrived),
       initialCounts.get(ids.accepted),
     );
+    const committed = new Set(ids.accepted);
     const arrivals = ids.arrived.filter((id) => accepted.has(id));
     const arrived = new Set(arrivals).size;
     return {
       accepted: accepted.size,
       missing: accepted.size - arrived,
       duplicated: arrivals.length - arrived,
+      aborted: ids.arrived.filter((id) => !committed.has(id)).length,
     };
   } finally {
     await cluster.close();

@@ -13,7 +13,7 @@ ConfigValue = Union[str, int, float, bool]
 
 Profile = Literal["durable", "kafka"]
 
-Guarantee = Literal["at-least-once", "exactly-once", "ordered"]
+Guarantee = Literal["at-least-once", "exactly-once", "ordered", "idempotent"]
 
 ErrorCode = Literal[
     "INVALID_ARGUMENT",
@@ -39,6 +39,7 @@ FindingKind = Literal[
     "reordered",
     "aborted-read",
     "hanging-transaction",
+    "overloaded",
 ]
 
 RequestAction = Literal[
@@ -103,6 +104,12 @@ ScenarioName = Literal[
     "application-crash-after-early-commit",
     "application-freeze",
     "application-scale",
+    "aborted-input",
+    "aborted-input-restart",
+    "repeated-input",
+    "repeated-input-restart",
+    "backlog",
+    "long-backlog",
 ]
 
 

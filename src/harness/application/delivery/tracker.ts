@@ -95,7 +95,9 @@ export class DeliveryTracker {
     const [feed, feeder, { deliveries }] = [this.#feed, this.#feeder, this];
     if (feed === null || feeder === null) return undefined;
     const inputOf = (id: string) => this.#matcher.indexOf(id);
-    return feedControlOf({ feed, feeder, deliveries, inputOf, clock: this.#dependencies.clock });
+    const isStored = (this.#spec.feed?.topic ?? this.#spec.feed?.path) !== undefined;
+    const { timeline, clock } = this.#dependencies;
+    return feedControlOf({ feed, isStored, feeder, timeline, deliveries, inputOf, clock });
   }
 
   /**

@@ -54,7 +54,7 @@ export class Arrivals implements IdSearch {
     const absent: number[] = [];
     let ignoredCount = 0;
     for (let input = 0; input < ids.length; input += 1) {
-      if (deliveries.isComplete((sink) => sink.finalCount(input))) this.newestArrived = input;
+      if (isDelivered(deliveries, input)) this.newestArrived = input;
       else if (deliveries.isOwed(input)) absent.push(input);
       else ignoredCount += 1;
     }
@@ -156,6 +156,14 @@ export class Arrivals implements IdSearch {
     for (const { inputs } of this.sinks) for (const input of inputs) isForeign[input] = 0;
     return isForeign.reduce((sum, each) => sum + each, 0);
   }
+}
+
+/** An aborted input was never accepted, so its outputs deliver nothing. */
+function isDelivered(deliveries: Deliveries, input: number): boolean {
+  return (
+    deliveries.variants.get(input) !== "aborted" &&
+    deliveries.isComplete((sink) => sink.finalCount(input))
+  );
 }
 
 /**

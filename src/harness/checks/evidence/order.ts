@@ -33,7 +33,11 @@ export class InputOrder {
   /** By input, the name of the sequence within which it has an order. Null if it overlapped with others. */
   readonly #sequences: readonly (string | null)[];
 
-  constructor(evidence: Evidence, { ids, partitions, sinks }: Deliveries, search: IdSearch) {
+  constructor(
+    evidence: Evidence,
+    { ids, partitions, sinks, variants }: Deliveries,
+    search: IdSearch,
+  ) {
     const records = firstRecordsOf(evidence, ids, search);
     // A producer that gives each record its own key can promise only the order of a partition.
     const keys = records.flatMap((record) => record?.key ?? []);
@@ -43,7 +47,8 @@ export class InputOrder {
       ) && new Set(keys).size === keys.length;
     this.#sequences = partitions.map((origin, input) => {
       const { topic, partition, key } = (ignoresKeys ? null : records[input]) ?? {};
-      return origin < 0 ? null : [origin, topic, partition, key].join();
+      // The input of a transaction is accepted at its end, after later records of its partition.
+      return origin < 0 || variants.has(input) ? null : [origin, topic, partition, key].join();
     });
   }
 

@@ -1,3 +1,4 @@
+import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { clientFix } from "./fix.ts";
 import { isReadable, journeysOf } from "../evidence/journeys.ts";
@@ -28,13 +29,19 @@ export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Fi
 /** Finds the ids that have arrived although a consumer has read them only from aborted records (rule `no-aborted-output`). */
 export function findAbortedOutputs(
   evidence: Evidence,
-  { arrivals }: RunEvidence,
+  { arrivals, failingKinds }: RunEvidence,
   findings: Findings,
 ): void {
   const hasAbortedRead = (log: LogIndex) => findings.talliesOf(log, "aborted-read").length > 0;
   if (arrivals === null || !evidence.logs.all.some(hasAbortedRead)) return;
-  const { ids, acceptedMs } = arrivals.deliveries;
-  const arrived = new Set(arrivals.sinks.flatMap(({ inputs }) => inputs));
+  const { ids, acceptedMs, variants } = arrivals.deliveries;
+  const isForbidden = failingKinds.includes("aborted-read");
+  if (!isForbidden) excuseAbortedInput(evidence, arrivals.deliveries, findings);
+  const arrived = new Set(
+    arrivals.sinks
+      .flatMap(({ inputs }) => inputs)
+      .filter((input) => isForbidden || variants.get(input) !== "aborted"),
+  );
   for (const [index, { copies }] of journeysOf(evidence, arrivals, [...arrived])) {
     for (const { log, offset } of copies) {
       const read = findings.tallyAt(log, "aborted-read", offset);
@@ -47,5 +54,20 @@ export function findAbortedOutputs(
         .tally({ ...read.incident, isEndToEnd: true })
         .addId(ids[index], offset, acceptedMs[index] ?? 0);
     }
+  }
+}
+
+/** The run has aborted these inputs itself, so they do not show that the application's real input has transactions. */
+function excuseAbortedInput(
+  { logs }: Evidence,
+  { source, variants, partitions, offsets }: Deliveries,
+  findings: Findings,
+): void {
+  for (const input of variants.keys()) {
+    const offset = offsets[input] ?? -1;
+    const log = logs.all.find(
+      ({ topic, partition }) => topic === source?.topic && partition === partitions[input],
+    );
+    if (log !== undefined) findings.tallyAt(log, "aborted-read", offset)?.replaced.add(offset);
   }
 }

@@ -6,6 +6,7 @@ import { findDuplicated } from "./duplicated.ts";
 import { findHangingTransactions } from "./hanging-transaction.ts";
 import { findLost } from "./lost.ts";
 import { findMissing } from "./missing.ts";
+import { findOverloaded } from "./overloaded.ts";
 import { findReadThenLost } from "./read-then-lost.ts";
 import { findReordered } from "./reordered.ts";
 import { findLateArrivals, findRepeatedArrivals } from "./sink-arrivals.ts";
@@ -26,4 +27,5 @@ export const CHECKS: Readonly<Record<FindingKind, Check>> = {
   reordered: { onSuspects: findReordered, onRun: findLateArrivals },
   "aborted-read": { onPartition: findAbortedReads, onRun: findAbortedOutputs },
   "hanging-transaction": { onPartition: findHangingTransactions },
+  overloaded: { onRun: findOverloaded },
 };

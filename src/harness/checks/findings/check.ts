@@ -1,5 +1,6 @@
 import type { Pause, Stall } from "../liveness/types.ts";
-import type { FindingKind } from "../types.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
+import type { FindingKind, Guarantee } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -32,6 +33,9 @@ export interface RunEvidence {
   /** Null if the run had no sink. */
   readonly arrivals: Arrivals | null;
   readonly wrongOutput?: WrongOutput | undefined;
+  /** The last lines of the application's output. */
+  readonly output: readonly OutputLine[];
+  readonly guarantee: readonly Guarantee[];
   readonly failOn: readonly FindingKind[];
   /** Those of `failOn`, and those that the guarantees rule out. */
   readonly failingKinds: readonly FindingKind[];

@@ -30,6 +30,7 @@ interface RunResults {
 export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): FindingKind[] {
   const kinds = new Set(failOn);
   if (guarantee.includes("exactly-once")) kinds.add("duplicated").add("aborted-read");
+  if (guarantee.includes("idempotent")) kinds.add("duplicated");
   if (guarantee.includes("ordered")) kinds.add("reordered");
   return [...kinds];
 }

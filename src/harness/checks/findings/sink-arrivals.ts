@@ -17,6 +17,11 @@ import { faultNear, interruptionAfter } from "./nearby-fault.ts";
 
 const DEDUPLICATE = generalFix("idempotent-sink");
 const KEEP_ORDER = generalFix("keep-order");
+const REPEATED: Explanation = {
+  fault: null,
+  cause: { code: "input-repeated" },
+  fix: generalFix("remember-ids"),
+};
 
 /** An id that is in a sink at a position where it should not be. */
 interface Arrival {
@@ -30,15 +35,22 @@ interface Arrival {
 /** Finds the outputs that an input has beyond those that are owed. */
 export function findRepeatedArrivals(
   evidence: Evidence,
-  { arrivals }: RunEvidence,
+  { arrivals, guarantee }: RunEvidence,
   findings: Findings,
 ): void {
   if (arrivals === null) return;
+  const { variants, repeated } = arrivals.deliveries;
   for (const sink of arrivals.sinks) {
     const { repeats } = sink;
-    for (const [index, journey] of journeysOf(evidence, arrivals, [...repeats.keys()])) {
-      // If the feed has stored an input twice, a correct application delivers it twice.
-      const excusedCount = Math.max(0, countFedCopies(journey) - 1) * sink.owedCount;
+    // What becomes of an aborted input is for the rule `no-aborted-output` to judge.
+    const inputs = [...repeats.keys()].filter((each) => variants.get(each) !== "aborted");
+    for (const [index, journey] of journeysOf(evidence, arrivals, inputs)) {
+      // If the feed has supplied an input twice, only an idempotent application must deliver it once.
+      const minCount = repeated.has(index) ? 2 : 1;
+      const fedCount = guarantee.includes("idempotent")
+        ? 1
+        : Math.max(minCount, countFedCopies(journey));
+      const excusedCount = (fedCount - 1) * sink.owedCount;
       const positions = repeats.get(index)?.slice(excusedCount) ?? [];
       report(evidence, arrivals, { kind: "duplicated", sink, index, positions, journey }, findings);
     }
@@ -126,7 +138,7 @@ function report(
       log: log ?? null,
       clientId: (known ?? sender).clientId,
       group: null,
-      explanation: known?.explanation ?? explain(evidence, arrival, acceptedMs),
+      explanation: explain(evidence, deliveries, arrival, known),
     });
     tally.addId(deliveries.ids[index], offset, sender.arrivalMs);
   }
@@ -147,7 +159,18 @@ function replaceAtBrokers(
   return incident;
 }
 
-function explain(evidence: Evidence, arrival: Arrival, acceptedMs: number): Explanation {
+/** `known` is the incident at the brokers that the arrival has replaced. */
+function explain(
+  evidence: Evidence,
+  { repeated, acceptedMs }: Arrivals["deliveries"],
+  arrival: Arrival,
+  known: Incident | undefined,
+): Explanation {
+  if (arrival.kind === "duplicated" && repeated.has(arrival.index)) return REPEATED;
+  return known?.explanation ?? explainByJourney(evidence, arrival, acceptedMs[arrival.index] ?? 0);
+}
+
+function explainByJourney(evidence: Evidence, arrival: Arrival, acceptedMs: number): Explanation {
   const { kind, sink, index, journey } = arrival;
   const sends = journey.attempts
     .map(({ send }) => send)

@@ -77,6 +77,10 @@ export class FaultPhase {
         ...dependencies.application,
         calls: dependencies.state.traffic.calls,
         writes: dependencies.state.traffic.processes,
+        timeouts: () => ({
+          ...dependencies.state.traffic.memberTimeouts,
+          recoveryMs: dependencies.recovery.timeoutMs,
+        }),
         waitUntilServed: (request) =>
           dependencies.recovery.waitUntilServed(request, this.#stopped.signal),
       },

@@ -5,6 +5,7 @@ import * as changes from "./changes.ts";
 import * as errors from "./errors.ts";
 import * as expiry from "./expiry.ts";
 import * as groups from "./groups.ts";
+import * as inputFlow from "./input-flow.ts";
 import * as leaders from "./leaders.ts";
 import * as outages from "./outages.ts";
 import * as writes from "./writes.ts";
@@ -58,6 +59,12 @@ export const SCENARIOS = {
   "application-crash-after-early-commit": application.APPLICATION_CRASH_AFTER_EARLY_COMMIT,
   "application-freeze": application.APPLICATION_FREEZE,
   "application-scale": application.APPLICATION_SCALE,
+  "aborted-input": inputFlow.ABORTED_INPUT,
+  "aborted-input-restart": inputFlow.ABORTED_INPUT_RESTART,
+  "repeated-input": inputFlow.REPEATED_INPUT,
+  "repeated-input-restart": inputFlow.REPEATED_INPUT_RESTART,
+  backlog: inputFlow.BACKLOG,
+  "long-backlog": inputFlow.LONG_BACKLOG,
 } as const satisfies Record<string, Scenario>;
 
 /** The name of a built-in scenario: a sequence of faults that is known to lose or duplicate records. */

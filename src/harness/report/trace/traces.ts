@@ -118,7 +118,8 @@ function labelOf({ id, key, offset, tally }: Subject): string {
 function acceptanceOf(deliveries: Deliveries | null, index: number | undefined): TraceStep[] {
   const timeMs = deliveries?.acceptedMs[index ?? -1];
   const source = deliveries?.source?.name;
-  if (source === undefined || timeMs === undefined) return [];
+  const isAborted = deliveries?.variants.get(index ?? -1) === "aborted";
+  if (source === undefined || timeMs === undefined || isAborted) return [];
   return [{ kind: "accepted", timeMs, text: `It was accepted (${source}).` }];
 }
 

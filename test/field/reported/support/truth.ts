@@ -37,6 +37,7 @@ const HARMS: Readonly<Record<FindingKind, Harm>> = {
   reordered: "reordered",
   "aborted-read": "duplicated",
   "hanging-transaction": "missing",
+  overloaded: "stalled",
 };
 
 /** The output and the topics at the end of a run. */

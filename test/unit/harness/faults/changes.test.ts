@@ -12,6 +12,11 @@ afterEach(() => void vi.useRealTimers());
 async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
   const feed: FeedControl = {
     variants: [],
+    isStored: true,
+    repeat: () => Promise.resolve([]),
+    waitForOutput: () => Promise.resolve(true),
+    arrivedCount: () => 0,
+    arrivalsPerMs: () => 0,
     send: () => Promise.resolve([]),
     topic: "orders",
     inputCount: () => 0,

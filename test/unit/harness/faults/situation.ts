@@ -7,6 +7,8 @@ export const COMMAND: Situation = {
   instanceCount: 1,
   survivesKill: false,
   brokerCount: 3,
+  hasFeed: false,
+  isIdempotent: false,
   hasTopicFeed: false,
   sink: null,
   allowsUncleanElection: false,

@@ -35,6 +35,10 @@ test("a running cluster gets only the scenarios that leave its brokers and group
     "application-crash",
     "application-crash-before-commit",
     "application-crash-after-early-commit",
+    "repeated-input",
+    "repeated-input-restart",
+    "backlog",
+    "long-backlog",
   ]);
 });
 

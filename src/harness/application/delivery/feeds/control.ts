@@ -1,6 +1,9 @@
 import { type Clock, delay } from "../../../../base/clock.ts";
+import { must } from "../../../../base/assert.ts";
+import { ignore } from "../../../../base/ignore.ts";
 import type { Deliveries } from "../../../checks/deliveries.ts";
 import type { FeedControl } from "../../../faults/application.ts";
+import type { EventSink } from "../../../timeline/writer.ts";
 import type { Feed } from "./feed.ts";
 import type { Feeder } from "./feeder.ts";
 import { TopicFeed } from "./topic.ts";
@@ -8,10 +11,14 @@ import { TopicFeed } from "./topic.ts";
 const POLL_MS = 25;
 /** How long the application gets to deliver its input. An id that an earlier fault has lost never arrives. */
 const DRAIN_TIMEOUT_MS = 10_000;
+/** The feed rests while awaited output keeps arriving. After this time without any, a batch may need more input. */
+const REST_MS = 2_000;
 
 interface FeedControlDependencies {
   readonly feed: Feed;
+  readonly isStored: boolean;
   readonly feeder: Feeder;
+  readonly timeline: EventSink;
   readonly deliveries: Deliveries;
   /** Returns the number of the input with an id, if it has been accepted. */
   readonly inputOf: (id: string) => number | undefined;
@@ -20,10 +27,9 @@ interface FeedControlDependencies {
 
 /** Returns the means by which scenarios steer a feed. */
 export function feedControlOf(dependencies: FeedControlDependencies): FeedControl {
-  const { feed, feeder, deliveries, inputOf, clock } = dependencies;
+  const { feed, isStored, feeder, timeline, deliveries, inputOf, clock } = dependencies;
   const topicFeed = feed instanceof TopicFeed ? feed : null;
-  const inputCount = (partition: number): number =>
-    deliveries.partitions.filter((each) => each === partition).length;
+  const inputCount = (partition: number): number => deliveries.inputCounts.get(partition) ?? 0;
   const until = async (condition: () => boolean, timeoutMs: number): Promise<boolean> => {
     const endMs = clock.nowMs() + timeoutMs;
     while (!condition() && feeder.isRunning && clock.nowMs() < endMs) await delay(clock, POLL_MS);
@@ -33,6 +39,27 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
     topic: topicFeed?.topic ?? null,
     variants: feed.variants ?? [],
     send: async (variants) => (await feeder.sendNow(variants)).map((id) => inputOf(id) ?? null),
+    async repeat(inputs) {
+      const ids = inputs.map((input) => must(deliveries.ids[input], "the input is accepted"));
+      for (const input of inputs) timeline.append({ kind: "input-repeat", input });
+      // To reject a repetition, as with HTTP 409, is one way to handle it.
+      for (const id of ids) await feed.send(id).catch(ignore);
+      return ids;
+    },
+    async waitForOutput(inputs, idleMs) {
+      let [pending, progressMs] = [inputs, clock.nowMs()];
+      await until(() => {
+        const [rest, nowMs] = [pending.filter((each) => deliveries.isPending(each)), clock.nowMs()];
+        if (rest.length < pending.length) [pending, progressMs] = [rest, nowMs];
+        feeder.isPaused = nowMs < progressMs + REST_MS;
+        return pending.length === 0 || nowMs > progressMs + idleMs;
+      }, Infinity);
+      feeder.isPaused = false;
+      return pending.length === 0;
+    },
+    isStored,
+    arrivedCount: () => deliveries.arrivedCount,
+    arrivalsPerMs: () => feeder.arrivalsPerMs,
     inputCount,
     usePartitions: (count) => topicFeed?.usePartitions(count),
     waitForInputs: (partition, count, timeoutMs) =>

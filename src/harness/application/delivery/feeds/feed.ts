@@ -28,7 +28,7 @@ export interface Feed {
   readonly chosenKeys?: ReadonlyMap<string, string>;
   /** Runs before the application starts. */
   prepare?(): Promise<void>;
-  /** Sends one input. Resolves when it is accepted, and rejects otherwise. No id is passed twice. */
+  /** Sends one input. Resolves when it is accepted, and rejects otherwise. An id always gives the same bytes. */
   send(id: string, variant?: InputVariant): Promise<Receipt>;
   /** Releases the connections. Inputs in flight are not accepted. */
   close?(): void;

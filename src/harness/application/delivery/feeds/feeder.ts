@@ -68,6 +68,13 @@ export class Feeder {
     return Array.from({ length: this.#sentCount }, (_, position) => this.idAt(position));
   }
 
+  /** The recent rate of arrivals. The application may be able to handle far more. */
+  get arrivalsPerMs(): number {
+    const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
+    if (oldest === undefined || newest === undefined) return 0;
+    return (newest.arrived - oldest.arrived) / Math.max(1, newest.timeMs - oldest.timeMs);
+  }
+
   idAt(position: number): string {
     return String(this.#options.firstId + position);
   }
@@ -164,11 +171,8 @@ export class Feeder {
 
   /** A slow application gets half of what it handles. Otherwise each recovery would leave a larger backlog for the next. */
   #trickleMs(): number {
-    const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
-    if (oldest === undefined || newest === undefined || newest.arrived === oldest.arrived)
-      return TRICKLE_MS;
-    const gapMs = (newest.timeMs - oldest.timeMs) / (newest.arrived - oldest.arrived);
-    return Math.max(TRICKLE_MS, 2 * gapMs);
+    const { arrivalsPerMs } = this;
+    return Math.max(TRICKLE_MS, arrivalsPerMs === 0 ? 0 : 2 / arrivalsPerMs);
   }
 
   /** Counts only the ids after the newest arrival, so that lost ids never slow the feed down. */

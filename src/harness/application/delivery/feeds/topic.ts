@@ -3,16 +3,19 @@ import { checked } from "../../../../client/checked.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { partitionForKey } from "../../../../client/partitioner.ts";
 import { PartitionProducer } from "../../../../client/producer.ts";
+import { writeTransaction } from "../../../../client/transaction.ts";
 import { Deadline, Pending } from "../../../../client/wait.ts";
 import { APIS } from "../../../../protocol/apis.ts";
 import { errorName, isRetriable } from "../../../../protocol/errors/kafka-error.ts";
-import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
+import { FEED_CLIENT_ID, type InputVariant } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
 
 const NEW_TOPIC_PARTITIONS = 3;
 const CREATE_TIMEOUT_MS = 5_000;
+/** How long a transaction stays open. Consumers fetch meanwhile, and ordinary input queues up behind it. */
+const OPEN_TRANSACTION_MS = 1_000;
 
 export const TOPIC_FEED: EndpointKind<FeedSpec> = {
   ...TOPIC,
@@ -28,6 +31,7 @@ export const TOPIC_FEED: EndpointKind<FeedSpec> = {
 /** Produces each input as a record, to the partition that Kafka's Java producer would choose for its key. */
 export class TopicFeed implements Feed {
   readonly maxInFlight = 10_000;
+  readonly variants = ["aborted", "committed"] as const;
   readonly topic: string;
   readonly chosenKeys = new Map<string, string>();
   readonly #client: ClusterClient;
@@ -65,10 +69,22 @@ export class TopicFeed implements Feed {
     }
   }
 
-  async send(id: string): Promise<Receipt> {
+  async send(id: string, variant?: InputVariant): Promise<Receipt> {
     const input = this.#inputs.bytesOf(id);
     const key = input.key ?? this.#sharedKeyOf(id);
     const partition = partitionForKey(key, this.#producers.length);
+    if (variant === "aborted" || variant === "committed") {
+      const transaction = {
+        transactionalId: `${FEED_CLIENT_ID}-${id}`,
+        topic: this.topic,
+        partition,
+        record: { ...input, key },
+        openMs: OPEN_TRANSACTION_MS,
+        isCommitted: variant === "committed",
+      };
+      const offset = await writeTransaction(this.#client, transaction, this.#closed.signal);
+      return { partition, offset };
+    }
     const producer = must(this.#producers[partition], "the feed has been prepared");
     return { partition, offset: await producer.send({ ...input, key }) };
   }

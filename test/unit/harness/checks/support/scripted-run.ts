@@ -17,6 +17,7 @@ export interface RequestOptions {
   readonly group?: string;
   readonly acks?: number;
   readonly timeoutMs?: number;
+  readonly pollIntervalMs?: number;
   /** The errors of the response, or null for none. Default: a success. */
   readonly errors?: readonly string[] | null;
   readonly clientId?: string;
@@ -46,7 +47,7 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
     topics: [{ topic, partitions: [partition] }],
     groups: group === undefined ? [] : [group],
     transactionalIds: [],
-    sender: { port: 40_000, acks, timeoutMs },
+    sender: { port: 40_000, acks, timeoutMs, pollIntervalMs: options.pollIntervalMs },
   };
   const requests = errors === null ? [arrival] : [arrival, { ...arrival, errors }];
   return requests.map((request) => ({ kind: "request", process, request }));

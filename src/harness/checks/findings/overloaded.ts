@@ -1,0 +1,125 @@
+import type { OutputLine, RequestEvent, RunEvent } from "../../timeline/run-events.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { getOrCreate } from "../evidence/collections.ts";
+import type { RunEvidence } from "./check.ts";
+import type { Findings, Tally } from "./findings.ts";
+import { generalFix } from "./fix.ts";
+
+const BACKLOGS: ReadonlySet<string> = new Set(["backlog", "long-backlog"]);
+const EVICTION_ERRORS: ReadonlySet<string> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
+/** A process may take a moment to exit after its error, and its last lines may follow the exit. */
+const ERROR_WINDOW = { beforeMs: 5_000, afterMs: 500 };
+/** The lines that may name an error, best first. The frames of a stack trace are indented. */
+const ERROR_LINES = [
+  /^(?!\s).*\w(Error|Exception)\b/,
+  /^(?!\s).*(error|fatal|panic|exceeded|expired|out of memory)/i,
+];
+const MAX_QUOTE_LENGTH = 300;
+
+/** An exit or an eviction that no fault has caused. */
+interface Interruption {
+  readonly code: "exit-under-backlog" | "eviction-under-backlog";
+  readonly process: string;
+  readonly timeMs: number;
+}
+
+/** Reports the exits and evictions under a backlog, each with the error that the process printed at that time. */
+export function findOverloaded(
+  evidence: Evidence,
+  { output }: RunEvidence,
+  findings: Findings,
+): void {
+  const interruptions = new Interruptions();
+  for (const event of evidence.source.runEvents()) interruptions.read(event);
+  // Lines differ in their timestamps, so the first interruption of a process speaks for the others.
+  const tallies = new Map<string, Tally>();
+  for (const each of interruptions.underBacklog) {
+    const { code, process, timeMs } = each;
+    const tally = getOrCreate(tallies, `${code} ${process}`, () =>
+      findings.tally({
+        kind: "overloaded",
+        severity: "warning",
+        isEndToEnd: true,
+        log: null,
+        clientId: null,
+        group: null,
+        explanation: {
+          fault: null,
+          cause: { code, process, line: errorLineOf(output, each) },
+          fix:
+            code === "exit-under-backlog"
+              ? generalFix("poll-in-time", "bound-memory")
+              : generalFix("poll-in-time"),
+        },
+      }),
+    );
+    tally.addMissing(null, null, timeMs);
+  }
+}
+
+function errorLineOf(
+  output: readonly OutputLine[],
+  { process, timeMs }: Interruption,
+): string | null {
+  const [fromMs, toMs] = [timeMs - ERROR_WINDOW.beforeMs, timeMs + ERROR_WINDOW.afterMs];
+  const near = output.filter(
+    (line) => line.process === process && fromMs <= line.timeMs && line.timeMs <= toMs,
+  );
+  const [best] = ERROR_LINES.flatMap((form) => near.findLast(({ text }) => form.test(text)) ?? []);
+  return best?.text.trim().slice(0, MAX_QUOTE_LENGTH) ?? null;
+}
+
+/** The membership of a process since its last start. */
+interface Member {
+  joinedMs: number;
+  pollIntervalMs: number;
+  evictedMs: number | null;
+}
+
+/** Collects the interruptions from the begin of a backlog to the next step, unless another fault overlaps with it. */
+class Interruptions {
+  readonly underBacklog: Interruption[] = [];
+  readonly #members = new Map<string, Member>();
+  #sinceMs = Infinity;
+  #lastExited = "";
+
+  read(event: RunEvent): void {
+    const { timeMs } = event;
+    if (event.kind === "step-begin")
+      this.#sinceMs = event.names.every((name) => BACKLOGS.has(name)) ? timeMs : Infinity;
+    else if (event.kind === "phase" && event.phase === "stopping") this.#sinceMs = Infinity;
+    else if (event.kind === "process-start") this.#members.delete(event.process);
+    else if (event.kind === "process-exit") this.#lastExited = event.process;
+    else if (event.kind === "crash") this.#add("exit-under-backlog", this.#lastExited, timeMs);
+    else if (event.kind === "request") this.#readRequest(event);
+  }
+
+  /** A shutdown ends a membership too, so an eviction counts only when the same process has joined again. */
+  #readRequest({ process, request }: RequestEvent): void {
+    const { api, errors, sender, timestampMs } = request;
+    const member = getOrCreate(this.#members, process, () => ({
+      joinedMs: Infinity,
+      pollIntervalMs: Infinity,
+      evictedMs: null,
+    }));
+    member.pollIntervalMs = sender.pollIntervalMs ?? member.pollIntervalMs;
+    if (endsMembership(request, member)) member.evictedMs ??= timestampMs;
+    if (errors?.length !== 0 || (api !== "SyncGroup" && api !== "ConsumerGroupHeartbeat")) return;
+    if (member.evictedMs !== null) this.#add("eviction-under-backlog", process, member.evictedMs);
+    member.joinedMs = timestampMs;
+    member.evictedMs = null;
+  }
+
+  #add(code: Interruption["code"], process: string, timeMs: number): void {
+    if (timeMs >= this.#sinceMs) this.underBacklog.push({ code, process, timeMs });
+  }
+}
+
+/** The coordinator removes a member whose heartbeats stop, and a client leaves by itself when its poll interval has passed. */
+function endsMembership(
+  { api, errors, timestampMs }: RequestEvent["request"],
+  { joinedMs, pollIntervalMs }: Member,
+): boolean {
+  if (api === "LeaveGroup") return timestampMs >= joinedMs + pollIntervalMs;
+  return timestampMs > joinedMs && (errors ?? []).some((error) => EVICTION_ERRORS.has(error));
+}

@@ -1,0 +1,202 @@
+// Scenarios in which valid input comes differently than usual: all at once, in transactions, or twice.
+import type { InputVariant } from "../../timeline/run-events.ts";
+import type { ApplicationTimeouts, FeedControl } from "../application.ts";
+import { FETCHES, isPipeline, WRITES } from "../steps.ts";
+import type { HeldRequest } from "../target.ts";
+import type { Scenario, ScenarioRun, Situation } from "../types.ts";
+
+/** Bursts grow by `factor` until one takes `workMs`, or until the next would exceed `maxCount`. */
+const BURST = { minCount: 4, maxCount: 1_000, factor: 4, workMs: 1_200 };
+
+/** The work in a pile, its max size, and the longest timeout of a group member that it outlasts. */
+interface Pile {
+  readonly workMs: number;
+  readonly maxCount: number;
+  readonly maxTimeoutMs: number;
+}
+const SHORT_PILE: Pile = { workMs: 2_500, maxCount: 2_000, maxTimeoutMs: 20_000 };
+const LONG_PILE: Pile = { workMs: 20_000, maxCount: 10_000, maxTimeoutMs: 45_000 };
+
+/** Consecutive ids go to different partitions, of which a new topic has three. */
+const SPREAD_COUNT = 3;
+/** How long a marker stays the last entry of its partition, and how long a later repetition waits. */
+const QUIET_MS = 700;
+
+const INPUT_SCENARIO = {
+  apis: [...WRITES, ...FETCHES],
+  needs: ["application"],
+  isOnInput: true,
+} as const;
+
+export const BACKLOG: Scenario = {
+  ...INPUT_SCENARIO,
+  description: "Bursts of input come, and more piles up while an instance is down.",
+  estimatedMs: 9_000,
+  isDefault: isFed,
+  appliesTo: isFed,
+  play: withFeed((run, feed, first) => playBacklog(run, feed, first, SHORT_PILE)),
+};
+
+export const LONG_BACKLOG: Scenario = {
+  ...INPUT_SCENARIO,
+  description: "Input for at least 20 seconds of work piles up while an instance is down.",
+  estimatedMs: 35_000,
+  appliesTo: isFed,
+  play: withFeed((run, feed, first) => playBacklog(run, feed, first, LONG_PILE)),
+};
+
+export const ABORTED_INPUT: Scenario = {
+  ...INPUT_SCENARIO,
+  description: "Some input comes in transactions, most of which are aborted.",
+  estimatedMs: 4_000,
+  // Holdfast begins no transaction on a cluster that it has not started.
+  needs: ["admin", "application"],
+  isDefault: isPipeline,
+  appliesTo: isPipeline,
+  play: withFeed(async (run, feed) => {
+    if (!(await sendTransactions(run, feed, ["committed", ...spread("aborted")]))) return;
+    await feed.whileDrained(async () => {
+      await feed.send(spread("aborted"));
+      await run.wait(QUIET_MS);
+      run.log("For a moment, the marker of an abort was the last entry of a partition.");
+    });
+  }),
+};
+
+export const ABORTED_INPUT_RESTART: Scenario = {
+  ...ABORTED_INPUT,
+  description: "Input is aborted while an instance is down, so that it resumes at those records.",
+  estimatedMs: 6_000,
+  isDefault: false,
+  play: withFeed((run, feed, first) =>
+    run.restartApplication(first, () => sendTransactions(run, feed, spread("aborted"))),
+  ),
+};
+
+export const REPEATED_INPUT: Scenario = {
+  ...INPUT_SCENARIO,
+  description: "Some inputs are sent twice: at once, or after their output has arrived.",
+  estimatedMs: 2_000,
+  isDefault: isFedIdempotent,
+  appliesTo: isFedIdempotent,
+  play: withFeed(async (run, feed) => {
+    const earlier = await sendOrdinary(feed, SPREAD_COUNT);
+    for (let count = 0; count < SPREAD_COUNT; count += 1)
+      await repeat(run, feed, await sendOrdinary(feed, 1));
+    await feed.waitForOutput(earlier, run.timeouts().recoveryMs);
+    await run.wait(QUIET_MS);
+    await repeat(run, feed, earlier);
+  }),
+};
+
+export const REPEATED_INPUT_RESTART: Scenario = {
+  ...REPEATED_INPUT,
+  description: "Some inputs are sent again after an instance has restarted.",
+  estimatedMs: 6_000,
+  isDefault: false,
+  play: withFeed(async (run, feed, first) => {
+    const earlier = await sendOrdinary(feed, SPREAD_COUNT);
+    await feed.waitForOutput(earlier, run.timeouts().recoveryMs);
+    // Both copies of these are there at the start, and so come in one batch.
+    const pileUp = async () => repeat(run, feed, await sendOrdinary(feed, SPREAD_COUNT));
+    if (await run.restartApplication(first, feed.isStored ? pileUp : undefined))
+      await repeat(run, feed, earlier);
+  }),
+};
+
+function isFed({ isService, hasFeed, sink }: Situation): boolean {
+  return isService && hasFeed && sink !== null;
+}
+
+function isFedIdempotent(situation: Situation): boolean {
+  return isFed(situation) && situation.isIdempotent;
+}
+
+/** These scenarios hold no request. The first only shows that the application runs, and which instance to restart. */
+function withFeed(
+  play: (run: ScenarioRun, feed: FeedControl, first: HeldRequest) => Promise<unknown>,
+): Scenario["play"] {
+  return async (run, first) => {
+    await run.allowTraffic();
+    if (run.feed === null) run.skip("The run does not supply the application's input.");
+    else await play(run, run.feed, first);
+  };
+}
+
+async function playBacklog(
+  run: ScenarioRun,
+  feed: FeedControl,
+  first: HeldRequest,
+  pile: Pile,
+): Promise<void> {
+  const perMs = await measureWithBursts(run, feed);
+  // A restart could cure a stall, and only a topic or a file keeps input while the application is down.
+  if (perMs === null || !feed.isStored) return;
+  const count = countOf(perMs * workMsOf(pile, run.timeouts()), pile.maxCount);
+  let inputs: readonly number[] = [];
+  await run.restartApplication(first, async () => {
+    inputs = await sendOrdinary(feed, count);
+    run.log(`${inputs.length} inputs piled up.`);
+  });
+  await feed.waitForOutput(inputs, run.timeouts().recoveryMs);
+}
+
+/**
+ * Resolves with the inputs that the application handles in a millisecond, or with null if a burst has not arrived.
+ * The time includes the latency of the output, so the result errs toward a smaller backlog.
+ */
+async function measureWithBursts(run: ScenarioRun, feed: FeedControl): Promise<number | null> {
+  let count = countOf(feed.arrivalsPerMs() * 2 * BURST.workMs, BURST.maxCount);
+  for (; ; count *= BURST.factor) {
+    const [startMs, arrivedCount] = [run.elapsedMs(), feed.arrivedCount()];
+    const inputs = await sendOrdinary(feed, count);
+    if (inputs.length === 0) return null;
+    run.log(`A burst of ${inputs.length} inputs came.`);
+    if (!(await feed.waitForOutput(inputs, run.timeouts().recoveryMs))) return null;
+    const tookMs = Math.max(1, run.elapsedMs() - startMs);
+    if (tookMs >= BURST.workMs || count * BURST.factor > BURST.maxCount)
+      return (feed.arrivedCount() - arrivedCount) / tookMs;
+  }
+}
+
+/** One poll may return only the partitions of one broker, so a pile needs the work of two poll intervals. */
+function workMsOf({ workMs, maxTimeoutMs }: Pile, timeouts: ApplicationTimeouts): number {
+  const ifShort = (timeoutMs: number): number => (timeoutMs <= maxTimeoutMs ? timeoutMs : 0);
+  return Math.max(workMs, 1.25 * ifShort(timeouts.sessionMs), 2 * ifShort(timeouts.pollIntervalMs));
+}
+
+function countOf(wanted: number, maxCount: number): number {
+  return Math.min(maxCount, Math.max(BURST.minCount, Math.ceil(wanted)));
+}
+
+function spread(variant: InputVariant): InputVariant[] {
+  return Array.from({ length: SPREAD_COUNT }, () => variant);
+}
+
+/** Resolves with the inputs that were accepted. */
+async function sendOrdinary(feed: FeedControl, count: number): Promise<number[]> {
+  const inputs = await feed.send(Array.from({ length: count }, () => null));
+  return inputs.filter((input) => input !== null);
+}
+
+/** Resolves with whether the cluster has taken any. */
+async function sendTransactions(
+  run: ScenarioRun,
+  feed: FeedControl,
+  variants: readonly InputVariant[],
+): Promise<boolean> {
+  const inputs = feed.variants.includes("aborted") ? await feed.send(variants) : [];
+  const count = inputs.filter((input, at) => input !== null && variants[at] === "aborted").length;
+  if (count === 0) run.skip("The feed could not write its input in a transaction.");
+  else run.log(`The feed wrote ${count} inputs in transactions, and aborted them.`);
+  return count > 0;
+}
+
+async function repeat(
+  run: ScenarioRun,
+  feed: FeedControl,
+  inputs: readonly number[],
+): Promise<void> {
+  const ids = await feed.repeat(inputs);
+  if (ids.length > 0) run.log(`The feed sent ${ids.join(", ")} again.`);
+}
