@@ -179,6 +179,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   field("outages"),
   ...fieldFolder("mutants"),
   ...fieldFolder("reported/dependencies", "go"),
+  ...fieldFolder("reported/input", "go"),
   ...namesIn("cases").map((name) =>
     reported(name, { buggy: "--budget 10m", fixed: "--budget 5m" }),
   ),

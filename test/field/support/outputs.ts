@@ -1,4 +1,5 @@
-import { type FieldApplication, observePipeline } from "./application.ts";
+import { writeFileSync } from "node:fs";
+import { type FieldApplication, idsInFile, observePipeline } from "./application.ts";
 import { observeHttpService } from "./http-service.ts";
 import { observeDatabase } from "./postgres.ts";
 
@@ -13,6 +14,17 @@ const INPUT = { topic: ["orders:3"], feed: "topic:orders" };
 export const TOPIC: Output = {
   description: { ...INPUT, topic: ["orders:3", "invoices:3"], expect: ["topic:invoices"] },
   observe: observePipeline,
+};
+
+export const FILE: Output = {
+  description: { ...INPUT, expect: ["file:invoices.log"] },
+  observe(folder) {
+    const file = `${folder}/invoices.log`;
+    writeFileSync(file, "");
+    return {
+      read: async (idsIn) => ({ accepted: await idsIn("orders"), arrived: idsInFile(file) }),
+    };
+  },
 };
 
 export const TABLE: Output = {
