@@ -30,7 +30,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
   "src/harness":
-    "timeline < faults < wire < checks < report < control < targets < application < engine",
+    "timeline < codecs, faults < wire < checks < report < control < targets < application < engine",
   "src/harness/faults": ". < scenarios < outcomes",
   "src/harness/wire": ". < dependency, kafka",
   "src/harness/wire/dependency": "protocol.ts < http, postgresql < .",
@@ -189,9 +189,9 @@ describe("architecture", () => {
 
     test("import no module that does I/O", () => {
       // An allowlist, so that a new module is noticed. These only compute, and
-      // node:module only loads the native CRC-32C.
+      // node:module only loads the native CRC-32C. The libraries for schemas are given texts, never paths.
       const pure =
-        /^(\.|node:(buffer|crypto|module|util|zlib)$|crc-32|@node-rs\/crc32|@bokuweb\/zstd-wasm)/;
+        /^(\.|node:(buffer|crypto|module|util|zlib)$|crc-32|@node-rs\/crc32|@bokuweb\/zstd-wasm|avsc|protobufjs|ajv)/;
       const wrong = loaded.flatMap(({ path, imports }) =>
         imports.filter((each) => !pure.test(each)).map((each) => `${path} imports ${each}`),
       );

@@ -1,4 +1,5 @@
 import { loadCodec } from "../../protocol/records/compression.ts";
+import { Decoder } from "../codecs/decoder.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { countUnresolved } from "./findings/abandoned.ts";
 import { CHECKS } from "./findings/all.ts";
@@ -36,7 +37,7 @@ export async function runChecks(
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
-  const run = readRun(evidence);
+  const run = readRun(evidence, await Decoder.of(source.runEvents()));
   const { arrivals = null, output = [] } = run ?? {};
   const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {

@@ -1,3 +1,4 @@
+import type { Decoder } from "../codecs/decoder.ts";
 import type { Obstacle, OutputLine } from "../timeline/run-events.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
@@ -34,7 +35,7 @@ export interface CheckedRun {
  * Passes the saved events of a run to the same checks that have read them live (rule `pure-verdict`). Returns undefined
  * if the timeline has no run.
  */
-export function readRun(evidence: Evidence): CheckedRun | undefined {
+export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
   const [check, coverage, fatalExits] = [new Liveness(), new Coverage(), new FatalExits()];
   const dependencies = new DependencyUse();
@@ -49,7 +50,8 @@ export function readRun(evidence: Evidence): CheckedRun | undefined {
     if (event.kind === "output") keepRecent(output, event);
   }
   const { deliveries, aggregate } = check;
-  const arrivals = deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries);
+  const arrivals =
+    deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries, decoder);
   const result = check.result(arrivals && finalSinksOf(arrivals));
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
   if (arrivals !== null) {

@@ -1,4 +1,5 @@
 import { SystemClock } from "../../base/clock.ts";
+import { checkSchemaFiles } from "../application/delivery/spec.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
@@ -29,6 +30,7 @@ export async function replayRun(
 ): Promise<RunReport> {
   checkPlatform();
   const whole = configOf(options);
+  await checkSchemaFiles(options);
   const { config, obstacles } =
     replay?.skipsUnsupported === true
       ? withoutUnsupportedSteps(whole)

@@ -40,6 +40,7 @@ export type RunFact =
   | InputRepeatEvent
   | InputErrorEvent
   | CheckResultEvent
+  | SchemaEvent
   | SinkReadEvent
   | SinkContentsEvent;
 
@@ -420,6 +421,25 @@ export interface CheckResultEvent {
   readonly status: string;
   /** Its last lines, on stdout and stderr. */
   readonly lines: readonly string[];
+}
+
+/** The run has fetched a schema from the registry, to decode the records that have its id. */
+export interface SchemaEvent {
+  readonly kind: "schema";
+  readonly id: number;
+  readonly schema: Schema;
+}
+
+export interface Schema {
+  readonly format: "avro" | "protobuf" | "json-schema";
+  readonly text: string;
+  readonly references: readonly SchemaReference[];
+}
+
+/** A schema that another imports, by the name that it has there. */
+export interface SchemaReference {
+  readonly name: string;
+  readonly schema: Schema;
 }
 
 /** A sink has been read while the application runs. An output is a record or line with the id of an input. */

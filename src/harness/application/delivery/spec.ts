@@ -3,10 +3,12 @@ import type { Guarantee } from "../../checks/types.ts";
 import { type DependencyOptions, withAddresses } from "../dependency-option.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
 import type { Endpoint, EndpointKind } from "./common/endpoint.ts";
-import { ID, type Templates } from "./common/templates.ts";
+import { parseSchemaFile, type SchemaFile } from "./common/schema-file.ts";
+import { hasId, ID, type Templates } from "./common/templates.ts";
 import type { FeedSpec } from "./feeds/feed.ts";
 import { FILE_FEED } from "./feeds/file.ts";
 import { HTTP_FEED } from "./feeds/http.ts";
+import { Inputs, type Schemas } from "./feeds/inputs.ts";
 import { STDIN_FEED } from "./feeds/stdin.ts";
 import { TCP_FEED } from "./feeds/tcp.ts";
 import { TOPIC_FEED } from "./feeds/topic.ts";
@@ -28,8 +30,14 @@ export interface DeliveryOptions {
   readonly feed?: string | undefined;
   /** The template of an input's key, which may have `{id}`. Default: the id, or with `ordered` one key per partition. */
   readonly key?: string | undefined;
-  /** The template of an input's value, with `{id}`. Default: `{"id":{id}}`. */
+  /** The template of an input's value, with `{id}` or `{uuid}`. `{now}` is the time in ms. Default: `{"id":{id}}`. */
   readonly value?: string | undefined;
+  /** The schema with which `value`, as JSON, is encoded: `FILE.avsc`, `FILE.proto`, `FILE.proto#Message` or `FILE.json`. */
+  readonly schema?: string | undefined;
+  /** The same for `key`. */
+  readonly keySchema?: string | undefined;
+  /** Whether an encoded key or value starts with its schema's id in the registry. Default: `"confluent"` for a topic. */
+  readonly wireFormat?: "confluent" | "plain" | undefined;
   /** The templates of an input's record headers or HTTP headers, by name. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Inputs per second. Default: 20, and fewer while the application falls behind. */
@@ -56,6 +64,7 @@ export interface DeliveryOptions {
 export interface DeliverySpec {
   readonly feed: FeedSpec | null;
   readonly templates: Templates;
+  readonly schemas: Schemas;
   /** Inputs per second, or null to adapt to the application. */
   readonly rate: number | null;
   readonly accepted: AcceptedSpec | null;
@@ -78,9 +87,11 @@ export function deliverySpecOf(
       ...endpointOf(option, name, SINKS, withAddresses(name, options.dependencies)),
       isAlternative,
     }));
+  const feed = feedSpecOf(options);
   const spec: DeliverySpec = {
-    feed: feedSpecOf(options),
+    feed,
     templates: { key, value, headers },
+    schemas: schemasOf(feed, options),
     rate,
     accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED),
     check: options.check === undefined ? null : withAddresses(options.check, options.dependencies),
@@ -94,8 +105,17 @@ export function deliverySpecOf(
   checkDistinct(spec);
   checkFeedOptions(spec.feed, options);
   checkRate(rate);
-  if (spec.feed !== null) checkTemplates(spec.feed, options);
+  if (feed !== null) {
+    checkTemplates(feed, options);
+    checkSchemas(feed, spec, options);
+  }
   return spec;
+}
+
+/** Reads the schemas of the options, and checks that the templates fit them. Rejects with ClusterError INVALID_ARGUMENT. */
+export function checkSchemaFiles(options: Parameters<typeof deliverySpecOf>[0]): Promise<void> {
+  const { templates, schemas } = deliverySpecOf(options);
+  return new Inputs(templates, schemas).load();
 }
 
 /** Parses the `feed` option, whose traits other parts of a run depend on. Throws ClusterError INVALID_ARGUMENT. */
@@ -123,6 +143,39 @@ function endpointOf<Parsed extends Endpoint>(
     return { ...kind.parse(argument), name };
   } catch (error) {
     return fail(`Invalid ${option} "${name}". ${messageOf(error)}.`);
+  }
+}
+
+function schemasOf(feed: FeedSpec | null, options: DeliveryOptions): Schemas {
+  const fileOf = (flag: string, text: string | undefined): SchemaFile | undefined => {
+    try {
+      return text === undefined ? undefined : parseSchemaFile(flag, text);
+    } catch (error) {
+      return fail(`Invalid ${flag} "${String(text)}". ${messageOf(error)}.`);
+    }
+  };
+  return {
+    key: fileOf("--key-schema", options.keySchema),
+    value: fileOf("--schema", options.schema),
+    topic: options.wireFormat === "plain" ? undefined : feed?.topic,
+  };
+}
+
+function checkSchemas(
+  { carries, name }: FeedSpec,
+  { templates, schemas: { key, value } }: DeliverySpec,
+  { wireFormat }: DeliveryOptions,
+): void {
+  if (wireFormat !== undefined && key === undefined && value === undefined)
+    fail("--wire-format needs a schema. Add --schema, or remove --wire-format.");
+  if (wireFormat === "confluent" && carries !== "record")
+    fail("--wire-format confluent needs topic:NAME as --feed. Remove --wire-format.");
+  if (key !== undefined && templates.key === null)
+    fail("--key-schema with --guarantee ordered needs keys that repeat. Add a --key without {id}.");
+  if (value !== undefined && value.format !== "json-schema" && carries === "line") {
+    fail(
+      `${value.option} makes binary values, but each input of "${name}" is a line of text. Use topic:NAME or an HTTP URL as --feed.`,
+    );
   }
 }
 
@@ -176,21 +229,25 @@ function identityOf(endpoint: Endpoint): string {
 
 function checkFeedOptions(
   feed: FeedSpec | null,
-  { key, value, headers = {}, rate }: DeliveryOptions,
+  { key, value, headers = {}, rate, schema, keySchema, wireFormat }: DeliveryOptions,
 ): void {
   const [header] = Object.keys(headers);
-  const given = Object.entries({
+  const given: Record<string, unknown> = {
     "--key": key,
     "--value": value,
+    "--schema": schema,
+    "--key-schema": keySchema,
+    "--wire-format": wireFormat,
     "--header": header,
     "--rate": rate,
-  });
-  const [option] = given.find(([, each]) => each !== undefined) ?? [];
+  };
+  const [option] = Object.entries(given).find(([, each]) => each !== undefined) ?? [];
   if (feed === null && option !== undefined)
     fail(`${option} describes the input of --feed. Add --feed, or remove ${option}.`);
   const { carries } = feed ?? {};
-  if (key !== undefined && carries !== "record")
-    fail("--key needs topic:NAME as --feed. Remove --key.");
+  for (const flag of ["--key", "--key-schema"])
+    if (given[flag] !== undefined && carries !== "record")
+      fail(`${flag} needs topic:NAME as --feed. Remove ${flag}.`);
   if (header !== undefined && carries === "line")
     fail("--header needs topic:NAME or an HTTP URL as --feed. Remove --header.");
 }
@@ -202,7 +259,7 @@ function checkRate(rate: number | null): void {
 
 function checkTemplates(feed: FeedSpec, { key, value = ID, headers = {} }: DeliveryOptions): void {
   const templates = [value, key, feed.url, ...Object.values(headers)];
-  if (!templates.some((template) => template?.includes(ID))) {
+  if (!templates.some((template) => hasId(template ?? ""))) {
     fail(`The --value template "${value}" has no ${ID}. Add it, as in {"id":${ID}}.`);
   }
   if (feed.carries === "request") checkHttpHeaders(headers);

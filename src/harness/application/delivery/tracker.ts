@@ -3,18 +3,21 @@ import { delay } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
 import { Deliveries } from "../../checks/deliveries.ts";
-import { IdMatcher } from "../../checks/evidence/id-matcher.ts";
+import { type Content, IdMatcher } from "../../checks/evidence/id-matcher.ts";
+import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
 import type { OutputLine } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import type { AcceptedIds } from "./accepted.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
 import { claimFile, releaseFile } from "./common/file-claim.ts";
+import { RegistryClient } from "./common/registry-client.ts";
 import { reasonOf } from "./common/text.ts";
 import { feedControlOf } from "./feeds/control.ts";
 import type { Feed, Receipt } from "./feeds/feed.ts";
 import { Feeder } from "./feeds/feeder.ts";
 import { Inputs } from "./feeds/inputs.ts";
+import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
 import type { DeliverySpec } from "./spec.ts";
@@ -49,6 +52,9 @@ export class DeliveryTracker {
   readonly #spec: DeliverySpec;
   readonly #dependencies: DeliveryTrackerDependencies;
   readonly #matcher: IdMatcher;
+  readonly #registry: RegistryClient;
+  /** Unset for fed ids, which are found in any bytes. */
+  readonly #schemas: SchemaFetcher | undefined;
   readonly #inputs: Inputs;
   readonly #feed: Feed | null;
   readonly #feeder: Feeder | null;
@@ -63,12 +69,16 @@ export class DeliveryTracker {
   constructor(spec: DeliverySpec, dependencies: DeliveryTrackerDependencies) {
     const { timeline, clock } = dependencies;
     const deliveries = timeline.follow(new Deliveries());
-    const matcher = new IdMatcher(spec.feed === null ? "reported" : "fed");
+    const decoder = new Decoder();
+    const matcher = new IdMatcher(spec.feed === null ? "reported" : "fed", decoder);
     this.deliveries = deliveries;
     this.#spec = spec;
     this.#dependencies = dependencies;
     this.#matcher = matcher;
-    this.#inputs = new Inputs(spec.templates);
+    this.#registry = new RegistryClient(dependencies.schemaRegistryUrl);
+    this.#schemas =
+      spec.accepted === null ? undefined : new SchemaFetcher(this.#registry, decoder, timeline);
+    this.#inputs = new Inputs(spec.templates, spec.schemas, clock);
     this.#feed = spec.feed?.open(this.#inputs, dependencies) ?? null;
     this.#feeder =
       this.#feed &&
@@ -83,7 +93,7 @@ export class DeliveryTracker {
     this.#accepted =
       spec.accepted?.open((id, partition) => this.#accept(id, { partition })) ?? null;
     this.#sinks = spec.sinks.map((each) => {
-      const [{ name }, sink] = [each, each.open(dependencies)];
+      const [{ name }, sink] = [each, each.open(dependencies, this.#schemas)];
       const watcher = new SinkWatcher({ timeline, name, sink, matcher, deliveries, clock });
       return { name, sink, watcher };
     });
@@ -101,14 +111,17 @@ export class DeliveryTracker {
   }
 
   /**
-   * Runs before the application starts. Creates the feed's topic, empties the file of the feed or of the accepted
+   * Runs before the application starts. Registers the feed's schemas, creates its topic, empties the file of the feed or of the accepted
    * ids, and notes what the sinks already hold. Rejects with ClusterError START_FAILED.
    */
   async prepare(): Promise<void> {
     const { feed, accepted } = this.#spec;
     const source = feed ?? accepted;
     if (source?.path !== undefined) await preparing(source.name, claimFile(source.path));
-    if (feed !== null) await preparing(feed.name, this.#feed?.prepare?.());
+    if (feed !== null) {
+      await preparing(feed.name, this.#inputs.prepare(this.#registry));
+      await preparing(feed.name, this.#feed?.prepare?.());
+    }
     for (const { name, sink } of this.#sinks) {
       // The old result of a query cannot have this run's fed ids.
       if (feed === null || sink.oldLines === undefined) await preparing(name, sink.prepare?.());
@@ -124,12 +137,12 @@ export class DeliveryTracker {
   }
 
   /**
-   * Returns the numbers of the inputs whose ids are in a text. The application may pass an input on before the feed has
+   * Returns the numbers of the inputs whose ids are in a text or bytes. The application may pass an input on before the feed has
    * its response. Such an input has no number yet, and gets the complement of its position in the feed, which is negative.
    */
-  inputsIn(text: string): readonly number[] {
-    if (this.#feeder === null) return this.#matcher.find(text);
-    return this.#feeder.positionsIn(text).map((position) => this.numberOf(~position));
+  inputsIn(content: Content): readonly number[] {
+    if (this.#feeder === null) return this.#matcher.find(content);
+    return this.#feeder.positionsIn(content).map((position) => this.numberOf(~position));
   }
 
   /** Returns the final number of a result of `inputsIn` if it has been accepted by now, and else the same number. */
@@ -211,6 +224,7 @@ export class DeliveryTracker {
     await this.stopFeed();
     await this.#readAccepted();
     await Promise.all(this.#sinks.map(({ watcher }) => watcher.finish()));
+    await this.#schemas?.fetchLatest(this.deliveries.fetchedTopics);
     const path = (this.#spec.feed ?? this.#spec.accepted)?.path;
     if (path !== undefined && this.#isPrepared) await releaseFile(path);
   }

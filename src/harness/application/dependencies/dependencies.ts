@@ -3,6 +3,7 @@ import { connect } from "node:net";
 import { type Address, addressText } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
+import type { Content } from "../../checks/evidence/id-matcher.ts";
 import type { DependencyControl } from "../../faults/dependency.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyCallEvent, RunFact } from "../../timeline/run-events.ts";
@@ -43,7 +44,7 @@ export class Dependencies implements Routes {
     this.#context = context;
     this.#relays = new DependencyRelays({
       timeline: { append: (fact) => this.#record(fact) },
-      inputsIn: (bytes) => context.inputs().inputsIn(bytes.toString()),
+      inputsIn: (bytes) => context.inputs().inputsIn([bytes]),
       numberOf: (input) => context.inputs().numberOf(input),
     });
     for (const { kind, name } of specs)
@@ -60,7 +61,7 @@ export class Dependencies implements Routes {
   }
 
   /** Returns the growing list of the requests that have taken effect at a webhook. */
-  requestsTo(variable: string): readonly (string | Error)[] {
+  requestsTo(variable: string): readonly (Content | Error)[] {
     return must(this.#webhooks.get(variable), "each webhook sink has a dependency").requests;
   }
 

@@ -6,7 +6,7 @@ import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
 import type { Address } from "../../../base/address.ts";
 import { decompressSync, loadCodec } from "../../../protocol/records/compression.ts";
-import { textOfRecord } from "../../checks/evidence/id-matcher.ts";
+import type { Content } from "../../checks/evidence/id-matcher.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 
 const MAX_DECOMPRESSED_BYTES = 256 * 1024 ** 2;
@@ -18,7 +18,7 @@ export class Webhook {
    * attempts of one call, and a number in them, such as a length, could be taken for an id. An Error stands for a
    * request whose body cannot be decoded, and so may hold any id.
    */
-  readonly requests: (string | Error)[] = [];
+  readonly requests: (Content | Error)[] = [];
   readonly #idempotencyKeys = new Set<string>();
   readonly #server = createServer(
     { keepAliveTimeout: 0, requestTimeout: 0 },
@@ -52,9 +52,9 @@ export class Webhook {
     }
     const encoding = headers["content-encoding"]?.toLowerCase() ?? "identity";
     try {
-      const text = (await decompress(body, encoding)).toString();
+      const bytes = await decompress(body, encoding);
       const isForm = /urlencoded/i.test(headers["content-type"] ?? "");
-      this.requests.push(textOfRecord([...decoded(url), ...(isForm ? decoded(text) : [text])]));
+      this.requests.push([...decoded(url), ...(isForm ? decoded(bytes.toString()) : [bytes])]);
     } catch (cause) {
       const message = `a request has a body that cannot be decoded as Content-Encoding ${encoding}`;
       this.requests.push(new Error(message, { cause }));

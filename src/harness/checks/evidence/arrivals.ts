@@ -1,10 +1,11 @@
+import type { Decoder } from "../../codecs/decoder.ts";
 import type { SinkContentsEvent, SinkGap } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
-import { IdMatcher, textOfRecord } from "./id-matcher.ts";
+import { IdMatcher } from "./id-matcher.ts";
 import { type IdSearch, type Journey, journeysOf } from "./journeys.ts";
 import type { LogIndexes } from "./log-index.ts";
 import { InputOrder, type OrderedOutputs } from "./order.ts";
@@ -42,15 +43,17 @@ export class Arrivals implements IdSearch {
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
   readonly #evidence: Evidence;
+  readonly #decoder: Decoder;
   #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
   /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
   readonly #ledgerIds: number[] = [];
 
-  constructor(evidence: Evidence, deliveries: Deliveries) {
+  constructor(evidence: Evidence, deliveries: Deliveries, decoder: Decoder) {
     const { ids, sinks, source, inputError } = deliveries;
     this.deliveries = deliveries;
     this.#evidence = evidence;
+    this.#decoder = decoder;
     const absent: number[] = [];
     let ignoredCount = 0;
     for (let input = 0; input < ids.length; input += 1) {
@@ -86,7 +89,7 @@ export class Arrivals implements IdSearch {
 
   /** It is built on first use, which an audit without findings never makes. */
   get matcher(): IdMatcher {
-    return (this.#matcher ??= IdMatcher.of(this.deliveries.ids));
+    return (this.#matcher ??= IdMatcher.of(this.deliveries.ids, this.#decoder));
   }
 
   /** It takes a pass over the ledger, and is built only if the order is checked. */
@@ -96,7 +99,7 @@ export class Arrivals implements IdSearch {
 
   /** Returns the accepted ids in the key, value and headers of a record. */
   idsIn(records: IdentifiedBatch, index: number): readonly number[] {
-    return this.matcher.find(textOfRecord(records.textsAt(index)));
+    return this.matcher.find(records.fieldsAt(index));
   }
 
   /** Later passes reuse the results of the first, because the search takes most of the time of a pass. */

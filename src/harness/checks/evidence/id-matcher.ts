@@ -1,33 +1,39 @@
-/** The digits that hold a fed id, or the id as Java and Go print a double. */
-const FED_ID = /\d{14,}|(?<!\d)[3-9]\.\d{1,13}[eE]\+?13(?!\d)/g;
-const FED_ID_LENGTH = 14;
-/** Separates the key, the value and the headers of a record in its text. No byte decodes to it by itself. */
-const FIELD_SEPARATOR = "\uFFFF";
+import type { Decoder } from "../../codecs/decoder.ts";
+import { fedIdsIn } from "./fed-ids.ts";
+
 /** The control characters but white space, and the replacement for a byte that is not UTF-8. */
 const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
 
-/** Returns the text of a record in which ids are searched, given its key, its value and the values of its headers. */
-export function textOfRecord(fields: readonly (string | null | undefined)[]): string {
-  return fields.join(FIELD_SEPARATOR);
+/** A line, or the fields of a record or request, such as its key, its value and the values of its headers. */
+export type Content = string | readonly (string | Buffer | null)[];
+
+export function fieldsOf(content: Content): (string | Buffer)[] {
+  return typeof content === "string" ? [content] : content.map((field) => field ?? "");
 }
 
 /**
- * The search for accepted ids in a text. A run uses it on the sinks and the audit on the ledger, so they agree. In a
+ * The search for accepted ids in a line or record. A run uses it on the sinks and the audit on the ledger, so they agree. In a
  * binary format any byte can be next to an id, also a digit or a letter (rule `stored-is-not-missing`).
  */
 export class IdMatcher {
   readonly #areFed: boolean;
+  readonly #decoder: Decoder | undefined;
   readonly #indexes = new Map<string, number>();
   /** The distinct lengths of the ids, longest first, by the code of their first character. */
   readonly #lengths: (number[] | undefined)[] = Array.from({ length: 256 });
 
-  constructor(origin: "fed" | "reported") {
+  /** Only reported ids need the decoder: a short number cannot be told from other bytes. */
+  constructor(origin: "fed" | "reported", decoder?: Decoder) {
+    this.#decoder = decoder;
     this.#areFed = origin === "fed";
   }
 
   /** Returns a matcher for distinct ids. Their form tells whether a feed has made them. */
-  static of(ids: readonly string[]): IdMatcher {
-    const matcher = new IdMatcher(ids.every((id) => /^[3-9]\d{13}$/.test(id)) ? "fed" : "reported");
+  static of(ids: readonly string[], decoder?: Decoder): IdMatcher {
+    const matcher = new IdMatcher(
+      ids.every((id) => /^[3-9]\d{13}$/.test(id)) ? "fed" : "reported",
+      decoder,
+    );
     for (const id of ids) matcher.add(id);
     return matcher;
   }
@@ -48,25 +54,18 @@ export class IdMatcher {
     return this.#indexes.get(id);
   }
 
-  /** Returns the distinct indexes of the ids in `text`, in its order. Adds those that it may hold to `ambiguous`. */
-  find(text: string, ambiguous?: Set<number>): readonly number[] {
-    const found = this.#areFed
-      ? this.#findFed(text)
-      : text.split(FIELD_SEPARATOR).flatMap((field) => this.#findReported(field, ambiguous));
+  /** Returns the distinct indexes of the ids in a content, field by field. Adds those that it may hold to `ambiguous`. */
+  find(content: Content, ambiguous?: Set<number>): readonly number[] {
+    const found = fieldsOf(content).flatMap((field) =>
+      this.#areFed
+        ? fedIdsIn(field).flatMap((id) => this.#indexes.get(id) ?? [])
+        : this.#decode(field).flatMap((value) => this.#findReported(value.toString(), ambiguous)),
+    );
     return found.length > 1 ? [...new Set(found)] : found;
   }
 
-  /** The first fed id is random, so that its digits do not occur by chance. */
-  #findFed(text: string): number[] {
-    const found: number[] = [];
-    for (const token of text.match(FED_ID) ?? []) {
-      const digits = token[1] === "." ? String(Number(token)) : token;
-      for (let start = 0; start + FED_ID_LENGTH <= digits.length; start += 1) {
-        const index = this.#indexes.get(digits.slice(start, start + FED_ID_LENGTH));
-        if (index !== undefined) found.push(index);
-      }
-    }
-    return found;
+  #decode(field: string | Buffer): (string | Buffer)[] {
+    return typeof field === "string" ? [field] : (this.#decoder?.valuesOf(field) ?? [field]);
   }
 
   #findReported(text: string, ambiguous: Set<number> | undefined): number[] {

@@ -17,8 +17,8 @@ export interface IdentifiedBatch {
   keyAt(index: number): string | null;
   /** Returns a hash of a record's whole key. */
   keyHashAt(index: number): number;
-  /** Returns a record's key, its value and then the values of its headers, as UTF-8 text. */
-  textsAt(index: number): (string | null)[];
+  /** Returns a record's key, its value and then the values of its headers. */
+  fieldsAt(index: number): (Buffer | null)[];
 }
 
 const MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
@@ -30,7 +30,7 @@ const NO_RECORDS: IdentifiedBatch = {
   firstTimestampMs: -1,
   keyAt: () => null,
   keyHashAt: () => 0,
-  textsAt: () => [],
+  fieldsAt: () => [],
 };
 
 /** Identifies the records of a batch. A malformed batch has none. The zstd codec must be loaded. */
@@ -75,7 +75,7 @@ function identify(
     firstTimestampMs,
     keyAt: (index) => readKey(records, keyPositions[index] ?? 0),
     keyHashAt: (index) => hashKey(records, view, keyPositions[index] ?? 0),
-    textsAt: (index) => readTexts(records, keyPositions[index] ?? 0),
+    fieldsAt: (index) => readFields(records, keyPositions[index] ?? 0),
   };
 }
 
@@ -101,25 +101,25 @@ function hashKey(records: Buffer, view: DataView, position: number): number {
   }
 }
 
-function readTexts(records: Buffer, position: number): (string | null)[] {
+function readFields(records: Buffer, position: number): (Buffer | null)[] {
   const cursor = new RecordCursor(records, position);
   try {
-    const texts = [readText(cursor), readText(cursor)];
+    const fields = [readField(cursor), readField(cursor)];
     for (let count = cursor.varint(); count > 0; count -= 1) {
-      readText(cursor); // The header's name.
-      texts.push(readText(cursor));
+      readField(cursor); // The header's name.
+      fields.push(readField(cursor));
     }
-    return texts;
+    return fields;
   } catch {
     return [];
   }
 }
 
-function readText(cursor: RecordCursor): string | null {
+function readField(cursor: RecordCursor): Buffer | null {
   const length = cursor.varint();
   if (length < 0) return null;
   cursor.skip(length);
-  return cursor.bytes.toString("utf8", cursor.position - length, cursor.position);
+  return cursor.bytes.subarray(cursor.position - length, cursor.position);
 }
 
 function seedOf(topic: string): number {

@@ -1,4 +1,5 @@
 import { SystemClock } from "../../../base/clock.ts";
+import { checkSchemaFiles } from "../../application/delivery/spec.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { checkPlatform } from "../../control/client/start-cluster.ts";
 import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
@@ -22,6 +23,7 @@ const clock = new SystemClock();
 export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
   checkPlatform();
   const config = exploreConfigOf(options);
+  await checkSchemaFiles(options);
   config.signal.throwIfAborted();
   const directory = new ExplorationDirectory(options.report);
   await directory.checkUnused();

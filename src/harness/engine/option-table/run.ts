@@ -74,8 +74,27 @@ export const APPLICATION_OPTIONS = {
   value: {
     type: values.template,
     flag: "--value <template>",
-    help: "The value of an input, with {id}",
+    help: "The value of an input, with {id} or {uuid}, and optionally {now}",
     defaultHelp: '{"id":{id}}',
+    save: save.asIs,
+  },
+  schema: {
+    type: values.text,
+    flag: "--schema <file>",
+    help: "Encode the JSON of --value with a schema: FILE.avsc, FILE.proto, FILE.proto#Message or FILE.json",
+    save: save.asIs,
+  },
+  keySchema: {
+    type: values.text,
+    flag: "--key-schema <file>",
+    help: "Encode the JSON of --key with a schema",
+    save: save.asIs,
+  },
+  wireFormat: {
+    type: values.choiceOf("wire format", ["confluent", "plain"]),
+    flag: "--wire-format <name>",
+    help: "Whether an encoded key or value starts with the id of its schema in the registry",
+    defaultHelp: "confluent for a topic",
     save: save.asIs,
   },
   headers: {
@@ -95,7 +114,17 @@ export const APPLICATION_OPTIONS = {
     type: values.text,
     flag: "--accepted <from>",
     help: "Instead of --feed, the ids that the application has accepted: stdout:REGEX or file:PATH",
-    overrides: ["feed", "key", "value", "headers", "rate", "check"],
+    overrides: [
+      "feed",
+      "key",
+      "value",
+      "schema",
+      "keySchema",
+      "wireFormat",
+      "headers",
+      "rate",
+      "check",
+    ],
     save: save.asIs,
   },
   expect: {

@@ -1,5 +1,6 @@
 // What a run saves of an option: the values of `RunOptionDefinition.save`.
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
+import { hasId } from "../../application/delivery/common/templates.ts";
 import { originOf } from "../../application/dependencies/location.ts";
 import { longFormOf } from "../../application/dependency-option.ts";
 import type { Config } from "../../control/api/types.ts";
@@ -58,7 +59,7 @@ export function withoutLogin(url: string, withhold: Withhold): string | undefine
 export function publicHeaders(headers: Value<"headers">, withhold: Withhold): Value<"headers"> {
   return entriesWhere(
     headers,
-    (name, value) => value.includes("{id}") || /^(content-?type|accept|__TypeId__)$/i.test(name),
+    (name, value) => hasId(value) || /^(content-?type|accept|__TypeId__)$/i.test(name),
     withhold,
   );
 }

@@ -68,7 +68,7 @@ export function stepsOfLines(
   if (byEnding.size > 0) {
     readSends(source, (_, records) => {
       for (const index of records.identities.keys()) {
-        const value = records.textsAt(index)[1]?.trim() ?? "";
+        const value = records.fieldsAt(index)[1]?.toString().trim() ?? "";
         if (tracedIds.has(value)) continue;
         for (const line of byEnding.get(value.slice(-MIN_VALUE_LENGTH)) ?? []) {
           texts.set(line, texts.get(line)?.replaceAll(value, "[record value]") ?? "");

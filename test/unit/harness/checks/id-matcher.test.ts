@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { IdMatcher, textOfRecord } from "../../../../src/harness/checks/evidence/id-matcher.ts";
+import { type Content, IdMatcher } from "../../../../src/harness/checks/evidence/id-matcher.ts";
 
 const UUID = "123e4567-e89b-12d3-a456-426614174000";
 const FED = "31234567890120";
 
-function search(origin: "fed" | "reported", ids: readonly string[], text: string) {
+function search(origin: "fed" | "reported", ids: readonly string[], content: Content) {
   const matcher = new IdMatcher(origin);
   for (const id of ids) matcher.add(id);
   const ambiguous = new Set<number>();
-  const found = matcher.find(text, ambiguous);
+  const found = matcher.find(content, ambiguous);
   const doubtful = [...ambiguous].filter((index) => !found.includes(index));
   return [...found.map((index) => ids[index]), ...doubtful.map((index) => `${ids[index]}?`)];
 }
@@ -46,14 +46,31 @@ describe("stored-is-not-missing", () => {
     "finds an id in %s before any byte",
     ([, encode]) => {
       for (let byte = 0; byte < 256; byte += 1) {
-        const textOf = (id: string) =>
-          textOfRecord([null, Buffer.from([...Buffer.from(encode(id)), byte]).toString()]);
-        expect(search("fed", [FED], textOf(FED))).toEqual([FED]);
+        const recordOf = (id: string) => [null, Buffer.from([...Buffer.from(encode(id)), byte])];
+        expect(search("fed", [FED], recordOf(FED))).toEqual([FED]);
         for (const id of numbered("order-"))
-          expect(search("reported", numbered("order-"), textOf(id))).toEqual([id]);
+          expect(search("reported", numbered("order-"), recordOf(id))).toEqual([id]);
       }
     },
   );
+
+  // The id is 0x1c685d52e4c8.
+  test.each([
+    ["a varint", "c8c9cbea858d07"],
+    ["a zigzag varint", "909397d58b9a0e"],
+    ["a big-endian integer", "00001c685d52e4c8"],
+    ["a little-endian integer", "c8e4525d681c0000"],
+    ["a big-endian double", "42bc685d52e4c800"],
+    ["a little-endian double", "00c8e4525d68bc42"],
+    ["an Avro decimal", "0c1c685d52e4c8"],
+    ["a binary {uuid}", "0123456789ab4cde80001c685d52e4c8"],
+  ])("finds a fed id as %s between any bytes, and not its neighbours", (_, hex) => {
+    const ids = [-1, 0, 1].map((distance) => String(Number(FED) + distance));
+    for (let byte = 0; byte < 256; byte += 1) {
+      const bytes = Buffer.from([byte, ...Buffer.from(hex, "hex"), byte]);
+      expect(search("fed", ids, [bytes])).toEqual([FED]);
+    }
+  });
 
   test("finds a fed id between digits", () => {
     expect(search("fed", [FED], `10${FED}48`)).toEqual([FED]);
@@ -68,7 +85,7 @@ describe("stored-is-not-missing", () => {
   });
 
   test.each([
-    ["text", textOfRecord(["key", null, "id:\nord-36"])],
+    ["text", ["key", null, "id:\nord-36"]],
     ["JSON behind a binary header", `${REGISTRY_HEADER}{"id":"ord-36"}`],
   ])("an id in %s does not stand for a shorter one", (_, text) => {
     expect(search("reported", numbered("ord-"), text)).toEqual(["ord-36"]);

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import type { Clock } from "../../../../base/clock.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { validateTopicName } from "../../../../protocol/topic-names.ts";
+import type { Content } from "../../../checks/evidence/id-matcher.ts";
 
 /** A place from which ids come, or at which they arrive. */
 export interface Endpoint {
@@ -38,7 +39,7 @@ export interface EndpointContext {
   /** The number of instances of the application, without its drivers. */
   readonly instanceCount: number;
   /** Returns the growing list of the requests that have taken effect at the webhook in a variable, with an Error for each unreadable one. */
-  readonly requestsTo: (variable: string) => readonly (string | Error)[];
+  readonly requestsTo: (variable: string) => readonly (Content | Error)[];
   /** Writes a line, given without a line break, to the stdin of a running instance. Resolves with whether it was written. */
   readonly writeStdin: (line: string) => Promise<boolean>;
 }

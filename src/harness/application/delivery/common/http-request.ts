@@ -5,6 +5,16 @@ import { excerptOf, textOf } from "./text.ts";
 
 const clock = new SystemClock();
 
+/** A response whose status is not 2xx. */
+export class HttpError extends Error {
+  readonly status: number;
+
+  constructor(status: number, body: string) {
+    super(`HTTP ${status}${excerptOf(body)}`);
+    this.status = status;
+  }
+}
+
 /** Sends a request, and resolves with the body of a 2xx response. `timeoutMs` limits the whole exchange. */
 export async function httpRequest(
   url: string,
@@ -13,9 +23,8 @@ export async function httpRequest(
     timeoutMs,
     ...options
   }: RequestOptions & {
-    readonly body?: string | Buffer;
+    readonly body?: string | Buffer | undefined;
     readonly timeoutMs: number;
-    readonly signal: AbortSignal;
   },
 ): Promise<string> {
   const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options);
@@ -33,7 +42,7 @@ export async function httpRequest(
     timeout.signal.throwIfAborted();
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return text;
-    throw new Error(`HTTP ${statusCode}${excerptOf(text)}`);
+    throw new HttpError(statusCode, text);
   } catch (cause) {
     if (!timeout.signal.aborted) throw cause;
     throw new Error(`no complete response within ${timeoutMs} ms`, { cause });

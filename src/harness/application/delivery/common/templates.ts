@@ -1,4 +1,6 @@
-/** The templates of an input, in which `{id}` stands for its id. */
+import { createHash } from "node:crypto";
+
+/** The templates of an input, with the placeholders `{id}`, `{uuid}` and `{now}`. */
 export interface Templates {
   /** Null for one key per partition. */
   readonly key: string | null;
@@ -8,7 +10,22 @@ export interface Templates {
 
 export const ID = "{id}";
 
-/** Replaces each `{id}` in a template. */
-export function render(template: string, id: string): string {
-  return template.replaceAll(ID, id);
+/** Whether a template has a placeholder by which the input can be found. */
+export function hasId(template: string): boolean {
+  return /\{(id|uuid)\}/.test(template);
+}
+
+/** Replaces the placeholders in a template. `timeMsOf` gives the time of an input. */
+export function render(template: string, id: string, timeMsOf: (id: string) => number): string {
+  return template.replaceAll(/\{(id|uuid|now)\}/g, (_, name) => {
+    if (name === "id") return id;
+    return name === "uuid" ? uuidOf(id) : String(timeMsOf(id));
+  });
+}
+
+/** Returns a UUID of version 4 that begins like a random one, and ends with the id, where `IdMatcher` finds it. */
+function uuidOf(id: string): string {
+  const hash = createHash("sha1").update(id).digest("hex");
+  const end = Number(id).toString(16).padStart(12, "0");
+  return `${hash.slice(0, 8)}-${hash.slice(8, 12)}-4${hash.slice(12, 15)}-8000-${end}`;
 }

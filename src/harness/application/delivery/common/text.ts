@@ -1,9 +1,11 @@
 import { messageOf } from "../../../../client/errors.ts";
+import { type Content, fieldsOf } from "../../../checks/evidence/id-matcher.ts";
 import { printable } from "../../../report/text.ts";
 
 /** Max size of a response, or of a command's output. */
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
 const MAX_QUOTED_CHARACTERS = 200;
+const END_OF_FIELD = -1;
 
 /** Returns a colon and the beginning of an error's text on one line, or nothing for an empty text. */
 export function excerptOf(text: string): string {
@@ -19,11 +21,15 @@ export function reasonOf(error: unknown): string {
   );
 }
 
-/** Returns a 32-bit hash of a text (FNV-1a). */
-export function digestOf(text: string): number {
+/** Returns a 32-bit hash of a text or a record (FNV-1a). */
+export function digestOf(content: Content): number {
   let hash = 0x811c9dc5;
-  for (let index = 0; index < text.length; index += 1)
-    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
+  const add = (code: number) => (hash = Math.imul(hash ^ code, 0x01000193));
+  for (const field of fieldsOf(content)) {
+    if (typeof field !== "string") for (const byte of field) add(byte);
+    else for (let index = 0; index < field.length; index += 1) add(field.charCodeAt(index));
+    add(END_OF_FIELD);
+  }
   return hash;
 }
 

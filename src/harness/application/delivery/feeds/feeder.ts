@@ -1,6 +1,6 @@
 import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts";
 import { within } from "../../../../client/wait.ts";
-import { IdMatcher } from "../../../checks/evidence/id-matcher.ts";
+import { type Content, IdMatcher } from "../../../checks/evidence/id-matcher.ts";
 import type { InputVariant } from "../../../timeline/run-events.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Feed, Receipt } from "./feed.ts";
@@ -79,9 +79,9 @@ export class Feeder {
     return String(this.#options.firstId + position);
   }
 
-  /** Returns the positions in the feed of the ids in a text, whether they have been accepted or not. */
-  positionsIn(text: string): readonly number[] {
-    return this.#sent.find(text);
+  /** Returns the positions in the feed of the ids in a text or bytes, whether they have been accepted or not. */
+  positionsIn(content: Content): readonly number[] {
+    return this.#sent.find(content);
   }
 
   /** Resolves when the inputs at these positions have been accepted or have failed. */

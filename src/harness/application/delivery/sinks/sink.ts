@@ -1,18 +1,21 @@
+import type { Content } from "../../../checks/evidence/id-matcher.ts";
 import type { OutputLine, SinkGap } from "../../../timeline/run-events.ts";
 import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
+import type { SchemaFetcher } from "./schema-fetcher.ts";
 
 /** A parsed `expect` or `orExpect` option. */
 export interface SinkSpec extends Endpoint {
   /** Set if the run is the server at which the outputs arrive: the variable in which the application gets its URL. */
   readonly webhook?: string;
-  open(context: EndpointContext): Sink;
+  /** `schemas` is set if ids can be found only in decoded records. */
+  open(context: EndpointContext, schemas?: SchemaFetcher): Sink;
 }
 
 /** Receives a record or line. `SinkContentsEvent` defines the partition and the offset. */
-export type Visit = (text: string, partition: number, offset?: number) => void;
+export type Visit = (content: Content, partition: number, offset?: number) => void;
 
-/** Returns the numbers of the inputs whose ids are in these texts. */
-export type InputsIn = (texts: readonly string[]) => number[];
+/** Returns the numbers of the inputs whose ids are in these records. */
+export type InputsIn = (records: readonly Content[]) => number[];
 
 /** A place where ids arrive. Calls do not overlap, and reject if the sink cannot be read. */
 export interface Sink {

@@ -3,10 +3,10 @@ import { CommittedReader, type ReadBatch, recordsOf } from "../../../../client/c
 import { Deadline } from "../../../../client/wait.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../../intercept/call.ts";
 import { batchProducerId } from "../../../../protocol/records/batch.ts";
-import type { LogRecord } from "../../../../protocol/records/record.ts";
-import { textOfRecord } from "../../../checks/evidence/id-matcher.ts";
+import type { Content } from "../../../checks/evidence/id-matcher.ts";
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
+import type { SchemaFetcher } from "./schema-fetcher.ts";
 import type { InputsIn, Sink, SinkSpec, Visit } from "./sink.ts";
 
 /** How long reads are retried. During the run, the next poll tries again. */
@@ -16,7 +16,8 @@ export const TOPIC_SINK: EndpointKind<SinkSpec> = {
   ...TOPIC,
   parse: (topic) => ({
     ...parseTopic(topic),
-    open: ({ connect }) => new TopicSink(() => connect(SUPERVISOR_CLIENT_ID), topic),
+    open: ({ connect }, schemas) =>
+      new TopicSink(() => connect(SUPERVISOR_CLIENT_ID), topic, schemas),
   }),
 };
 
@@ -24,15 +25,17 @@ export const TOPIC_SINK: EndpointKind<SinkSpec> = {
 class TopicSink implements Sink {
   readonly #connect: () => ClusterClient;
   readonly #topic: string;
+  readonly #schemas: SchemaFetcher | undefined;
   readonly #closed = new AbortController();
   #client: ClusterClient;
   #reader: CommittedReader;
   /** The end of the old contents. */
   #startOffsets: ReadonlyMap<number, number> = new Map();
 
-  constructor(connect: () => ClusterClient, topic: string) {
+  constructor(connect: () => ClusterClient, topic: string, schemas: SchemaFetcher | undefined) {
     this.#connect = connect;
     this.#topic = topic;
+    this.#schemas = schemas;
     this.#client = connect();
     this.#reader = new CommittedReader(this.#client, topic);
   }
@@ -48,7 +51,7 @@ class TopicSink implements Sink {
     signal.addEventListener("abort", abort);
     try {
       await this.#reader.read(new Deadline(signal, POLL_TIMEOUT_MS), (batch) =>
-        visitBatch(batch, visit),
+        this.#visitBatch(batch, visit),
       );
     } finally {
       signal.removeEventListener("abort", abort);
@@ -68,7 +71,7 @@ class TopicSink implements Sink {
     this.#client = this.#connect();
     this.rewind();
     const deadline = () => new Deadline(this.#closed.signal, FINAL_TIMEOUT_MS);
-    await this.#reader.read(deadline(), (batch) => visitBatch(batch, visit));
+    await this.#reader.read(deadline(), (batch) => this.#visitBatch(batch, visit));
     const inputs = inputsIn(await this.#readHidden(deadline()));
     return [
       this.#reader.hasSkippedRecords ? { kind: "deleted" } : { kind: "open-transaction", inputs },
@@ -81,8 +84,8 @@ class TopicSink implements Sink {
   }
 
   /** Returns the records of other producers behind an open transaction. Its own records will never be committed. */
-  async #readHidden(deadline: Deadline): Promise<string[]> {
-    const texts: string[] = [];
+  async #readHidden(deadline: Deadline): Promise<Content[]> {
+    const records: Content[] = [];
     const openProducerIds = new Map<number, number | null>();
     // A transaction that was open before the run is not the application's, and its first batch is not read.
     for (const [partition, offset] of this.#reader.stableOffsets)
@@ -91,18 +94,15 @@ class TopicSink implements Sink {
       const producerId = batchProducerId(batch.bytes);
       if (!openProducerIds.has(batch.partition)) openProducerIds.set(batch.partition, producerId);
       if (openProducerIds.get(batch.partition) === producerId) return;
-      await visitBatch(batch, (text) => void texts.push(text));
+      await this.#visitBatch(batch, (record) => void records.push(record));
     });
-    return texts;
+    return records;
   }
-}
 
-async function visitBatch(batch: ReadBatch, visit: Visit): Promise<void> {
-  for (const record of await recordsOf(batch))
-    visit(textOf(record), batch.partition, record.offset);
-}
-
-function textOf({ key, value, headers }: LogRecord): string {
-  const fields = [key, value, ...headers.map((header) => header.value)];
-  return textOfRecord(fields.map((field) => field?.toString()));
+  async #visitBatch(batch: ReadBatch, visit: Visit): Promise<void> {
+    const records = await recordsOf(batch);
+    await this.#schemas?.fetchFor(records.flatMap(({ key, value }) => [key, value]));
+    for (const { key, value, headers, offset } of records)
+      visit([key, value, ...headers.map((header) => header.value)], batch.partition, offset);
+  }
 }

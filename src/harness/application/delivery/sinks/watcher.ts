@@ -1,6 +1,6 @@
 import type { Clock } from "../../../../base/clock.ts";
 import type { Deliveries } from "../../../checks/deliveries.ts";
-import type { IdMatcher } from "../../../checks/evidence/id-matcher.ts";
+import type { Content, IdMatcher } from "../../../checks/evidence/id-matcher.ts";
 import { OutputCounter } from "../../../checks/outputs.ts";
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
@@ -55,16 +55,16 @@ export class SinkWatcher {
     };
     const ambiguous = new Set<number>();
     const find = this.#newSearch(ambiguous);
-    const visit: Visit = (text, partition, offset) => {
+    const visit: Visit = (content, partition, offset) => {
       let digest: number | undefined;
-      for (const input of find(text)) {
+      for (const input of find(content)) {
         lists.inputs.push(input);
         lists.partitions.push(partition);
-        lists.digests.push((digest ??= digestOf(text)));
+        lists.digests.push((digest ??= digestOf(content)));
         if (offset !== undefined) lists.offsets.push(offset);
       }
     };
-    const inputsIn = (texts: readonly string[]) => texts.flatMap((text) => matcher.find(text));
+    const inputsIn = (all: readonly Content[]) => all.flatMap((each) => matcher.find(each));
     const gaps: SinkGap[] = [];
     let error: string | null = null;
     try {
@@ -104,9 +104,9 @@ export class SinkWatcher {
     const [scan, find] = [this.#scan, this.#newSearch(ambiguous)];
     let error: string | null = null;
     try {
-      await sink.read((text) => {
-        const found = find(text);
-        const digest = found.length === 0 ? 0 : digestOf(text);
+      await sink.read((content) => {
+        const found = find(content);
+        const digest = found.length === 0 ? 0 : digestOf(content);
         for (const input of found) note(input, scan.counter.add(input, digest));
         scan.textCount += 1;
         scan.arrivalCount += found.length;
@@ -134,14 +134,14 @@ export class SinkWatcher {
     return true;
   }
 
-  /** Returns a function that finds the ids in a text, but skips each id as often as the old contents have it. */
-  #newSearch(ambiguous: Set<number>): (text: string) => readonly number[] {
+  /** Returns a function that finds the ids in a record or line, but skips each id as often as the old contents have it. */
+  #newSearch(ambiguous: Set<number>): (content: Content) => readonly number[] {
     const { sink, matcher } = this.#options;
     let oldCounts: Map<number, number> | undefined;
-    return (text) => {
+    return (content) => {
       // Ids may be accepted while a query runs, so count when its result is there.
       const counts = (oldCounts ??= countIds(matcher, sink.oldLines ?? []));
-      const found = matcher.find(text, ambiguous);
+      const found = matcher.find(content, ambiguous);
       if (counts.size === 0) return found;
       return found.filter((input) => {
         const count = counts.get(input) ?? 0;

@@ -128,9 +128,7 @@ describe("a webhook", () => {
       await post("/order%3A3", "100%25"),
       await post("/a", "id=a+b%3A3", { "Content-Type": "application/x-www-form-urlencoded" }),
     ]).toEqual(Array.from({ length: 10 }, () => 200));
-    expect(
-      dependencies.requestsTo("URL").map((text) => String(text).replaceAll("\uFFFF", " ")),
-    ).toEqual([
+    expect(dependencies.requestsTo("URL").map((request) => [request].flat().join(" "))).toEqual([
       "/a plain",
       "/a plain",
       "/a first",

@@ -1,0 +1,75 @@
+// A fed id is a number of 14 digits, and the first of a run is random. It therefore does not occur by chance, and can be
+// found without a schema: every reading of a text or of bytes is tried, and a wrong one is just not an id.
+
+const [MIN_ID, MAX_ID] = [3e13, 1e14];
+const DIGIT_COUNT = 14;
+/** The digits that hold an id, or the id as Java and Go print a double. */
+const DECIMAL = /\d{14,}|(?<!\d)[3-9]\.\d{1,13}[eE]\+?13(?!\d)/g;
+/** The end of a `{uuid}`, which is the id in hexadecimal. */
+const UUID_END = /8000-?(?=([\da-f]{12}))/gi;
+/** The size of an id as an integer without leading zeros, and as a varint. */
+const [INTEGER_BYTES, VARINT_BYTES] = [6, 7];
+/** The sign and the start of the exponent of a double that is as large as an id. */
+const DOUBLE_HIGH_BYTE = 0x42;
+
+/** Returns the fed ids that a text or bytes may hold. */
+export function fedIdsIn(field: string | Buffer): string[] {
+  if (typeof field === "string") return idsInText(field);
+  return [...idsInText(field.toString("latin1")), ...numbersIn(field).map(String)];
+}
+
+function idsInText(text: string): string[] {
+  const ids: string[] = [];
+  for (const token of text.match(DECIMAL) ?? []) {
+    const digits = token[1] === "." ? String(Number(token)) : token;
+    for (let start = 0; start + DIGIT_COUNT <= digits.length; start += 1)
+      ids.push(digits.slice(start, start + DIGIT_COUNT));
+  }
+  if (text.includes("8000"))
+    for (const [, hex] of text.matchAll(UUID_END)) ids.push(String(Number(`0x${hex}`)));
+  return ids;
+}
+
+/** Reads varints, plain and zigzag, and 64-bit integers and doubles in both byte orders. */
+function numbersIn(bytes: Buffer): number[] {
+  const numbers: number[] = [];
+  let continuedCount = 0;
+  for (let at = 0; at < bytes.length; at += 1) {
+    const byte = bytes[at] ?? 0;
+    if (byte < 0x80 && continuedCount >= VARINT_BYTES - 1) {
+      const varint = varintEndingAt(bytes, at);
+      numbers.push(varint, varint / 2);
+    }
+    continuedCount = byte < 0x80 ? 0 : continuedCount + 1;
+    // A zero is next to the id in a 64-bit integer and in a `{uuid}`. A decimal has its length there, or twice that in Avro.
+    if (byte === 0 || byte === INTEGER_BYTES || byte === 2 * INTEGER_BYTES)
+      numbers.push(...integersBeside(bytes, at).filter(mayBeId));
+    else if (byte === DOUBLE_HIGH_BYTE) numbers.push(...doublesAt(bytes, at));
+  }
+  return numbers.filter(mayBeId);
+}
+
+function mayBeId(number: number): boolean {
+  return number >= MIN_ID && number < MAX_ID;
+}
+
+function integersBeside(bytes: Buffer, at: number): number[] {
+  return [
+    at + INTEGER_BYTES < bytes.length ? bytes.readUIntBE(at + 1, INTEGER_BYTES) : 0,
+    at >= INTEGER_BYTES ? bytes.readUIntLE(at - INTEGER_BYTES, INTEGER_BYTES) : 0,
+  ];
+}
+
+function doublesAt(bytes: Buffer, highByte: number): number[] {
+  return [
+    highByte + 8 <= bytes.length ? bytes.readDoubleBE(highByte) : 0,
+    highByte >= 7 ? bytes.readDoubleLE(highByte - 7) : 0,
+  ];
+}
+
+function varintEndingAt(bytes: Buffer, last: number): number {
+  let value = 0;
+  for (let at = last; at > last - VARINT_BYTES; at -= 1)
+    value = value * 0x80 + ((bytes[at] ?? 0) & 0x7f);
+  return value;
+}

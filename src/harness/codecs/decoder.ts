@@ -1,0 +1,43 @@
+import type { RunEvent, SchemaEvent } from "../timeline/run-events.ts";
+import type { ParsedSchema } from "./codec.ts";
+import { loadSchema } from "./load.ts";
+import { HEADER_BYTES, schemaIdOf } from "./wire-format.ts";
+
+/** Decodes keys and values in Confluent's wire format, with the schemas that a run has fetched. */
+export class Decoder {
+  readonly #schemas = new Map<number, ParsedSchema>();
+
+  /** Returns a decoder with the schemas on a timeline. */
+  static async of(events: Iterable<RunEvent>): Promise<Decoder> {
+    const decoder = new Decoder();
+    for (const event of events) {
+      if (event.kind === "description" && event.source.isFed) break;
+      if (event.kind === "schema") await decoder.add(event);
+    }
+    return decoder;
+  }
+
+  /** A schema that does not parse stays unknown. */
+  async add({ id, schema }: Pick<SchemaEvent, "id" | "schema">): Promise<void> {
+    const parsed = await loadSchema(schema).catch(() => null);
+    if (parsed !== null) this.#schemas.set(id, parsed);
+  }
+
+  /** Returns the strings, numbers and bytes in a key or value, or else the bytes themselves if they do not decode. */
+  valuesOf(bytes: Buffer): (string | Buffer)[] {
+    const schema = this.#schemas.get(schemaIdOf(bytes) ?? 0);
+    try {
+      return schema === undefined ? [bytes] : leavesOf(schema.decode(bytes.subarray(HEADER_BYTES)));
+    } catch {
+      return [bytes];
+    }
+  }
+}
+
+/** The names count as well, because the key of a map may be an id. */
+function leavesOf(value: unknown): (string | Buffer)[] {
+  if (typeof value === "string" || Buffer.isBuffer(value)) return [value];
+  if (typeof value === "number" || typeof value === "bigint") return [String(value)];
+  if (typeof value !== "object" || value === null) return [];
+  return (Array.isArray(value) ? value : Object.entries(value)).flatMap(leavesOf);
+}
