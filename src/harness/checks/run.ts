@@ -22,6 +22,7 @@ export interface CheckedRun {
   readonly coverage: Coverage;
   readonly dependencies: DependencyUse;
   readonly fatalExits: FatalExits;
+  readonly deliveries: Deliveries;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
   /** Whether the run has the option `check`, and what that has found. */
@@ -69,6 +70,7 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     coverage,
     dependencies,
     fatalExits,
+    deliveries,
     arrivals,
     output,
     doubts: [

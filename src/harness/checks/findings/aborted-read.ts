@@ -29,14 +29,14 @@ export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Fi
 /** Finds the ids that have arrived although a consumer has read them only from aborted records (rule `no-aborted-output`). */
 export function findAbortedOutputs(
   evidence: Evidence,
-  { arrivals, failingKinds }: RunEvidence,
+  { deliveries, arrivals, failingKinds }: RunEvidence,
   findings: Findings,
 ): void {
+  const isForbidden = failingKinds.includes("aborted-read");
+  if (!isForbidden) excuseAbortedInput(evidence, deliveries, findings);
   const hasAbortedRead = (log: LogIndex) => findings.talliesOf(log, "aborted-read").length > 0;
   if (arrivals === null || !evidence.logs.all.some(hasAbortedRead)) return;
-  const { ids, acceptedMs, variants } = arrivals.deliveries;
-  const isForbidden = failingKinds.includes("aborted-read");
-  if (!isForbidden) excuseAbortedInput(evidence, arrivals.deliveries, findings);
+  const { ids, acceptedMs, variants } = deliveries;
   const arrived = new Set(
     arrivals.sinks
       .flatMap(({ inputs }) => inputs)

@@ -1,3 +1,4 @@
+import type { Deliveries } from "../deliveries.ts";
 import type { Pause, Stall } from "../liveness/types.ts";
 import type { OutputLine } from "../../timeline/run-events.ts";
 import type { FindingKind, Guarantee } from "../types.ts";
@@ -30,6 +31,7 @@ export interface Check {
 export interface RunEvidence {
   readonly stalls: readonly Stall[];
   readonly pauses: readonly Pause[];
+  readonly deliveries: Deliveries;
   /** Null if the run had no sink. */
   readonly arrivals: Arrivals | null;
   readonly wrongOutput?: WrongOutput | undefined;

@@ -1,7 +1,7 @@
 // Scenarios in which valid input comes differently than usual: all at once, in transactions, or twice.
 import type { InputVariant } from "../../timeline/run-events.ts";
 import type { ApplicationTimeouts, FeedControl } from "../application.ts";
-import { FETCHES, isPipeline, WRITES } from "../steps.ts";
+import { FETCHES, WRITES } from "../steps.ts";
 import type { HeldRequest } from "../target.ts";
 import type { Scenario, ScenarioRun, Situation } from "../types.ts";
 
@@ -51,8 +51,8 @@ export const ABORTED_INPUT: Scenario = {
   estimatedMs: 4_000,
   // Holdfast begins no transaction on a cluster that it has not started.
   needs: ["admin", "application"],
-  isDefault: isPipeline,
-  appliesTo: isPipeline,
+  isDefault: isFedByTopic,
+  appliesTo: isFedByTopic,
   play: withFeed(async (run, feed) => {
     if (!(await sendTransactions(run, feed, ["committed", ...spread("aborted")]))) return;
     await feed.whileDrained(async () => {
@@ -106,6 +106,10 @@ export const REPEATED_INPUT_RESTART: Scenario = {
 
 function isFed({ isService, hasFeed, sink }: Situation): boolean {
   return isService && hasFeed && sink !== null;
+}
+
+function isFedByTopic({ isService, hasTopicFeed }: Situation): boolean {
+  return isService && hasTopicFeed;
 }
 
 function isFedIdempotent(situation: Situation): boolean {
