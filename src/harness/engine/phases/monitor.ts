@@ -5,7 +5,7 @@ import type { ClusterClient } from "../../../client/cluster-client.ts";
 import { groupLag } from "../../../client/group-lag.ts";
 import { sleep } from "../../../client/wait.ts";
 import { describeTopic } from "../../../client/live-topic.ts";
-import { RequestLogTail } from "../../../intercept/supervised/request-log.ts";
+import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervised/request-log.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import { type SharedCluster, stableMembersOf } from "./shared-cluster.ts";
@@ -55,6 +55,8 @@ export class Monitor implements LiveState {
   readonly #dependencies: MonitorDependencies;
   readonly #tails: RequestLogTail[] = [];
   readonly #ownPorts = new Set<number>();
+  /** The client ports of the command of the option `check`. A search for the owner of a port is slow. */
+  readonly #checkPorts = new Set<number>();
   readonly #servers = new Set<string>();
   readonly #stopped = new AbortController();
   readonly #loops: Promise<unknown>;
@@ -120,19 +122,28 @@ export class Monitor implements LiveState {
   }
 
   async #readTraffic(): Promise<void> {
-    const { application, requestLogPaths, tracker } = this.#dependencies;
+    const { application, requestLogPaths } = this.#dependencies;
     const newPaths = requestLogPaths().slice(this.#tails.length);
     this.#tails.push(...newPaths.map((path) => new RequestLogTail(path)));
     for (const request of this.#tails.flatMap((tail) => [...tail.read()])) {
       if (request.timestampMs < this.#startMs || request.clientId === FEED_CLIENT_ID) continue;
-      // The command of the option `check` may be a Kafka client too.
-      const mayBeOther = tracker.check?.wasRunningAt(request.timestampMs) === true;
-      const instance = await application.instanceAt(request.sender.port, { mayBeOther });
-      if (instance?.isDriver ?? mayBeOther) continue;
+      const instance = await this.#senderOf(request);
+      if (instance === "other" || instance?.isDriver === true) continue;
       const [only = UNKNOWN_PROCESS, ...others] = application.names;
       const process = instance?.name ?? (others.length === 0 ? only : UNKNOWN_PROCESS);
       this.append({ kind: "request", process, request });
     }
+  }
+
+  /** The command of the option `check` may be a Kafka client too. While it runs, an unknown connection is taken for its own. */
+  async #senderOf({ timestampMs, sender: { port } }: RequestLogEntry) {
+    const { application, tracker } = this.#dependencies;
+    if (tracker.check?.wasRunningAt(timestampMs) !== true)
+      return await application.instanceAt(port);
+    if (this.#checkPorts.has(port)) return "other";
+    const instance = await application.instanceAt(port, { mayBeOther: true });
+    if (instance === null) this.#checkPorts.add(port);
+    return instance ?? "other";
   }
 
   async #readDelivery(): Promise<void> {
