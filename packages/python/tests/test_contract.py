@@ -27,9 +27,10 @@ else:
 Schema = dict[str, Any]
 
 JSON_TYPES = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}
-# `call` knows no operation, and `assert_no_data_loss` runs the command line.
+# `call` knows no operation, `assert_no_data_loss` runs the command line, and the URL is no method.
 METHODS = sorted(
-    {name for name in vars(Cluster) if not name.startswith("_")} - {"call", "assert_no_data_loss"}
+    {name for name in vars(Cluster) if not name.startswith("_")}
+    - {"call", "assert_no_data_loss", "schema_registry_url"}
 )
 
 

@@ -36,6 +36,7 @@ def test_a_marker_adds_to_that_of_the_module(holdfast: Cluster) -> None:
 def test_a_marker_alone_starts_a_cluster() -> None:
     cluster = Cluster(os.environ["KAFKA_BOOTSTRAP_SERVERS"], os.environ["HOLDFAST_CONTROL_URL"])
     assert cluster.find_node(1)["advertisedAddress"] == cluster.bootstrap_servers
+    assert cluster.schema_registry_url == os.environ["SCHEMA_REGISTRY_URL"]
 
 
 def test_a_scenario_without_traffic_fails(holdfast: Cluster) -> None:

@@ -48,6 +48,11 @@ class Cluster:
     def __repr__(self) -> str:
         return f"Cluster({self.bootstrap_servers!r}, {self.control_url!r})"
 
+    @property
+    def schema_registry_url(self) -> str:
+        """The `url` of the cluster's schema registry, which does not check compatibility."""
+        return str(self.call("info")["schemaRegistryUrl"])
+
     def call(self, operation: str, /, **input: object) -> Any:
         """Calls any operation of the control API, and returns its result.
 

@@ -21,7 +21,8 @@ def pytest_configure(config: pytest.Config) -> None:
 def holdfast(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A Kafka cluster for this test alone, configured by `@pytest.mark.holdfast(...)`.
 
-    KAFKA_BOOTSTRAP_SERVERS and HOLDFAST_CONTROL_URL point to the cluster during the test.
+    KAFKA_BOOTSTRAP_SERVERS, SCHEMA_REGISTRY_URL and HOLDFAST_CONTROL_URL point to the cluster
+    during the test.
     """
     options: dict[str, Any] = {}
     # The markers come closest first: a test's options override those of its class and module.
@@ -31,6 +32,7 @@ def holdfast(request: pytest.FixtureRequest) -> Iterator[Cluster]:
         options = {**marker.kwargs, **options}
     with start_cluster(**options) as cluster, pytest.MonkeyPatch.context() as patch:
         patch.setenv("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers)
+        patch.setenv("SCHEMA_REGISTRY_URL", cluster.schema_registry_url)
         patch.setenv("HOLDFAST_CONTROL_URL", cluster.control_url)
         yield cluster
 

@@ -109,6 +109,11 @@ public final class HoldfastCluster
     return start().running().bootstrapServers();
   }
 
+  /** {@return the value for {@code schema.registry.url}} It does not check compatibility. */
+  public String getSchemaRegistryUrl() {
+    return Json.get(call("info", Map.of()), "schemaRegistryUrl");
+  }
+
   /** {@return the address of the control API} In a browser, it opens the cluster's console. */
   public URI getControlUrl() {
     return running().controlUrl();
