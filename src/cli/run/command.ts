@@ -62,7 +62,8 @@ export function addRunFlags(command: Command, { report, ...own }: OptionTable): 
 
 /** Builds `holdfast replay`. */
 export function replayCommand(): Command {
-  const { report, target, scenarios, config, security, headers, dependencies } = RUN_OPTIONS;
+  const { report, target, scenarios, config, security, headers, dependencies, schemaRegistry } =
+    RUN_OPTIONS;
   const command = new Command("replay")
     .summary("Run a saved run's command again, under the same faults")
     .description(
@@ -80,6 +81,10 @@ export function replayCommand(): Command {
     security,
     headers,
     dependencies,
+    schemaRegistry: {
+      ...schemaRegistry,
+      defaultHelp: "that of the saved run, unless it had a login",
+    },
   })
     .option(
       "--skip-unsupported",
@@ -117,10 +122,10 @@ async function replay(
   { file, json, skipUnsupported }: CliFlags & { readonly skipUnsupported?: true },
   replayer: Command,
 ): Promise<void> {
-  const { env, processes, headers, dependencies } = await flagsInFile(file);
+  const { env, processes, headers, dependencies, schemaRegistry } = await flagsInFile(file);
   const { replayInTerminal } = await import("./execute.ts");
   const given = mergeFlags(
-    { env, processes, headers, dependencies },
+    { env, processes, headers, dependencies, schemaRegistry },
     givenFlags(replayer, RUN_FLAGS),
   );
   await replayInTerminal(directory, optionsOf(given), {

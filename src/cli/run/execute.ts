@@ -99,6 +99,7 @@ export async function replayInTerminal(
     ...restoredSecrets(saved, given),
     report: replayDirectoryOf(directory, given.report),
     scenarios: given.scenarios ?? saved.scenarios,
+    schemaRegistry: given.schemaRegistry ?? saved.schemaRegistry,
     config: given.config === undefined ? saved.config : { ...saved.config, ...given.config },
     security:
       given.security === undefined ? saved.security : { ...saved.security, ...given.security },
@@ -124,6 +125,7 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     "or-expect": orExpect,
     check,
     ready: checks,
+    "schema-registry": options.schemaRegistry && originOf(options.schemaRegistry),
     dependency: options.dependencies
       ?.map(longFormOf)
       .map(({ name, address }) => (address === undefined ? name : `${name}=${originOf(address)}`)),

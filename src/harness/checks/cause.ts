@@ -83,6 +83,7 @@ export type Cause =
       "committed-without-result": object;
       "call-abandoned": FailedCall & { isCommitted: boolean };
       "dropped-while-dependency-failed": { isCommitted: boolean };
+      "dropped-without-schema": Pick<FailedCall, "error"> & { isCommitted: boolean };
       // wrong-output
       "wrong-without-fault": Suspects;
       "wrong-after-restart": Suspects;
@@ -152,6 +153,7 @@ export type ClientChange =
   | "commit-after-processing"
   | "no-auto-commit"
   | "retry-or-stop"
+  | "retry-schema-lookup"
   | "exit-at-coordinator-error"
   | "no-rebootstrap"
   | "upgrade"

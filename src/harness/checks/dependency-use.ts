@@ -1,4 +1,5 @@
 // Rule `stated-scope`, for the servers that the application calls besides Kafka.
+import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import type { DependencyDescription, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt } from "./doubt.ts";
@@ -39,6 +40,7 @@ export class DependencyUse implements EventReader {
   /** Undefined if the application has no server but Kafka, as far as the run can tell. */
   get scope(): DependencyScope | undefined {
     const names = this.#described.map(({ name }) => name);
+    if (this.#called.has(SCHEMA_REGISTRY)) names.push(SCHEMA_REGISTRY);
     if (names.length + this.#undescribed.length === 0) return undefined;
     return {
       broken: names.filter((name) => this.#broken.has(name)),

@@ -30,6 +30,10 @@ import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { type DependencySpec, dependencySpecsOf } from "../application/dependencies/spec.ts";
+import {
+  type SchemaRegistrySpec,
+  schemaRegistrySpecOf,
+} from "../application/dependencies/schema-registry.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
@@ -61,6 +65,7 @@ export interface RunConfig {
   readonly catchUp: boolean;
   readonly situation: Situation;
   readonly dependencies: readonly DependencySpec[];
+  readonly schemaRegistry: SchemaRegistrySpec;
   readonly durationMs: number;
   readonly startTimeoutMs: number;
   readonly commandTimeoutMs: number;
@@ -142,6 +147,7 @@ export function configOf(options: RunOptions): RunConfig {
     isService: isService(options),
     situation: situationOf(options),
     dependencies,
+    schemaRegistry: schemaRegistrySpecOf(options, traitsOf(target).isShared),
     durationMs,
     startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
     commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,
@@ -213,6 +219,8 @@ function specOf(options: RunOptions): ClusterSpec {
   return {
     ...Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape)),
     control: { ...options.control, token },
+    // In a run, this is the port of the registry's relay.
+    schemaRegistryPort: undefined,
   };
 }
 

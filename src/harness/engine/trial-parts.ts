@@ -6,6 +6,7 @@ import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import { Dependencies } from "../application/dependencies/dependencies.ts";
+import { SchemaRegistryRelay } from "../application/dependencies/schema-registry.ts";
 import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { processesOf, type Routes, sharedEnvironmentOf } from "../application/processes/spec.ts";
@@ -73,6 +74,7 @@ export interface TrialOutputs {
 export interface TrialParts extends TrialOutputs {
   readonly application: Application;
   readonly dependencies: Dependencies;
+  readonly schemaRegistry: SchemaRegistryRelay;
   readonly tracker: DeliveryTracker;
   readonly monitor: Monitor;
   readonly faults: FaultPhase;
@@ -91,7 +93,7 @@ export function partsOf(
   const { config, owned } = cluster;
   const { timeline, announcer } = outputs;
   const parts = applicationPartsOf(cluster, outputs);
-  const { application, dependencies, tracker } = parts;
+  const { application, dependencies, schemaRegistry, tracker } = parts;
   const shared = sharedClusterOf(cluster, tracker);
   const state = monitorOf(cluster, { ...outputs, ...parts, shared });
   const recovery = new Recovery(state, timeline);
@@ -108,6 +110,7 @@ export function partsOf(
       application: {
         ...withDraining(application.control, tracker),
         dependencies: dependencies.control,
+        schemaRegistry,
         output:
           sink === null
             ? undefined
@@ -143,23 +146,47 @@ function applicationPartsOf(cluster: TrialCluster, outputs: TrialOutputs) {
     timeline,
     inputs: () => tracker,
   });
-  const application: Application = applicationOf(cluster, outputs, dependencies, (line) =>
+  const schemaRegistry: SchemaRegistryRelay = new SchemaRegistryRelay(
+    cluster.config.schemaRegistry,
+    {
+      timeline,
+      clusterUrl: cluster.owned.cluster.schemaRegistryUrl,
+      instanceAt: (clientPort) => withDraining(application.control, tracker).instanceAt(clientPort),
+    },
+  );
+  const routes = routesOf(dependencies, schemaRegistry);
+  const application: Application = applicationOf(cluster, outputs, routes, (line) =>
     tracker.onOutput(line),
   );
-  const tracker = trackerOf(cluster, timeline, application, dependencies);
-  return { application, dependencies, tracker };
+  const tracker = trackerOf(cluster, timeline, { application, dependencies, schemaRegistry });
+  return { application, dependencies, schemaRegistry, tracker };
+}
+
+function routesOf(dependencies: Routes, schemaRegistry: Routes): Routes {
+  return {
+    direct: (program) => schemaRegistry.direct(dependencies.direct(program)),
+    relayed: (program) => schemaRegistry.relayed(dependencies.relayed(program)),
+  };
 }
 
 function monitorOf(
   cluster: TrialCluster,
-  parts: Pick<TrialParts, "timeline" | "application" | "dependencies" | "tracker" | "shared">,
+  parts: Pick<
+    TrialParts,
+    "timeline" | "application" | "dependencies" | "schemaRegistry" | "tracker" | "shared"
+  >,
 ): Monitor {
-  const [{ owned }, { timeline, application, dependencies, tracker, shared }] = [cluster, parts];
+  const { owned } = cluster;
+  const { timeline, application, dependencies, schemaRegistry, tracker, shared } = parts;
   return new Monitor({
     timeline,
     requestLogPaths: () =>
       owned.cluster.nodes.map(({ id }) => requestLogPathOf(owned.cluster.dataDir, id)),
-    ownPorts: () => [...clusterPortsOf(cluster), ...dependencies.relayPorts],
+    ownPorts: () => [
+      ...clusterPortsOf(cluster),
+      ...dependencies.relayPorts,
+      ...schemaRegistry.relayPorts,
+    ],
     shared,
     application,
     tracker,
@@ -202,20 +229,24 @@ function applicationOf(
 function trackerOf(
   cluster: TrialCluster,
   timeline: TrialOutputs["timeline"],
-  application: Application,
-  dependencies: Dependencies,
+  {
+    application,
+    dependencies,
+    schemaRegistry,
+  }: Pick<TrialParts, "application" | "dependencies" | "schemaRegistry">,
 ): DeliveryTracker {
   const { options, catchUp } = cluster.config;
   const processes = processesOf(options).map(([, each]) => each);
   const targets = processes.filter(({ driver }) => driver !== true);
+  const routes = routesOf(dependencies, schemaRegistry);
   return new DeliveryTracker(deliverySpecOf(options), {
     clock,
     timeline,
     catchUp,
-    env: dependencies.direct({ command: [], env: options.env ?? {} }).env,
-    checkContext: checkContextOf(cluster, dependencies),
+    env: routes.direct({ command: [], env: options.env ?? {} }).env,
+    checkContext: checkContextOf(cluster, routes),
     mayCreateTopics: !cluster.isShared,
-    schemaRegistryUrl: options.schemaRegistry ?? cluster.owned.cluster.schemaRegistryUrl,
+    schemaRegistryUrl: schemaRegistry.url,
     instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
     hasDriver: targets.length < processes.length,
     connect: (clientId) => clientOf(cluster, clientId),
@@ -226,12 +257,12 @@ function trackerOf(
 
 function checkContextOf(
   { config: { options }, owned, clientEnvironment }: TrialCluster,
-  dependencies: Dependencies,
+  routes: Routes,
 ) {
   const [{ guarantee = ["at-least-once"] }, brokers] = [options, owned.cluster.bootstrapServers];
   const own = { ...clientEnvironment, HOLDFAST_GUARANTEE: guarantee.join(",") };
   const env = sharedEnvironmentOf(options, brokers, own);
-  return { brokers, env: dependencies.direct({ command: [], env }).env };
+  return { brokers, env: routes.direct({ command: [], env }).env };
 }
 
 function sharedClusterOf(

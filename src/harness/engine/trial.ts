@@ -109,7 +109,7 @@ async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Endin
     announcer.enter("stopping");
     await tracker.stopFeed();
     await application.stop();
-    await parts.dependencies.close();
+    await Promise.all([parts.dependencies.close(), parts.schemaRegistry.close()]);
     await parts.monitor.stop();
     interrupted.removeEventListener("abort", onInterruption);
     faults.recordPlan();
@@ -124,13 +124,14 @@ async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Endin
 
 async function prepare(
   { config, owned, stack }: TrialCluster,
-  { faults, application, dependencies, shared, tracker, announcer }: TrialParts,
+  { faults, application, dependencies, schemaRegistry, shared, tracker, announcer }: TrialParts,
 ): Promise<void> {
   await faults.check();
   await application.reset();
   // A reset may have started the dependencies, and recreated topics.
   await stack?.locateSupport();
   await dependencies.open();
+  await schemaRegistry.open();
   shared?.begin(await owned.startOffsets({ relists: config.options.reset !== undefined }));
   await tracker.prepare();
   const { bootstrapServers } = owned.cluster;

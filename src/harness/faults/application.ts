@@ -19,6 +19,7 @@ export interface ApplicationControl {
   readonly survivesKill?: boolean | undefined;
   /** Absent unless the application has dependencies. */
   readonly dependencies?: DependencyControl | undefined;
+  readonly schemaRegistry?: SchemaRegistryControl | undefined;
   /**
    * While the node that held a request is down, waits until another has served one like it. Resolves with false
    * after the recovery timeout, or when the run is ending.
@@ -42,6 +43,12 @@ export interface ApplicationTimeouts {
   /** The shortest session timeout and poll interval that a member of a group has announced. */
   readonly sessionMs: number;
   readonly pollIntervalMs: number;
+}
+
+/** The relay in front of the run's schema registry, as the target of faults. */
+export interface SchemaRegistryControl extends Pick<DependencyControl, "add"> {
+  /** Resolves with one instance of each process that has called the registry. */
+  callers(): Promise<readonly InstanceControl[]>;
 }
 
 /** The run's source of the application's input. */

@@ -6,6 +6,7 @@ import type { ActiveRule, CallFilter, CallRule, DependencyCall } from "./depende
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
 import type { DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
 import { scenarioRunOf } from "./play.ts";
+import { playRegistryFault } from "./schema-registry-steps.ts";
 import type { DependencyScenario } from "./selection.ts";
 import type { CallSummary } from "./traffic-summary.ts";
 import type { StepContext } from "./step-context.ts";
@@ -36,11 +37,13 @@ interface Hit {
 
 /** Plays the outcome that a scenario has for the protocol of the step's dependency. Resolves like `playDependencyStep`. */
 export async function playDependencyScenario(
-  { outcomes }: DependencyScenario,
+  { outcomes, isForSchemaRegistry }: DependencyScenario,
   { endpoint, timeoutMs }: ScenarioStep,
   context: StepContext,
 ): Promise<boolean> {
   const { application, log } = context;
+  if (isForSchemaRegistry === true)
+    return playRegistryFault(must(outcomes.http, "a registry speaks HTTP").fault, context);
   for (const { name, protocol } of application?.dependencies?.list() ?? []) {
     const outcome = outcomes[protocol];
     if (outcome === undefined || name !== (endpoint ?? name)) continue;

@@ -1,6 +1,9 @@
 // The interface through which faults reach the application's dependencies. src/harness/wire/dependency implements it.
 import type { HeldCall } from "./target.ts";
 
+/** The name of the run's schema registry as a dependency. No other dependency can have a name with spaces. */
+export const SCHEMA_REGISTRY = "the schema registry";
+
 /** The protocol in which a relay reads the calls to a dependency. With `tcp`, it knows only who is sending. */
 export type DependencyProtocol = "tcp" | "http" | "postgresql";
 

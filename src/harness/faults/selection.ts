@@ -1,6 +1,6 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
-import type { DependencyProtocol } from "./dependency.ts";
+import { type DependencyProtocol, SCHEMA_REGISTRY } from "./dependency.ts";
 import { type DependencyStep, isFaultStep, type PlanStep } from "./plan.ts";
 import type { CallSummary, Interval } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
@@ -23,6 +23,8 @@ export interface DependencyScenario extends Omit<Scenario, "play"> {
   readonly outcomes: Partial<
     Record<DependencyProtocol, Omit<DependencyStep, "trigger" | "pauseMs">>
   >;
+  /** Whether it is played for the schema registry, which the other scenarios leave alone. */
+  readonly isForSchemaRegistry?: true;
 }
 
 export type AnyScenario = Scenario | DependencyScenario;
@@ -125,7 +127,14 @@ export function isForWrites({ apis }: AnyScenario): boolean {
 /** Returns the dependencies at which a scenario aims: those that have had a call, in a protocol for which it has an outcome. */
 export function dependenciesFor(scenario: AnyScenario, traffic: TrafficView): CallSummary[] {
   if (!("outcomes" in scenario)) return [];
-  return [...traffic.calls.values()].filter(({ protocol }) => protocol in scenario.outcomes);
+  return [...traffic.calls.values()].filter(
+    ({ name, protocol }) =>
+      protocol in scenario.outcomes && (name === SCHEMA_REGISTRY) === isForSchemaRegistry(scenario),
+  );
+}
+
+export function isForSchemaRegistry(scenario: AnyScenario | undefined): boolean {
+  return scenario !== undefined && "isForSchemaRegistry" in scenario;
 }
 
 /** Throws INVALID_ARGUMENT if a step is for a dependency that the run does not have. */
@@ -137,6 +146,7 @@ export function checkEndpoints(
   const names = dependencies.map(({ name }) => name);
   for (const step of steps) {
     if (isFaultStep(step)) continue;
+    if ("scenario" in step && isForSchemaRegistry(scenarios.get(step.scenario))) continue;
     const { endpoint } = "scenario" in step ? step : step.trigger;
     const needsOne = "fault" in step || "outcomes" in (scenarios.get(step.scenario) ?? {});
     if (!needsOne || names.some((name) => name === (endpoint ?? name))) continue;

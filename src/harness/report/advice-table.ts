@@ -286,6 +286,21 @@ export const CLIENT_CHANGES = {
         "and delivers the record again. Exit on a CRASH event whose restart is false.",
     },
   },
+  /** For a consumer that has gone past a record whose schema it could not fetch. */
+  "retry-schema-lookup": {
+    scope: "consumer",
+    unknown: {
+      text: "Skip a record only if its bytes are invalid. If the serializer or deserializer cannot reach the schema registry, or gets a 5xx status, retry the record until it succeeds, or stop the process without committing it.",
+    },
+    spring: {
+      text:
+        "DefaultErrorHandler skips each DeserializationException without a retry, also one that the schema registry has caused. " +
+        "Give it an unlimited back-off, call removeClassification(DeserializationException.class), and skip a record only if the cause is not an error of the registry or the network.",
+    },
+    streams: {
+      text: "Let the deserialization.exception.handler return FAIL if the cause is an error of the schema registry or the network. LogAndContinueExceptionHandler skips those records too.",
+    },
+  },
 
   // The workarounds of known-bugs.ts, each for one library.
   "exit-at-coordinator-error": {

@@ -104,6 +104,8 @@ const WORDS: WordsByCode<Cause, string> = {
     "dropped them, for example after an error. The brokers cannot see why.",
   "call-abandoned": (cause) =>
     `${describeCall(cause)} ${failed(cause)}, and no retry succeeded. ${describeGivingUp(cause)}`,
+  "dropped-without-schema": (cause) =>
+    `A call to the schema registry ${failed(cause)} while the application had these records, so their schema was unavailable. The records themselves are valid. ${describeGivingUp(cause)}`,
   "dropped-while-dependency-failed": (cause) =>
     `The application had these records while its dependency was failing, and did not complete them afterwards. ${describeGivingUp(cause)}`,
 

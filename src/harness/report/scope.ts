@@ -3,6 +3,7 @@ import { parseAddress } from "../../base/address.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import { isOnApplication } from "../checks/evidence/cluster-history.ts";
 import type { FaultEvent } from "../checks/types.ts";
+import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import type { TargetInfo } from "../faults/target.ts";
@@ -94,7 +95,8 @@ function sparedServersOf({ broken, spared, unused, undescribed }: DependencyScop
   if (undescribed.length > 0)
     servers.push(`${formatList(undescribed.map(describeServer))} (add --dependency)`);
   // A run does not see every connection, so an application without known servers may have some.
-  return servers.length + broken.length === 0 ? ["other services, such as a database"] : servers;
+  const hasOthers = [...servers, ...broken].some((name) => name !== SCHEMA_REGISTRY);
+  return hasOthers ? servers : [...servers, "other services, such as a database"];
 }
 
 /** Such as "the database at :5432" or "the server at 10.0.0.5:8080". */

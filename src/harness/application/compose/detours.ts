@@ -1,5 +1,7 @@
 import { type Address, addressText } from "../../../base/address.ts";
 import { checkPortIsFree } from "../../targets/nodes/ports.ts";
+import { parseLocation } from "../dependencies/location.ts";
+import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
 import type { Detour, Server } from "./servers.ts";
 import type { HostRoute } from "./network.ts";
@@ -13,13 +15,17 @@ export interface DetourOptions {
   readonly servers: readonly Server[];
   /** The dependencies that the options name, which are all webhooks. */
   readonly webhooks: readonly DependencySpec[];
+  readonly schemaRegistry: SchemaRegistrySpec;
   /** Returns the IP address of a service's container, if it runs. */
   readonly addressOf: (service: string) => string | undefined;
 }
 
 /** The relays of a Compose project, and how its application reaches them. */
 export interface Detours extends Detour {
+  /** The URL at which the containers reach the run's schema registry. */
+  readonly schemaRegistryUrl: string;
   readonly dependencies: readonly DependencySpec[];
+  readonly schemaRegistry: SchemaRegistrySpec;
   /** The services that the application calls directly, because something else has one of their ports. */
   readonly blocked: readonly { readonly service: string; readonly port: number }[];
 }
@@ -29,6 +35,7 @@ export async function detoursOf({
   route,
   servers,
   webhooks,
+  schemaRegistry,
   addressOf,
 }: DetourOptions): Promise<Detours> {
   const taken = new Set<number>();
@@ -50,34 +57,66 @@ export async function detoursOf({
       for (const each of ports) taken.add(each);
     }
   }
-  const dependencies = relayed.map(
-    ({ service, ports, opaquePorts, requiresTls }): DependencySpec => ({
-      kind: "compose",
-      name: service,
-      requiresTls,
-      routes: ports.map((port) => ({
-        listen: listenAt(port),
-        protocol: opaquePorts.includes(port) ? "tcp" : undefined,
-        upstream: () => {
-          const host = addressOf(service);
-          // Nothing listens on port 0, so the connection fails as it would without the relay.
-          return host === undefined ? listenAt(0) : { host, port };
-        },
-      })),
-    }),
-  );
+  const dependencies = relayed.map((server) => dependencyOf(server, listenAt, addressOf));
   const variables: Record<string, string> = {};
   const candidates = Array.from(
     { length: MAX_PORT_ATTEMPTS },
     (_, index) => FIRST_WEBHOOK_PORT + index,
   );
-  for (const webhook of webhooks) {
+  const takePort = async (): Promise<number> => {
     const port = (await findAsync(candidates, isFree)) ?? FIRST_WEBHOOK_PORT;
     taken.add(port);
+    return port;
+  };
+  for (const webhook of webhooks) {
+    const port = await takePort();
     dependencies.push({ ...webhook, listen: listenAt(port) });
     variables[webhook.name] = `http://${addressText({ host: route.advertisedHost, port })}`;
   }
-  return { servers: relayed, address: route.address, variables, dependencies, blocked };
+  return {
+    servers: relayed,
+    address: route.address,
+    variables,
+    dependencies,
+    blocked,
+    ...(await schemaRegistryDetourOf(schemaRegistry, route, takePort)),
+  };
+}
+
+function dependencyOf(
+  { service, ports, opaquePorts, requiresTls }: Server,
+  listenAt: (port: number) => Address,
+  addressOf: DetourOptions["addressOf"],
+): DependencySpec {
+  return {
+    kind: "compose",
+    name: service,
+    requiresTls,
+    routes: ports.map((port) => ({
+      listen: listenAt(port),
+      protocol: opaquePorts.includes(port) ? "tcp" : undefined,
+      upstream: () => {
+        const host = addressOf(service);
+        // Nothing listens on port 0, so the connection fails as it would without the relay.
+        return host === undefined ? listenAt(0) : { host, port };
+      },
+    })),
+  };
+}
+
+async function schemaRegistryDetourOf(
+  spec: SchemaRegistrySpec,
+  { listenHost, advertisedHost }: HostRoute,
+  takePort: () => Promise<number>,
+): Promise<Pick<Detours, "schemaRegistry" | "schemaRegistryUrl">> {
+  // The cluster has not started yet, but the URL of its registry has nothing besides its address.
+  const { url = "http://localhost", listen } = spec;
+  if (listen === null) return { schemaRegistry: spec, schemaRegistryUrl: url };
+  const port = listen.port === 0 ? await takePort() : listen.port;
+  return {
+    schemaRegistry: { ...spec, listen: { host: listenHost, port } },
+    schemaRegistryUrl: parseLocation(url).at({ host: advertisedHost, port }),
+  };
 }
 
 async function findAsync<T>(

@@ -21,7 +21,8 @@ export type Role = "omitted" | "application" | "job" | "tool" | "support";
 const ZOOKEEPER = /(^|\/)(cp-)?zookeeper$/;
 const MONITOR =
   /(^|\/)(kafka-ui|kafdrop|akhq|kowl|kouncil|cmak|kafka-manager|kafka-(lag-)?exporter|kminion|burrow|(cp-enterprise-)?control-center(-next-gen)?|conduktor-(console|platform)|redpandadata\/console)$/;
-const TOOL = /schema-registry|apicurio|karapace|kafka-rest$|(^|\/)(cp-)?(kcat|kafkacat)$/;
+const SCHEMA_REGISTRY = /schema-registry|apicurio|karapace/;
+const TOOL = /kafka-rest$|(^|\/)(cp-)?(kcat|kafkacat)$/;
 const DATABASE =
   /(^|\/)(postgres(ql)?|postgis|pgvector|timescaledb|mysql|mariadb|mongo(db)?|redis|valkey|cassandra|clickhouse-server|elasticsearch|opensearch|minio)$/;
 /** The programs of a Kafka image that move the user's data. */
@@ -82,7 +83,15 @@ function isAccessory(service: Service): boolean {
 
 function isTool(service: Service): boolean {
   if (hasKafkaImage(service)) return !PIPELINE_COMMAND.test(commandLineOf(service));
-  return TOOL.test(repositoryOf(service)) || isAccessory(service);
+  return (
+    [SCHEMA_REGISTRY, TOOL].some((each) => each.test(repositoryOf(service))) || isAccessory(service)
+  );
+}
+
+export function hasSchemaRegistry({ services }: Project): boolean {
+  return Object.entries(services).some(([name, each]) =>
+    SCHEMA_REGISTRY.test(`${name} ${repositoryOf(each)}`),
+  );
 }
 
 function createsTopics(service: Service): boolean {

@@ -1,6 +1,8 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
 import { parseAddress } from "../../../base/address.ts";
 import { type Location, parseLocation, requiresTls } from "../dependencies/location.ts";
+import { withSchemaRegistry } from "../dependencies/schema-registry.ts";
+import type { Environment, Program } from "../processes/spec.ts";
 import {
   commandLineOf,
   extraHostsOf,
@@ -10,6 +12,7 @@ import {
   type Service,
 } from "./model.ts";
 import { type ComposePlan, needsApplication } from "./plan.ts";
+import { hasSchemaRegistry } from "./roles.ts";
 
 /** A service whose host names can resolve to a relay. */
 export interface Server {
@@ -100,6 +103,40 @@ export function withDetour(
         }),
     },
   ]);
+  return { ...project, services: Object.fromEntries(services) };
+}
+
+/** Gives the application's containers the run's schema registry: as the placeholder, and in the variables unless the project has its own. */
+export function withSchemaRegistryAt(
+  project: Project,
+  roles: ComposePlan["roles"],
+  url: string,
+): Project {
+  const setsVariables = !hasSchemaRegistry(project);
+  const routed = (command: readonly string[], env: Environment = {}): Program =>
+    // Compose reads a dollar sign, as in a password, as the start of a variable.
+    withSchemaRegistry({ command, env }, url.replaceAll("$", "$$$$"), setsVariables);
+  const inWords = (words: Service["command"]): Service["command"] =>
+    typeof words === "string" ? routed([words]).command[0] : words && [...routed(words).command];
+  const services = Object.entries(project.services).map(([name, service]): [string, Service] => {
+    if (roles.get(name) !== "application") return [name, service];
+    const { command, entrypoint, environment = {} } = service;
+    const variables = Object.entries(environment).map(
+      ([key, value]) => [key, value ?? undefined] as const,
+    );
+    const { env } = routed([], Object.fromEntries(variables));
+    return [
+      name,
+      {
+        ...service,
+        command: inWords(command),
+        entrypoint: inWords(entrypoint),
+        environment: Object.fromEntries(
+          Object.entries(env).map(([key, value]) => [key, value ?? null]),
+        ),
+      },
+    ];
+  });
   return { ...project, services: Object.fromEntries(services) };
 }
 

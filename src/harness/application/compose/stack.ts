@@ -14,6 +14,7 @@ import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
+import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
 import type { ApplicationOptions } from "../options.ts";
 import {
@@ -29,7 +30,7 @@ import { fixedPortsOf, type Project, projectSchema, replicasOf, repositoryOf } f
 import { KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
 import { Relay } from "./relay.ts";
-import { serversOf, withDetour } from "./servers.ts";
+import { serversOf, withDetour, withSchemaRegistryAt } from "./servers.ts";
 import { Startup } from "./startup.ts";
 
 const MAX_REPLICATION_FACTOR = 3;
@@ -41,6 +42,7 @@ interface StackConfig {
   readonly spec: ClusterSpec;
   readonly situation: Situation;
   readonly dependencies: readonly DependencySpec[];
+  readonly schemaRegistry: SchemaRegistrySpec;
   readonly startTimeoutMs: number;
 }
 
@@ -164,7 +166,7 @@ export class ComposeStack implements Deployment {
     const route = { networkName: network.name, address: network.route.address };
     const complete = await withFiles(project, directory, { ...process.env, ...options.env });
     this.#secrets = await secretsOf(complete);
-    const { dependencies } = await this.#createContainers(
+    const { dependencies, schemaRegistry } = await this.#createContainers(
       withKafkaAt(complete, kafka.hosts, route),
       network,
     );
@@ -186,6 +188,7 @@ export class ComposeStack implements Deployment {
       },
       situation: { ...situation, instanceCount: Math.max(...replicas) },
       dependencies,
+      schemaRegistry,
     };
   }
 
@@ -275,14 +278,14 @@ export class ComposeStack implements Deployment {
       route: network.route,
       servers: network.showsClients ? serversOf(this.#plan, exposedPortsOf) : [],
       webhooks: this.#config.dependencies,
+      schemaRegistry: this.#config.schemaRegistry,
       addressOf: (service) =>
         this.#addresses.get(this.#containers.find((each) => each.service === service)?.id ?? ""),
     }));
-    const byService =
-      detours.dependencies.length === 0
-        ? created
-        : await this.#create(withDetour(project, this.#plan.roles, detours), "--no-build");
-    this.#adopt(byService, network);
+    const { roles } = this.#plan;
+    const routed = withDetour(project, roles, detours);
+    const complete = withSchemaRegistryAt(routed, roles, detours.schemaRegistryUrl);
+    this.#adopt(await this.#create(complete, "--no-build"), network);
     return detours;
   }
 

@@ -75,7 +75,7 @@ export class Dependencies implements Routes {
       }
       const { address: real, protocol } =
         spec.kind === "webhook" ? await this.#startWebhook(name) : spec.location;
-      await checkIsReachable(name, real);
+      await checkIsReachable(`the dependency ${name}`, real);
       const { listen = { host: LOOPBACK, port: 0 } } = spec;
       const port = await this.#listen({
         name,
@@ -109,10 +109,7 @@ export class Dependencies implements Routes {
   }
 
   #listen(dependency: Dependency): Promise<number> {
-    return this.#relays.listen(dependency).catch((cause: unknown) => {
-      const message = `Cannot open the relay of the dependency ${dependency.name} (${messageOf(cause)}). Stop the program that has the port, or choose another with listen.`;
-      throw new ClusterError("INVALID_ARGUMENT", message, { cause });
-    });
+    return openRelay(this.#relays, dependency, `the dependency ${dependency.name}`, "listen");
   }
 
   #routed(program: Program, spec: DependencySpec, end: "real" | "relay"): Program {
@@ -152,7 +149,20 @@ export class Dependencies implements Routes {
   }
 }
 
-function withAddress({ command, env }: Program, name: string, value: string): Program {
+/** Resolves with the relay's port. `subject` and `option`, which fixes that port, are for the message of an error. */
+export function openRelay(
+  relays: DependencyRelays,
+  dependency: Dependency,
+  subject: string,
+  option: string,
+): Promise<number> {
+  return relays.listen(dependency).catch((cause: unknown) => {
+    const message = `Cannot open the relay of ${subject} (${messageOf(cause)}). Stop the program that has the port, or choose another with ${option}.`;
+    throw new ClusterError("INVALID_ARGUMENT", message, { cause });
+  });
+}
+
+export function withAddress({ command, env }: Program, name: string, value: string): Program {
   const replace = (text: string): string => withPlaceholder(text, name, value);
   return {
     command: command.map(replace),
@@ -160,14 +170,14 @@ function withAddress({ command, env }: Program, name: string, value: string): Pr
   };
 }
 
-async function checkIsReachable(name: string, address: Address): Promise<void> {
+export async function checkIsReachable(subject: string, address: Address): Promise<void> {
   const socket = connect({ ...address, autoSelectFamily: true });
   const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
   try {
     await once(socket, "connect", { signal });
   } catch (cause) {
     const { code = "" }: { readonly code?: string } = new Object(cause);
-    const message = `Cannot reach the dependency ${name} at ${addressText(address)} (${signal.aborted ? "ETIMEDOUT" : code}). Start it before the run or in --reset, or correct its address.`;
+    const message = `Cannot reach ${subject} at ${addressText(address)} (${signal.aborted ? "ETIMEDOUT" : code}). Start it before the run or in --reset, or correct its address.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });
   } finally {
     socket.destroy();

@@ -1,6 +1,10 @@
+import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import { type Call, endOf, hasFailed } from "../calls.ts";
 import { getOrCreate } from "./collections.ts";
+
+/** Of equal calls, the timeline has only the first few of each second. */
+const SAMPLING_MS = 1_000;
 
 /** The calls to dependencies that have failed, by the inputs whose ids they carry. */
 export class FailedCalls {
@@ -10,6 +14,8 @@ export class FailedCalls {
   readonly #last = new Map<number, Map<string, Call>>();
   /** For each input, the first failed call that has taken effect, or may have. */
   readonly #effective = new Map<number, Call>();
+  /** The failed calls to the schema registry, oldest first. They carry no id. */
+  readonly #toRegistry: Call[] = [];
 
   constructor(events: Iterable<RunEvent>) {
     for (const event of events) {
@@ -29,8 +35,17 @@ export class FailedCalls {
     return this.#effective.get(input);
   }
 
+  /** Returns the first call to the schema registry that has failed in a period, or else one that stands for such. */
+  toSchemaRegistry(fromMs: number, toMs: number): Call | undefined {
+    const since = (startMs: number) =>
+      this.#toRegistry.find(({ timeMs }) => startMs <= timeMs && timeMs <= toMs);
+    return since(fromMs) ?? since(fromMs - SAMPLING_MS);
+  }
+
   #add(call: Call): void {
     const [key, isFailure] = [`${call.operation} ${call.endpoint}`, hasFailed(call)];
+    if (isFailure && call.endpoint === SCHEMA_REGISTRY && !isCutOff(call))
+      this.#toRegistry.push(call);
     for (const input of call.inputs) {
       const last = getOrCreate(this.#last, input, () => new Map<string, Call>());
       if (endOf(call) >= endOf(last.get(key) ?? call)) last.set(key, call);
@@ -38,4 +53,9 @@ export class FailedCalls {
         getOrCreate(this.#effective, input, () => call);
     }
   }
+}
+
+/** Whether a call has only ended without a response, as at the exit of its process. */
+function isCutOff({ status, fault }: Call): boolean {
+  return status === null && fault === null;
 }

@@ -8,7 +8,7 @@ import { type Call, isDelayed } from "../calls.ts";
 import type { Explanation } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import type { StoredSighting } from "./last-seen.ts";
-import { faultNear, isInterruption } from "./nearby-fault.ts";
+import { faultNear, isInterruption, REACH_MS } from "./nearby-fault.ts";
 
 /**
  * Explains a missing input if a dependency has failed while the application had it. `consumer` has committed past it,
@@ -28,8 +28,29 @@ export function explainFailedCall(
     return { fault: faultBehind(evidence, call) ?? faultThatHeld(evidence, call), cause, fix };
   }
   const fault = faultNear(evidence, call?.startMs ?? acceptedMs);
-  if (fault === null || !lastsUntil(fault, acceptedMs - FAULT_TIME_SLACK_MS)) return undefined;
-  return { fault, cause: { code: "dropped-while-dependency-failed", isCommitted }, fix };
+  const cause = { code: "dropped-while-dependency-failed", isCommitted } as const;
+  return (
+    explainMissingSchema(evidence, acceptedMs, consumer) ??
+    (lastsUntil(fault, acceptedMs - FAULT_TIME_SLACK_MS) ? { fault, cause, fix } : undefined)
+  );
+}
+
+/** A call to the schema registry carries no id, so only time ties it to the inputs that the application had then. */
+function explainMissingSchema(
+  evidence: Evidence,
+  acceptedMs: number,
+  consumer: Pick<StoredSighting, "clientId" | "commit"> | null,
+): Explanation | undefined {
+  const endMs = consumer?.commit?.timeMs ?? acceptedMs + REACH_MS;
+  const call = evidence.failedCalls.toSchemaRegistry(acceptedMs, endMs);
+  if (call === undefined) return undefined;
+  const isCommitted = consumer !== null;
+  const change = isCommitted ? "retry-schema-lookup" : "retry-or-stop";
+  return {
+    fault: faultBehind(evidence, call),
+    cause: { code: "dropped-without-schema", error: call.status, isCommitted },
+    fix: clientFix(evidence, consumer?.clientId ?? null, [change]),
+  };
 }
 
 /** Explains a duplicate of an input whose call has taken effect, although the application saw it fail. */
@@ -105,8 +126,8 @@ function faultBehind({ cluster }: Evidence, call: Call): LedgerFault | null {
 }
 
 /** Whether this is a fault on a dependency that has not ended before `timeMs`. */
-function lastsUntil({ kind, endMs }: LedgerFault, timeMs: number): boolean {
-  return isDependencyFault({ kind }) && timeMs <= (endMs ?? Infinity);
+function lastsUntil(fault: LedgerFault | null, timeMs: number): boolean {
+  return fault !== null && isDependencyFault(fault) && timeMs <= (fault.endMs ?? Infinity);
 }
 
 function nameOf({ endpoint, protocol, operation }: Call): CallName {

@@ -23,6 +23,7 @@ const COMMIT_CHANGES: ReadonlySet<ClientChange> = new Set([
   "commit-after-processing",
   "no-auto-commit",
   "retry-or-stop",
+  "retry-schema-lookup",
 ] as const);
 
 /** Returns a fix that is the same for every client. */

@@ -5,7 +5,7 @@ import type { LedgerFault } from "../../timeline/source.ts";
 // Inside the application, only time ties a fault to its effect.
 
 /** How long an application may hold a record in memory, or suffer from a fault that has ended. */
-const REACH_MS = 10_000;
+export const REACH_MS = 10_000;
 /** A fault on a single request has no duration. The fault that it prepares follows within this time. */
 const PREPARATION_MS = 1000;
 

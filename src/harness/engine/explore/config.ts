@@ -168,6 +168,7 @@ function sharedResourceOf(options: RunOptions): string | null {
     "the ports of --base-port": basePort,
     "the addresses of --advertise": advertise,
     "the port of the control API": control?.port,
+    "the port of --schema-registry-port": options.schemaRegistryPort,
     "the directory of --data-dir": dataDir,
     "the state that --reset clears": reset,
     "the output that --check reads": options.check,

@@ -12,6 +12,7 @@ import {
   type AnyScenario,
   dependenciesFor,
   isDefaultIn,
+  isForSchemaRegistry,
   requestTimeoutOf,
   timeoutOf,
   type TrafficView,
@@ -226,7 +227,7 @@ function aimsOf(
     })),
     ...dependenciesFor(scenario, traffic).map((calls) => ({
       endpoint: calls.name,
-      isOptional: !calls.interval.isSteady,
+      isOptional: !calls.interval.isSteady && !isForSchemaRegistry(scenario),
       timeoutMs: timeoutOf(calls.interval),
     })),
   ];

@@ -5,6 +5,7 @@ import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
 import {
   type AnyScenario,
   dependenciesFor,
+  isForSchemaRegistry,
   isForWrites,
   type Selected,
   selectScenarios,
@@ -62,7 +63,10 @@ export class Rounds implements Strategy {
       ({ name }) => !leftOut.includes(name),
     );
     this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
-    this.fromSets = selected.flatMap(({ name, isNamed }) => (isNamed ? [] : name));
+    // Most applications never call the schema registry, and their reports must not mention it.
+    this.fromSets = selected.flatMap(({ name, isNamed }) =>
+      isNamed || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
+    );
     this.#config = config;
     this.#last = selected.filter(
       ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).isLast === true,

@@ -7,7 +7,9 @@ import {
   type DependencyStep,
   type HangFault,
 } from "../plan.ts";
+import { REGISTRY_FAULT_MS } from "../schema-registry-steps.ts";
 import type { DependencyScenario } from "../selection.ts";
+import { forServices, isKillable } from "../steps.ts";
 import type { Situation } from "../types.ts";
 
 /**
@@ -77,11 +79,33 @@ const DEFAULTS = [
 ];
 
 /** The scenarios on dependencies, in the order of a plan's first round. docs/testing/scenarios.md says what each exposes. */
-export const DEPENDENCY_SCENARIOS = new Map(
-  Object.entries(TABLE).map(
+export const DEPENDENCY_SCENARIOS = new Map<string, DependencyScenario>([
+  ...Object.entries(TABLE).map(
     ([name, scenario]) => [name, { ...scenario, isDefault: DEFAULTS.includes(name) }] as const,
   ),
-);
+  [
+    "schema-registry-error",
+    {
+      ...onSchemaRegistry("answers 503", { kind: "dependency-error", error: "503" }),
+      isDefault: isKillable,
+    },
+  ],
+  ["schema-registry-down", onSchemaRegistry("is down", { ...DOWN, ms: REGISTRY_FAULT_MS })],
+]);
+
+function onSchemaRegistry(predicate: string, fault: DependencyFault): DependencyScenario {
+  return {
+    description: `An instance is restarted, and the schema registry ${predicate} for eight seconds from its first call.`,
+    estimatedMs: REGISTRY_FAULT_MS + 2 * RECOVERY_MS,
+    apis: [],
+    needs: ["application"],
+    // It is correct to exit, which loses the input that cannot be delivered again.
+    isExplored: isKillable,
+    appliesTo: forServices,
+    outcomes: { http: { fault } },
+    isForSchemaRegistry: true,
+  };
+}
 
 /** Defines an outcome for some seconds, for one call, and for the calls with one id. */
 function inEachExtent(name: string, predicate: string, faults: Faults) {

@@ -39,6 +39,13 @@ export function readCallSteps(
   return new Map(Array.from(seen, ([input, { steps }]) => [input, steps]));
 }
 
+/** Returns the first call to the schema registry that has failed since the first of a record's own steps. */
+export function registryStepsOf({ failedCalls }: Evidence, own: readonly TraceStep[]): TraceStep[] {
+  const call = failedCalls.toSchemaRegistry(own[0]?.timeMs ?? Infinity, Infinity);
+  if (call === undefined) return [];
+  return [{ kind: "call", timeMs: endOf(call), text: `${subjectOf(call)} ${resultOf(call)}.` }];
+}
+
 /** Says how soon the group has committed past an id whose call had failed, if a trace's steps show that. */
 export function describeCommitAfter(call: Call | undefined, steps: readonly TraceStep[]): string[] {
   const commit = steps.find(({ kind }) => kind === "commit");

@@ -7,7 +7,7 @@ import { list, quote } from "../text.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
-import { describeCommitAfter, readCallSteps } from "./call-steps.ts";
+import { describeCommitAfter, readCallSteps, registryStepsOf } from "./call-steps.ts";
 import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
 import { OutputSelector, stepsOfLines } from "./output.ts";
 import { findSubjects, type Subject } from "./subjects.ts";
@@ -51,12 +51,14 @@ export function traceFindings(
       ...checkSteps(subject.tally),
     ].sort(byTime);
     const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
+    const { code } = subject.tally.incident.explanation.cause;
     const steps = [
       ...own,
+      ...(code === "dropped-without-schema" ? registryStepsOf(evidence, own) : []),
       ...faultSteps(evidence, subject, own),
       ...leaderSteps(evidence, subject),
     ];
-    const isAbandoned = subject.tally.incident.explanation.cause.code === "call-abandoned";
+    const isAbandoned = code === "call-abandoned";
     const outcome = [
       ...(isAbandoned ? describeCommitAfter(evidence.failedCalls.abandoned(index ?? -1), own) : []),
       outcomeOf(evidence, subject, deliveries, index),

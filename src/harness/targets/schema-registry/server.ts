@@ -1,5 +1,5 @@
 // The part of Confluent's Schema Registry API that serializers and deserializers call (docs/testing/schema-registry.md).
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
@@ -164,7 +164,13 @@ function bodyOf<Body>(
 }
 
 /** A client on this machine needs no token. Others send it as a bearer token or as a password, as serializers can. */
-function checkClient({ headers, socket }: FastifyRequest, token: string | undefined): void {
+export function checkClient(
+  {
+    headers,
+    socket,
+  }: Pick<FastifyRequest, "headers"> & { readonly socket: Pick<Socket, "remoteAddress"> },
+  token: string | undefined,
+): void {
   if (token !== undefined && isSameSecret(secretIn(headers.authorization), token)) return;
   if (!isLoopback(socket.remoteAddress ?? "")) {
     throw new RegistryError(
@@ -172,8 +178,9 @@ function checkClient({ headers, socket }: FastifyRequest, token: string | undefi
       "The schema registry requires the control API's token (HOLDFAST_CONTROL_TOKEN) from other machines. Send it as the password of any user, or as a bearer token.",
     );
   }
-  // Containers name a relay by its IP address. DNS rebinding needs a domain name.
-  if (isIP(headers.host?.replace(/:\d+$/, "") ?? "") === 0)
+  // Containers reach the relay of a run by these names. DNS rebinding needs a domain that the attacker can own.
+  const name = headers.host?.replace(/:\d+$/, "") ?? "";
+  if (isIP(name) === 0 && name !== "host.docker.internal")
     checkHostIsLoopback("schema registry", headers.host);
 }
 

@@ -5,7 +5,7 @@ import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { RegistryError } from "./errors.ts";
 import { formatOf, SCHEMA_TYPES, sortKeys, type Spellings } from "./formats.ts";
 
-export const MAX_STORE_BYTES = 64 * 1024 ** 2;
+const MAX_STORE_BYTES = 64 * 1024 ** 2;
 /** The memory of a version or a config besides its texts. */
 const OVERHEAD_BYTES = 1024;
 
@@ -52,7 +52,13 @@ export class SchemaStore {
   readonly #subjects = new Map<string, readonly Version[]>();
   readonly #compatibilities = new Map<string, string>();
   #path: string | null = null;
+  readonly #maxBytes: number;
   #bytes = 0;
+
+  /** Creates a store that saves nothing. */
+  constructor(maxBytes = MAX_STORE_BYTES) {
+    this.#maxBytes = maxBytes;
+  }
 
   /** With a null path, nothing is saved. Rejects with START_FAILED if the file is corrupt. */
   static async open(path: string | null): Promise<SchemaStore> {
@@ -178,8 +184,8 @@ export class SchemaStore {
   #save(change: z.infer<typeof changeSchema>, texts: readonly string[]): void {
     const line = `${JSON.stringify(change)}\n`;
     const bytes = [line, ...texts].reduce((sum, { length }) => sum + length, OVERHEAD_BYTES);
-    if (this.#bytes + bytes > MAX_STORE_BYTES) {
-      const message = `Holdfast's schema registry is full: it holds at most ${MAX_STORE_BYTES / 1024 ** 2} MiB. Start a new cluster.`;
+    if (this.#bytes + bytes > this.#maxBytes) {
+      const message = `Holdfast's schema registry is full: it holds at most ${this.#maxBytes / 1024 ** 2} MiB. Start a new cluster.`;
       throw new RegistryError("notPermitted", message);
     }
     if (this.#path !== null) appendFileSync(this.#path, line, { flush: true });

@@ -2,7 +2,11 @@ import { expect, test } from "vitest";
 import { detoursOf } from "../../../../../src/harness/application/compose/detours.ts";
 import type { Project } from "../../../../../src/harness/application/compose/model.ts";
 import { planOf } from "../../../../../src/harness/application/compose/plan.ts";
-import { serversOf, withDetour } from "../../../../../src/harness/application/compose/servers.ts";
+import {
+  serversOf,
+  withDetour,
+  withSchemaRegistryAt,
+} from "../../../../../src/harness/application/compose/servers.ts";
 import { freePorts } from "../../../../support/ports.ts";
 
 const services: Project["services"] = {
@@ -76,6 +80,7 @@ test("a server that cannot have all of its ports gets no relay", async () => {
     route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
     servers: [first, { service: "b", hosts: ["b"], ports: [other, port], opaquePorts: [] }],
     webhooks: [],
+    schemaRegistry: { url: undefined, listen: null, setsVariables: true },
     addressOf: () => undefined,
   });
   expect(detours).toMatchObject({
@@ -93,7 +98,23 @@ test("PGSSLMODE in a container of the application reaches the relays", async () 
     route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
     servers: serversOf({ ...plan, project }, (name) => (name === "db" ? [`${port}/tcp`] : [])),
     webhooks: [],
+    schemaRegistry: { url: undefined, listen: null, setsVariables: true },
     addressOf: () => undefined,
   });
   expect(dependencies).toMatchObject([{ name: "db", requiresTls: true }]);
+});
+
+test("the application gets the run's schema registry, and its variables unless the project has its own", () => {
+  const app = { command: "shop {schema-registry}", environment: { URL: "{schema-registry}" } };
+  const routed = (others: Project["services"]) => {
+    const project = { ...plan.project, services: { ...plan.project.services, app, ...others } };
+    return withSchemaRegistryAt(project, plan.roles, "http://run").services;
+  };
+  expect(routed({})["app"]).toMatchObject({
+    command: "shop http://run",
+    environment: { URL: "http://run", SCHEMA_REGISTRY_URL: "http://run" },
+  });
+  const own = { image: "confluentinc/cp-schema-registry:8.0.0" };
+  expect(routed({ own })["app"]?.environment).toEqual({ URL: "http://run" });
+  expect(routed({ own })["own"]).toBe(own);
 });

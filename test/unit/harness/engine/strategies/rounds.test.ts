@@ -220,6 +220,13 @@ describe("a dependency", () => {
     expect(finishRound()).toEqual(names);
   });
 
+  test("that is the schema registry has its own scenario, which is not mentioned before a call", () => {
+    const { append, rounds, finishRound } = setUp("default", options);
+    expect([...rounds.fromSets, ...finishRound()].join()).not.toContain("schema-registry");
+    append({ ...callTo("the schema registry", []), protocol: "http" } as RunFact);
+    expect(finishRound()).toEqual(["schema-registry-error"]);
+  });
+
   test("that is only called at a start is tried once, and not planned", () => {
     const { append, rounds, finishRound } = setUp("default", options);
     for (let count = 0; count < 20; count += 1) append(callTo("db", []));

@@ -1,0 +1,175 @@
+import { once } from "node:events";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
+import { type IncomingMessage, request } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import { describe, expect, onTestFinished, test } from "vitest";
+import type { ControlOptions } from "../../../../../src/harness/control/api/types.ts";
+import {
+  checkClient,
+  MAX_REQUEST_BYTES,
+  startSchemaRegistry,
+} from "../../../../../src/harness/targets/schema-registry/server.ts";
+import { SchemaStore } from "../../../../../src/harness/targets/schema-registry/store.ts";
+
+const STRING = { schema: '"string"' };
+const LONG = { schema: '"long"' };
+
+async function start(options: ControlOptions = {}, path: string | null = null) {
+  const server = await startSchemaRegistry(options, path);
+  onTestFinished(() => server.close());
+  /** `route` is a method and a path. */
+  const call = async (route: string, input?: object, headers = {}) => {
+    const [method = "", path] = route.split(" ");
+    const sent = request(`${server.url}${path}`, { method, headers, agent: false });
+    sent.end(JSON.stringify(input));
+    const [response] = (await once(sent, "response")) as [IncomingMessage];
+    return (await json(response)) as Record<string, unknown>;
+  };
+  const idOf = async (definition: object, subject = "orders") =>
+    (await call(`POST /subjects/${subject}/versions?normalize=false`, definition))["id"];
+  return { call, idOf };
+}
+
+test("numbers the versions of a subject, and gives a schema one id in all subjects", async () => {
+  const { call, idOf } = await start();
+  const long = `a%2F${"b".repeat(300)}`;
+  const ids = [await idOf(STRING), await idOf(LONG), await idOf(STRING), await idOf(LONG, long)];
+  expect(ids).toEqual([1, 2, 1, 2]);
+  expect(await call("GET /subjects/orders/versions")).toEqual([1, 2]);
+  const latest = await call("GET /subjects/orders/versions/latest");
+  expect(latest).toMatchObject({ subject: "orders", version: 2, id: 2, ...LONG });
+  expect(await call("POST /subjects/orders?deleted=true", LONG)).toEqual(latest);
+  expect(await call(`GET /schemas/guids/${String(latest["guid"])}`)).toMatchObject(LONG);
+  expect(await call("GET /schemas/ids/2/versions")).toEqual([
+    { subject: "orders", version: 2 },
+    { subject: decodeURIComponent(long), version: 1 },
+  ]);
+});
+
+test("an Avro schema equals the spelling of Java's serializer, but not one with another default", async () => {
+  const { idOf } = await start();
+  const record = (names: object, type: unknown, value = "") => ({
+    schema: JSON.stringify({
+      type: "record",
+      ...names,
+      fields: [{ name: "a", type, default: value }],
+    }),
+  });
+  expect([
+    await idOf(record({ name: "shop.Order" }, { type: "string" })),
+    await idOf(record({ namespace: "shop", name: "Order" }, "string")),
+    await idOf(record({ name: "shop.Order" }, "string", "x")),
+  ]).toEqual([1, 1, 2]);
+});
+
+test("converts a Protobuf schema between its text and its descriptor", async () => {
+  const schemaType = "PROTOBUF";
+  const schema = [
+    'syntax = "proto2";',
+    "package shop;",
+    "message Order {",
+    "  required int64 id = 1;",
+    "  map<string, .shop.Order.Line> lines = 2;",
+    "  oneof payment {",
+    "    .shop.Card card = 3;",
+    "  }",
+    "  message Line {",
+    "    repeated bytes codes = 1;",
+    "  }",
+    "}",
+    "enum Card {",
+    "  DEBIT = 0;",
+    "}\n",
+  ].join("\n");
+  const [first, second] = [await start(), await start()];
+  await first.idOf({ schemaType, schema });
+  const serialized = await first.call("GET /schemas/ids/1?format=serialized");
+  expect(serialized["schema"]).toMatch(/^[\w+/]+=*$/);
+  expect([await first.idOf(serialized), await second.idOf(serialized)]).toEqual([1, 1]);
+  expect(await second.call("GET /schemas/ids/1")).toMatchObject({ schemaType, schema });
+});
+
+test("resolves references, and returns them", async () => {
+  const { call, idOf } = await start();
+  const reference = { name: "Id", subject: "ids", version: -1 };
+  const referring = { schema: '["null","Id"]', references: [reference] };
+  expect(await call("POST /subjects/a/versions", referring)).toMatchObject({ error_code: 42_201 });
+  await idOf({ schema: '{"type":"fixed","name":"Id","size":8}' }, "ids");
+  expect(await idOf(referring)).toBe(2);
+  expect((await call("GET /schemas/ids/2"))["references"]).toEqual([{ ...reference, version: 1 }]);
+  expect(await call("GET /subjects/ids/versions/1/referencedby")).toEqual([2]);
+});
+
+test("stores a compatibility level without enforcing it", async () => {
+  const { call, idOf } = await start();
+  expect(await call("GET /config")).toEqual({ compatibilityLevel: "NONE" });
+  await call("PUT /config/orders", { compatibility: "FULL" });
+  expect(await call("GET /config/orders")).toEqual({ compatibilityLevel: "FULL" });
+  expect([await idOf(STRING), await idOf(LONG)]).toEqual([1, 2]);
+  const { message } = await call("POST /compatibility/subjects/orders/versions/latest", LONG);
+  expect(message).toContain("It does not check compatibility");
+});
+
+test.for<[string, object | undefined, number]>([
+  ["GET /subjects/other/versions", undefined, 40_401],
+  ["GET /subjects/orders/versions/2", undefined, 40_402],
+  ["GET /subjects/orders/versions/0", undefined, 42_202],
+  ["GET /schemas/ids/0", undefined, 40_403],
+  ["POST /subjects/orders", LONG, 40_403],
+  ["GET /config/orders", undefined, 40_408],
+  ["PUT /config", { compatibility: "SIDEWAYS" }, 42_203],
+  ["POST /subjects/orders/versions", { schema: "{" }, 42_201],
+  ["POST /subjects/orders/versions", { schemaType: "PROTOBUF", schema: "message {" }, 42_201],
+  ["GET /associations/resources/-/orders", undefined, 404],
+  ["DELETE /subjects/orders", undefined, 501],
+])("%s has Confluent's error code (%#)", async ([route, input, code]) => {
+  const { call, idOf } = await start();
+  await idOf(STRING);
+  expect(await call(route, input)).toMatchObject({ error_code: code });
+});
+
+test("rejects a large request before it reads the body", async () => {
+  const { call } = await start();
+  const headers = { "content-length": MAX_REQUEST_BYTES + 1, "content-type": "application/json" };
+  expect(await call("POST /subjects/a", undefined, headers)).toMatchObject({ error_code: 413 });
+});
+
+test("rejects further schemas when it is full", async () => {
+  const store = new SchemaStore(40_000);
+  const doc = "x".repeat(10_000);
+  const register = (type: string) => store.register("a", { schema: JSON.stringify({ type, doc }) });
+  await register("int");
+  await expect(register("long")).rejects.toMatchObject({ errorCode: 42_205 });
+  expect(store.versions).toHaveLength(1);
+});
+
+test("keeps its ids over restarts, also after a crash during a write", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-schemas-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, "schemas.jsonl");
+  await (await start({}, path)).idOf(STRING);
+  appendFileSync(path, '{"subject":"ord');
+  expect(await (await start({}, path)).idOf(LONG)).toBe(2);
+  const { call } = await start({}, path);
+  expect(await call("GET /schemas")).toMatchObject([STRING, LONG]);
+});
+
+describe("access", () => {
+  test("rejects web pages, but needs no token from this machine", async () => {
+    const { call } = await start({ token: "secret" });
+    expect(await call("GET /subjects")).toEqual([]);
+    expect(await call("GET /subjects", undefined, { host: "172.20.0.1:18080" })).toEqual([]);
+    for (const headers of [{ host: "evil.example" }, { origin: "http://evil.example" }])
+      expect(await call("GET /subjects", undefined, headers)).toMatchObject({ error_code: 403 });
+  });
+
+  test("needs the token from other machines, as a password or a bearer token", () => {
+    const callWith = (authorization: string) => () =>
+      checkClient({ headers: { authorization }, socket: { remoteAddress: "10.0.0.7" } }, "se:cret");
+    expect(callWith("Bearer wrong")).toThrow("requires the control API's token");
+    expect(callWith("Bearer se:cret")).not.toThrow();
+    expect(callWith(`Basic ${btoa("app:se:cret")}`)).not.toThrow();
+  });
+});
