@@ -46,7 +46,7 @@ case $application in
   faststream) install_postgres; bash install.sh "$target" ;;
   celery) install_redis; install_python_packages ;;
   relays) install_postgres; install_redis; install_python_packages; install_jars; compile_java ;;
-  notifier) install_python_packages ;;
+  notifier | schemas) install_python_packages ;;
   mutants) install_postgres; install_python_packages; install_node_packages ;;
   dependencies) install_postgres ;;
   watermill) bash "$sources/../support/build-go.sh" . "$target/router" ;;

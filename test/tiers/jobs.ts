@@ -170,6 +170,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     "outcomes",
     "relays",
     "rsyslog",
+    "schemas",
     "spring",
     "spring-jdbc",
     "streams",

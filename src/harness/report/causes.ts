@@ -67,7 +67,7 @@ const WORDS: WordsByCode<Cause, string> = {
     "With acks=0 there is no response, so the producer could neither notice the failure nor retry.",
 
   "ids-not-visible": () =>
-    "The cause is not known: the ledger is incomplete, or the records do not contain the ids as text.",
+    "The cause is not known: the ledger is incomplete, or the ids were not found in the records.",
   "unsent-without-fault": () =>
     "The application accepted these records and never sent them. No fault was near, so the cause is not known.",
   "unsent-at-exit": () =>

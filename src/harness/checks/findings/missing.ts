@@ -26,7 +26,7 @@ import { faultNear, isInterruption } from "./nearby-fault.ts";
 import { tallyOfStall } from "./stalled.ts";
 import type { Send } from "../evidence/sends.ts";
 
-/** The number of arrived ids that are looked up to learn whether records contain their ids as text. */
+/** The number of arrived ids that are looked up to learn whether the ids can be found in records. */
 const SAMPLE_COUNT = 20;
 
 /** The place at which an id was last seen, in the terms of a finding. */

@@ -1,0 +1,94 @@
+// Pipelines with Confluent's Python serializers and a `long` id. Each is described by one command line, without a driver.
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { type AuditReport, startCluster } from "../../src/index.ts";
+import { holdfast } from "../support/cli.ts";
+import { START_TIMEOUT_MS } from "../support/clusters.ts";
+import { outputOf } from "../support/programs.ts";
+import { PEERS_FOLDER } from "../support/python.ts";
+import { install } from "./support/run.ts";
+
+const SOURCES = "test/field/schemas";
+const PYTHON = resolve(PEERS_FOLDER, "field/schemas/bin/python");
+let folder: string;
+
+beforeAll(() => install(SOURCES));
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "holdfast-schemas-"));
+  cpSync(SOURCES, folder, { recursive: true });
+  return () => rmSync(folder, { recursive: true });
+});
+
+async function reportOf(line: string): Promise<AuditReport> {
+  const { stdout, stderr } = await holdfast(line, { folder });
+  expect(stdout, stderr).not.toBe("");
+  return JSON.parse(stdout) as AuditReport;
+}
+
+function run(flags: string, program: string): Promise<AuditReport> {
+  const common = "--topic invoices --expect topic:invoices --seed 1 --data-dir cluster --json";
+  return reportOf(`run ${flags} ${common} -- ${PYTHON} ${program}`);
+}
+
+/** Starts the run's cluster again, and reads the ids in its topics with Confluent's deserializers. */
+async function truthOf(format: string) {
+  const dataDir = join(folder, "cluster");
+  const cluster = await startCluster({ dataDir, ledger: false, timeoutMs: START_TIMEOUT_MS });
+  const env = [
+    `KAFKA_BOOTSTRAP_SERVERS=${cluster.bootstrapServers}`,
+    `SCHEMA_REGISTRY_URL=${cluster.schemaRegistryUrl}`,
+  ];
+  const idsIn = async (topic: string) => {
+    const output = await outputOf("env", ["-C", folder, ...env, PYTHON, "truth.py", format, topic]);
+    return new Set(output.match(/\d+/g));
+  };
+  try {
+    const [orders, invoices] = await Promise.all([idsIn("orders"), idsIn("invoices")]);
+    return { accepted: orders.size, missing: [...orders].filter((id) => !invoices.has(id)).length };
+  } finally {
+    await cluster.close();
+  }
+}
+
+function errorsIn({ findings }: AuditReport) {
+  return findings.filter(({ severity }) => severity === "error");
+}
+
+function countsIn({ totals: { accepted = 0, arrived = 0 } }: AuditReport) {
+  return { accepted, missing: accepted - arrived };
+}
+
+describe.for([
+  ["avro", "order.avsc"],
+  ["protobuf", "shop.proto#Order"],
+] as const)("%s", ([format, schema]) => {
+  const flags = `--feed topic:orders --schema ${schema} --value {"id":{id},"placed":{now}} --faults application-crash`;
+
+  test("the safe pipeline passes", async () => {
+    const report = await run(flags, `pipeline.py ${format} safe`);
+    expect([report.verdict, report.scope]).toEqual(["passed", "end-to-end"]);
+    expect(countsIn(report)).toEqual(await truthOf(format));
+  });
+
+  test("the lossy pipeline fails with the true count", async () => {
+    const report = await run(flags, `pipeline.py ${format} lossy`);
+    expect(report.verdict).toBe("failed");
+    for (const { cause } of errorsIn(report))
+      expect(cause).toContain("committed past these records before their results were in a sink");
+    expect(countsIn(report)).toEqual(await truthOf(format));
+  });
+
+  test("short ids that a producer reports are decoded, also by a later audit", async () => {
+    const accepted = String.raw`--service --accepted stdout:accepted\s(\d+) --faults zombie-leader`;
+    const report = await run(accepted, `producer.py ${format}`);
+    expect(errorsIn(report).map(({ kind }) => kind)).toEqual(["missing", "lost"]);
+    const [missing, lost] = errorsIn(report);
+    expect([missing!.count, missing!.cause]).toEqual([lost!.count, lost!.cause]);
+    expect((await reportOf("audit --from holdfast-report --json")).findings).toEqual(
+      report.findings,
+    );
+  });
+});
