@@ -166,6 +166,8 @@ export interface ClusterHealthEvent {
 export interface ProcessEvent {
   readonly kind: "process-start" | "process-exit";
   readonly process: string;
+  /** The code of an exit that the run has not requested. */
+  readonly ownCode?: number | undefined;
 }
 
 /** A readiness check has not succeeded within the start timeout. */

@@ -141,10 +141,11 @@ export class Instance {
     void this.#samplePorts(execution);
     const outcome = await execution.exited;
     this.exitCount += 1;
-    timeline.append({ kind: "process-exit", process });
     const exit = exitOf(outcome, execution.stopSignal);
-    const fault = this.#fault;
-    if (fault?.isDown !== true) {
+    const isDown = this.#fault?.isDown === true;
+    const isRequested = isDown || signal.aborted;
+    timeline.append({ kind: "process-exit", process, ...(!isRequested && { ownCode: exit.code }) });
+    if (!isDown) {
       const next = signal.aborted ? exit : this.#dependencies.onExit(exit, clock.nowMs() - startMs);
       if (typeof next !== "number") return next;
       // Children that the command has left behind may hold its ports and locks.

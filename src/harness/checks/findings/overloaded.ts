@@ -21,6 +21,8 @@ interface Interruption {
   readonly code: "exit-under-backlog" | "eviction-under-backlog";
   readonly process: string;
   readonly timeMs: number;
+  /** Whether it is an exit with code 0. */
+  readonly isClean: boolean;
 }
 
 /** Reports the exits and evictions under a backlog, each with the error that the process printed at that time. */
@@ -34,7 +36,10 @@ export function findOverloaded(
   // Lines differ in their timestamps, so the first interruption of a process speaks for the others.
   const tallies = new Map<string, Tally>();
   for (const each of interruptions.underBacklog) {
-    const { code, process, timeMs } = each;
+    const { code, process, timeMs, isClean } = each;
+    const line = errorLineOf(output, each);
+    // Some workers exit on purpose after a number of jobs, and some clients end without a code after an error.
+    if (isClean && line === null) continue;
     const tally = getOrCreate(tallies, `${code} ${process}`, () =>
       findings.tally({
         kind: "overloaded",
@@ -45,7 +50,7 @@ export function findOverloaded(
         group: null,
         explanation: {
           fault: null,
-          cause: { code, process, line: errorLineOf(output, each) },
+          cause: { code, process, line },
           fix:
             code === "exit-under-backlog"
               ? generalFix("poll-in-time", "bound-memory")
@@ -81,7 +86,6 @@ class Interruptions {
   readonly underBacklog: Interruption[] = [];
   readonly #members = new Map<string, Member>();
   #sinceMs = Infinity;
-  #lastExited = "";
 
   read(event: RunEvent): void {
     const { timeMs } = event;
@@ -89,8 +93,8 @@ class Interruptions {
       this.#sinceMs = event.names.every((name) => BACKLOGS.has(name)) ? timeMs : Infinity;
     else if (event.kind === "phase" && event.phase === "stopping") this.#sinceMs = Infinity;
     else if (event.kind === "process-start") this.#members.delete(event.process);
-    else if (event.kind === "process-exit") this.#lastExited = event.process;
-    else if (event.kind === "crash") this.#add("exit-under-backlog", this.#lastExited, timeMs);
+    else if (event.kind === "process-exit" && event.ownCode !== undefined)
+      this.#add("exit-under-backlog", event.process, timeMs, event.ownCode === 0);
     else if (event.kind === "request") this.#readRequest(event);
   }
 
@@ -110,8 +114,8 @@ class Interruptions {
     member.evictedMs = null;
   }
 
-  #add(code: Interruption["code"], process: string, timeMs: number): void {
-    if (timeMs >= this.#sinceMs) this.underBacklog.push({ code, process, timeMs });
+  #add(code: Interruption["code"], process: string, timeMs: number, isClean = false): void {
+    if (timeMs >= this.#sinceMs) this.underBacklog.push({ code, process, timeMs, isClean });
   }
 }
 

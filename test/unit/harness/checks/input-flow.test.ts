@@ -62,11 +62,14 @@ describe("backlog-may-be-slow", () => {
     run.tick();
   }
 
-  function crash(run: ScriptedRun): void {
+  function crash(run: ScriptedRun, ownCode = 1): void {
     for (const text of ["CommitFailedError: too late", "    at onError (app.js)", "Bye"])
       run.append({ kind: "output", process: "application", stream: "stderr", text });
-    run.append({ kind: "process-exit", process: "application" });
-    run.append({ kind: "crash" });
+    exit(run, ownCode);
+  }
+
+  function exit(run: ScriptedRun, ownCode: number): void {
+    run.append({ kind: "process-exit", process: "application", ownCode });
     run.append({ kind: "process-start", process: "application" });
   }
 
@@ -93,6 +96,12 @@ describe("backlog-may-be-slow", () => {
     expect(await causesOf(["backlog"], crash)).toEqual([
       "warning: No fault hit it: it only had more input than usual. It printed: CommitFailedError: too late",
     ]);
+  });
+
+  test("one with code 0 is, if it follows an error", async () => {
+    expect(await causesOf(["backlog"], (run) => crash(run, 0))).toHaveLength(1);
+    expect(await causesOf(["backlog"], (run) => exit(run, 0))).toEqual([]);
+    expect(await causesOf(["backlog"], (run) => exit(run, 1))).toHaveLength(1);
   });
 
   test.for([[["lost-ack"]], [["backlog", "kill"]]])("an exit during %j is not", async ([names]) => {
