@@ -43,11 +43,13 @@ export class Phases {
 
   /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */
   async run(interrupted: AbortSignal): Promise<void> {
-    const { application, state, faults, enter } = this.#dependencies;
+    const { application, tracker, state, faults, enter } = this.#dependencies;
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, interrupted]);
     void application.exited.then(() => ended.abort());
-    signal.addEventListener("abort", () => void faults.stop().catch(ignore));
+    // A scenario that waits for its input or for the output ends with the feed.
+    const stop = () => Promise.all([faults.stop(), tracker.stopFeed()]);
+    signal.addEventListener("abort", () => void stop().catch(ignore));
     enter("baseline");
     try {
       try {

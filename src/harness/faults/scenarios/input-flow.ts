@@ -146,17 +146,20 @@ async function playBacklog(
 }
 
 /**
- * Resolves with the inputs that the application handles in a millisecond, or with null if a burst has not arrived.
- * The time includes the latency of the output, so the result errs toward a smaller backlog.
+ * Resolves with the inputs that the application handles in a millisecond, or with null if it has not accepted and
+ * delivered all of a burst. The time includes the latency of the output, so the result errs toward a smaller backlog.
  */
 async function measureWithBursts(run: ScenarioRun, feed: FeedControl): Promise<number | null> {
   let count = countOf(feed.arrivalsPerMs() * 2 * BURST.workMs, BURST.maxCount);
   for (; ; count *= BURST.factor) {
     const [startMs, arrivedCount] = [run.elapsedMs(), feed.arrivedCount()];
     const inputs = await sendOrdinary(feed, count);
-    if (inputs.length === 0) return null;
-    run.log(`A burst of ${inputs.length} inputs came.`);
-    if (!(await feed.waitForOutput(inputs, run.timeouts().recoveryMs))) return null;
+    // To refuse input, as with HTTP 429, is one way to handle a burst.
+    const isRefused = inputs.length < count;
+    run.log(
+      `A burst of ${count} inputs came${isRefused ? `, with ${inputs.length} accepted` : ""}.`,
+    );
+    if (!(await feed.waitForOutput(inputs, run.timeouts().recoveryMs)) || isRefused) return null;
     const tookMs = Math.max(1, run.elapsedMs() - startMs);
     if (tookMs >= BURST.workMs || count * BURST.factor > BURST.maxCount)
       return (feed.arrivedCount() - arrivedCount) / tookMs;

@@ -38,7 +38,10 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
   return {
     topic: topicFeed?.topic ?? null,
     variants: feed.variants ?? [],
-    send: async (variants) => (await feeder.sendNow(variants)).map((id) => inputOf(id) ?? null),
+    async send(variants) {
+      const inputs = (await feeder.sendNow(variants)).map((id) => inputOf(id));
+      return variants.map((_, at) => inputs[at] ?? null);
+    },
     async repeat(inputs) {
       const ids = inputs.map((input) => must(deliveries.ids[input], "the input is accepted"));
       for (const input of inputs) timeline.append({ kind: "input-repeat", input });

@@ -27,6 +27,8 @@ const MAX_CATCH_UP_MS = 50;
 const INPUTS_PER_TICK = 256;
 /** How long `stop` waits for the inputs in flight. */
 const STOP_TIMEOUT_MS = 5_000;
+/** How long `sendNow` goes on. A pipe that nobody reads would hold it up for ever. */
+const SEND_TIMEOUT_MS = 30_000;
 
 /** Sends consecutive ids through a feed at a limited rate, and reports those that are accepted. */
 export class Feeder {
@@ -43,7 +45,7 @@ export class Feeder {
   #acceptedCount = 0;
   #state: "new" | "running" | "stopping" | "stopped" = "new";
   #stopped: Promise<void> | null = null;
-  /** They wait for an input in flight to be accepted or to fail. */
+  /** They wait for an input in flight to be accepted or to fail, or for the stop. */
   readonly #waiters: (() => void)[] = [];
   #timer: Timer | null = null;
   /** The arrivals of the last THROUGHPUT_WINDOW_MS, oldest first. Empty if the run has no sink. */
@@ -102,15 +104,20 @@ export class Feeder {
 
   /**
    * Sends further inputs in this order, as fast as the feed takes them, and also while it is paused. Null stands for an
-   * input as described. Resolves with their ids when each has been accepted or has failed.
+   * input as described. Resolves with the ids sent when each has been accepted or has failed, when that takes too long,
+   * or when the feeder stops.
    */
   async sendNow(variants: readonly (InputVariant | null)[]): Promise<string[]> {
+    const { clock } = this.#options;
+    const endMs = clock.nowMs() + SEND_TIMEOUT_MS;
+    const goesOn = (): boolean => this.isRunning && clock.nowMs() < endMs;
+    const wait = () => within(endMs - clock.nowMs(), this.#nextSettled(), clock);
     const positions: number[] = [];
     for (const variant of variants) {
-      while (this.isRunning && this.#isFull) await this.#nextSettled();
-      if (this.isRunning) positions.push(this.#send(variant ?? undefined));
+      while (goesOn() && this.#isFull) await wait();
+      if (goesOn()) positions.push(this.#send(variant ?? undefined));
     }
-    await this.whenSettled(positions);
+    for (const position of positions) while (goesOn() && this.#inFlight.has(position)) await wait();
     return positions.map((position) => this.idAt(position));
   }
 
@@ -136,9 +143,14 @@ export class Feeder {
     return new Promise((resolve) => void this.#waiters.push(resolve));
   }
 
+  #wakeWaiters(): void {
+    for (const resolve of this.#waiters.splice(0)) resolve();
+  }
+
   async #stop(): Promise<void> {
     this.#state = "stopping";
     this.#timer?.cancel();
+    this.#wakeWaiters();
     await this.whenIdle();
     this.#state = "stopped";
     this.#options.feed.close?.();
@@ -195,7 +207,7 @@ export class Feeder {
     this.#sent.add(id);
     const sending = this.#deliver(id, variant).finally(() => {
       this.#inFlight.delete(position);
-      for (const resolve of this.#waiters.splice(0)) resolve();
+      this.#wakeWaiters();
     });
     this.#inFlight.set(position, sending);
     return position;

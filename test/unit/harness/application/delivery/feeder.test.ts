@@ -94,3 +94,14 @@ test("sends nothing while it is paused, and does not make up for that afterwards
   await clock.advance(1_000);
   expect(ids).toHaveLength(20);
 });
+
+test.for(["timeout", "stop"])(
+  "a feed that takes nothing holds up a burst until the %s",
+  async (end) => {
+    const { clock, feeder } = start(1, () => new Promise(() => {}));
+    const sending = feeder.sendNow([null, null, null]);
+    if (end === "stop") void feeder.stop();
+    else await clock.advance(30_000);
+    expect(await sending).toEqual(["2"]);
+  },
+);

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import type { RunConfig } from "../../../../../src/harness/engine/config.ts";
@@ -83,4 +84,19 @@ test("recover-each-partition: no fault follows a stall that lasts", async () => 
     stalls: [{ pending: "inputs" }],
     doubts: [],
   });
+});
+
+test("an interruption stops the feed, on which a scenario may be waiting", async () => {
+  const [interrupted, feed] = [new AbortController(), new AbortController()];
+  const fedOut = once(feed.signal, "abort");
+  const dependencies = {
+    application: { exited: new Promise(ignore), start: () => "it was interrupted" },
+    tracker: { stopFeed: () => feed.abort() },
+    state: { append: ignore },
+    faults: { arm: () => fedOut, stop: () => fedOut },
+    enter: ignore,
+  } as unknown as PhaseDependencies;
+  const running = new Phases(dependencies, {} as RunConfig).run(interrupted.signal);
+  interrupted.abort();
+  await expect(running).resolves.toBeUndefined();
 });

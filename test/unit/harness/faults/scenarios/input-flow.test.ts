@@ -52,7 +52,7 @@ async function play(name: ScenarioName, { jobMs = 1, ...changes }: Changes) {
   const application = { ...target.application, feed, timeouts };
   const playing = playScenario(SCENARIOS[name], {}, { session, application, log });
   await vi.runAllTimersAsync();
-  await playing;
+  expect(await playing, "it counts as played").toBe(true);
   return steps;
 }
 
@@ -69,6 +69,14 @@ test.for<[string, Changes, (number | string)[]]>([
   ["hides no stall by a restart", { feed: { waitForOutput: () => Promise.resolve(false) } }, [48]],
 ])("a backlog %s", async ([, changes, steps]) => {
   expect(await play("backlog", changes)).toEqual(steps);
+});
+
+test.for([0, 2])("the bursts end when the application accepts only %i inputs", async (count) => {
+  const send = vi.fn<FeedControl["send"]>((variants) =>
+    Promise.resolve(variants.map((_, at) => (at < count ? at : null))),
+  );
+  await play("backlog", { feed: { send, isStored: false } });
+  expect(send).toHaveBeenCalledOnce();
 });
 
 test("aborted-input has nothing to test if the cluster denies the transactions", async () => {
