@@ -1,13 +1,18 @@
 import { SystemClock } from "../base/clock.ts";
+import type { CompressionType } from "../base/offload.ts";
 import { APIS } from "../protocol/apis.ts";
 import { buildBatch, type NewRecord } from "../protocol/records/batch-builder.ts";
+import { loadCodec } from "../protocol/records/compression.ts";
 import { checked } from "./checked.ts";
 import type { Broker, ClusterClient } from "./cluster-client.ts";
 import { messageOf } from "./errors.ts";
 import { Deadline, Pending } from "./wait.ts";
 
+/** A record, and the codec of its batch. Only records with the same codec share a batch. */
+export type ProducedRecord = NewRecord & { readonly compression?: CompressionType };
+
 interface QueuedRecord {
-  readonly record: NewRecord;
+  readonly record: ProducedRecord;
   readonly resolve: (offset: number) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -60,7 +65,7 @@ export class PartitionProducer {
   }
 
   /** Resolves with the record's offset. After a rejection, the record may or may not be in the log. */
-  send(record: NewRecord): Promise<number> {
+  send(record: ProducedRecord): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#queue.push({ record, resolve, reject });
       if (!this.#isSending) void this.#drain();
@@ -69,6 +74,8 @@ export class PartitionProducer {
 
   async #drain(): Promise<void> {
     this.#isSending = true;
+    // The records that are sent in the same tick share a batch.
+    await Promise.resolve();
     while (this.#queue.length > 0) {
       const queued = this.#takeBatch();
       try {
@@ -88,12 +95,16 @@ export class PartitionProducer {
     let sizeBytes = 0;
     const count = this.#queue.findIndex(({ record }) => {
       sizeBytes += sizeOf(record);
-      return sizeBytes > MAX_BATCH_BYTES;
+      return (
+        sizeBytes > MAX_BATCH_BYTES || record.compression !== this.#queue[0]?.record.compression
+      );
     });
     return this.#queue.splice(0, count === -1 ? this.#queue.length : Math.max(1, count));
   }
 
-  async #produce(records: readonly NewRecord[]): Promise<number> {
+  async #produce(records: readonly ProducedRecord[]): Promise<number> {
+    const compression = records[0]?.compression ?? "none";
+    await loadCodec(compression);
     const deadline = new Deadline(this.#signal);
     const session = (this.#session ??= await this.#initProducerId(deadline));
     const { producerId, producerEpoch, nextSequence: baseSequence } = session;
@@ -104,6 +115,7 @@ export class PartitionProducer {
       producerEpoch,
       baseSequence,
       isTransactional: this.#owner !== undefined,
+      compression,
     });
     const { topic: name, partition: index } = this.#target;
     const attempt = async (broker: Broker): Promise<number> => {

@@ -156,7 +156,8 @@ function auditRun(
   findings: Findings,
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
-  const { liveness, deliveries, arrivals, wrongOutput, output } = run;
+  const { liveness, arrivals, deliveries, wrongOutput, output } = run;
+  const { pauses, blocks } = liveness;
   const { failOn = [], guarantee = [] } = options;
   const asked = { failOn, guarantee, failingKinds: failingKindsOf(options) };
   const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
@@ -164,7 +165,7 @@ function auditRun(
   for (const { onRun } of Object.values(CHECKS))
     onRun?.(
       evidence,
-      { stalls, pauses: liveness.pauses, deliveries, arrivals, wrongOutput, output, ...asked },
+      { stalls, pauses, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
       findings,
     );
   return [...run.doubts, ...doubts];

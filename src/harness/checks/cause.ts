@@ -1,5 +1,6 @@
-import type { Pause, Stall } from "./liveness/types.ts";
+import type { Block, Pause, Stall } from "./liveness/types.ts";
 import type { TopicDurability } from "../timeline/source.ts";
+import type { IrregularVariant } from "../timeline/variants.ts";
 
 /** The error of a request that failed, or null if it got no response. */
 interface Failure {
@@ -84,6 +85,8 @@ export type Cause =
       "call-abandoned": FailedCall & { isCommitted: boolean };
       "dropped-while-dependency-failed": { isCommitted: boolean };
       "dropped-without-schema": Pick<FailedCall, "error"> & { isCommitted: boolean };
+      "dropped-with-irregular": { variant: IrregularVariant };
+      "unusual-passed-over": { variant: IrregularVariant };
       // wrong-output
       "wrong-without-fault": Suspects;
       "wrong-after-restart": Suspects;
@@ -91,6 +94,13 @@ export type Cause =
       // stalled
       stall: { stalls: readonly Stall[] };
       pause: { pause: Pause };
+      // blocked
+      blocked: Pick<Block, "variant" | "sign" | "isSkipped"> & {
+        /** Whether the input is a tombstone on a compacted topic. */
+        isCompacted: boolean;
+        /** The error that the application wrote at that time. */
+        line: string | null;
+      };
       // skipped
       "offsets-reused": object;
       "sought-past": object;
@@ -196,6 +206,10 @@ export type GeneralChange =
   | "keep-order"
   | "state-with-offsets"
   | "compare-with-check"
+  | "set-aside-invalid"
+  | "handle-tombstones"
+  | "spare-neighbours"
+  | "report-rejected"
   | "find-wait"
   | "follow-failover"
   | "shorten-pause"

@@ -7,6 +7,7 @@ import type {
   SinkGap,
 } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
+import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
 import { Probes } from "./probes.ts";
 
@@ -51,6 +52,7 @@ export class Deliveries {
   readonly repeated = new Set<number>();
   /** The number of inputs by partition. */
   readonly inputCounts = new Map<number, number>();
+  readonly irregular: IrregularInputs = new IrregularInputs(this);
   /** The inputs that the last event has completed. */
   justArrived: readonly number[] = [];
   /** The number of inputs that have arrived, and the newest of them or -1. */
@@ -120,6 +122,7 @@ export class Deliveries {
       if (event.kind === "request") this.#readRequest(event);
       if (event.kind === "step-begin") this.#probes?.trustPositions();
     }
+    this.irregular.read(event);
   }
 
   /**
@@ -131,7 +134,9 @@ export class Deliveries {
     return source?.isFed === true && source.topic === null ? 0 : (this.partitions[input] ?? 0);
   }
 
+  /** Whether the input must arrive. After a block that has ended the run, one that may be waiting need not. */
   isOwed(input: number): boolean {
+    if (this.irregular.isHeldUp(input) && !this.hasArrived(input)) return false;
     const isValid = (this.variants.get(input) ?? "committed") === "committed";
     return isValid && this.#probes?.has(input, this.partitionOf(input)) !== true;
   }

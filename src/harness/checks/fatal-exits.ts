@@ -1,4 +1,5 @@
 import type { RunEvent } from "../timeline/run-events.ts";
+import { isIrregular } from "../timeline/variants.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import type { Incident, Tally } from "./findings/findings.ts";
@@ -52,13 +53,13 @@ export class FatalExits implements EventReader {
   read(event: RunEvent): void {
     const [period, order, { timeMs }] = [this.#current, this.#order, event];
     order.read(event);
+    period.hasFatalError ||= this.#isFatal(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "wait-begin") [this.#lastWaitMs, this.#startMs] = [timeMs, null];
     else if (event.kind === "step-begin") this.#beginPeriod(timeMs);
-    else if (event.kind === "step-end" && event.outcome === "hit") {
+    else if (event.kind === "step-end" && event.outcome === "hit")
       this.#hitPoints.add(this.#pointCount);
-      period.hasFatalError ||= event.isFatal === true;
-    } else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
+    else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
       period.inputCountAtExit = order.inputCount;
       period.endMs = Infinity;
     } else if (order.newestArrived >= (period.inputCountAtExit ?? Infinity))
@@ -79,6 +80,12 @@ export class FatalExits implements EventReader {
   /** Returns the doubts that remain if a command was right to exit. */
   unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] {
     return doubts.filter((doubt) => !this.hasEndedCommand || !followsFromExit(doubt));
+  }
+
+  /** A process may exit at a bad line too, and then loses the rest of its pipe. */
+  #isFatal(event: RunEvent): boolean {
+    if (event.kind === "input") return isIrregular(event.variant) && !this.#run.survivesKill;
+    return event.kind === "step-end" && event.outcome === "hit" && event.isFatal === true;
   }
 
   #beginPeriod(timeMs: number): void {

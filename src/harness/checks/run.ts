@@ -19,10 +19,10 @@ const UNFINISHED = { stalls: [], hasRecoveryEnded: false, hasCommandSucceeded: f
 /** The results of the checks that read the events of a run. */
 export interface CheckedRun {
   readonly liveness: LivenessResult;
+  readonly deliveries: Deliveries;
   readonly coverage: Coverage;
   readonly dependencies: DependencyUse;
   readonly fatalExits: FatalExits;
-  readonly deliveries: Deliveries;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
   /** Whether the run has the option `check`, and what that has found. */

@@ -5,6 +5,7 @@ export const FINDING_KINDS = [
   "missing",
   "wrong-output",
   "stalled",
+  "blocked",
   "lost",
   "read-then-lost",
   "skipped",
@@ -20,10 +21,17 @@ export type FindingKind = (typeof FINDING_KINDS)[number];
 /**
  * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates and
  * reads of aborted records fail the audit, and `ordered` makes reordering within a partition fail it.
- * `idempotent` makes duplicates fail it, also those of an input that was sent twice.
+ * `idempotent` makes duplicates fail it, also those of an input that was sent twice. With `skips-invalid`, an
+ * application fails if it stops at an invalid record.
  */
 export type Guarantee = (typeof GUARANTEES)[number];
-export const GUARANTEES = ["at-least-once", "exactly-once", "ordered", "idempotent"] as const;
+export const GUARANTEES = [
+  "at-least-once",
+  "exactly-once",
+  "ordered",
+  "idempotent",
+  "skips-invalid",
+] as const;
 
 /** The options of an audit. */
 export interface AuditOptions {

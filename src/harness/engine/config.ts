@@ -15,6 +15,7 @@ import { controlToken } from "../control/client/control-token.ts";
 import { bootstrapServersOf } from "../targets/external/options.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
 import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
+import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
@@ -119,6 +120,7 @@ export function configOf(options: RunOptions): RunConfig {
   const scenarios = new Map<string, AnyScenario>([
     ...Object.entries(SCENARIOS),
     ...DEPENDENCY_SCENARIOS,
+    ...IRREGULAR_INPUT_SCENARIOS,
   ]);
   for (const [name, scenario] of own) {
     if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
@@ -259,6 +261,7 @@ function clusterSituationOf(options: RunOptions) {
       typeof nodes === "number"
         ? nodes
         : nodes.filter(({ roles }) => roles?.includes("broker") ?? true).length,
+    isClusterShared: traitsOf(targetOf(options)).isShared,
     hasTopicFeed: inputTopic !== null,
     allowsUncleanElection: String(inputConfig["unclean.leader.election.enable"]) === "true",
     hasFixedAddresses: (basePort ?? advertise ?? options.compose) !== undefined,

@@ -16,6 +16,7 @@ import type { Reporter, RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
+import { operatorOf } from "./operator.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
 import { aimedAt } from "./phases/aim.ts";
 import { FaultPhase } from "./phases/faults.ts";
@@ -96,7 +97,7 @@ export function partsOf(
   const { application, dependencies, schemaRegistry, tracker } = parts;
   const shared = sharedClusterOf(cluster, tracker);
   const state = monitorOf(cluster, { ...outputs, ...parts, shared });
-  const recovery = new Recovery(state, timeline);
+  const recovery = new Recovery(state, timeline, operatorOf(cluster, application, tracker, state));
   const { sink, survivesKill } = config.situation;
   timeline.append(descriptionOf(cluster));
   const faults = new FaultPhase(

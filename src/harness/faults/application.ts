@@ -25,6 +25,8 @@ export interface ApplicationControl {
    * after the recovery timeout, or when the run is ending.
    */
   waitUntilServed?: ((request: HeldRequest) => Promise<boolean>) | undefined;
+  /** `ScenarioRun.unblockApplication` documents it. Resolves with what became of each block. */
+  unblock?: (() => Promise<readonly ("skipped" | "given-up")[]>) | undefined;
   /** Its calls so far, by the name of the dependency. */
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Its writes so far, by the name of the instance. */

@@ -108,6 +108,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     restartApplication: (request, whileDown) => restartApplication(context, request, whileDown),
     scaleApplication: (request) => scaleApplication(context, request),
     freezeApplication: (request) => freezeApplication(context, request),
+    unblockApplication: () => unblockApplication(context),
     async waitForFailover(request) {
       await waitForFailover(context, request);
     },
@@ -136,6 +137,19 @@ async function expire(
   // The request is still held, so its sender has not begun to recover.
   if (hasExpired) await context.beforePhase?.("recovery");
   return hasExpired;
+}
+
+async function unblockApplication({ session, application, log }: StepContext): Promise<boolean> {
+  await session.releaseAll(null);
+  const outcomes = (await application?.unblock?.()) ?? [];
+  for (const outcome of outcomes) {
+    log(
+      outcome === "skipped"
+        ? "The application was blocked, so it was stopped, its group was moved past the record, and it was started again."
+        : "The application is blocked, and no move of its group would get it past that input alone, so the run ends.",
+    );
+  }
+  return outcomes.length > 0;
 }
 
 /** Resolves with whether the partition has got another leader. */

@@ -60,6 +60,8 @@ export interface Situation {
    */
   readonly survivesKill: boolean;
   readonly brokerCount: number;
+  /** Whether other clients may use the cluster. */
+  readonly isClusterShared: boolean;
   /** Whether the run supplies the application's input. */
   readonly hasFeed: boolean;
   /** Whether the application promises that an input which is sent twice arrives once. */
@@ -149,6 +151,11 @@ export interface ScenarioRun extends SessionSteps {
   scaleApplication(request?: HeldRequest): Promise<boolean>;
   /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */
   freezeApplication(request?: HeldRequest): Promise<boolean>;
+  /**
+   * After invalid or unusual input, waits until the application has got past it. If it is blocked, moves its groups past
+   * that input as an operator would, or else ends the run. Resolves with whether it was blocked.
+   */
+  unblockApplication(): Promise<boolean>;
   /** Waits until the request's partition has another leader, or until it is clear that it will get none. */
   waitForFailover(request: HeldRequest): Promise<void>;
   /**

@@ -390,6 +390,15 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "start and rebalance. Then each input counts exactly once, also if it is delivered again.",
   "compare-with-check":
     "Compare the output with the inputs to see whether the application or the command of --check is wrong.",
+  "set-aside-invalid":
+    "Unless the application is meant to stop here, catch the error for each record, keep the record in a dead letter " +
+    "topic (--or-expect) or log it, and go on. Do that only for errors that a retry cannot cure.",
+  "handle-tombstones":
+    "Check for a null value before you parse a record, and treat it as the deletion of its key.",
+  "spare-neighbours":
+    "Handle an error for each record, not for its whole batch. Commit a batch only after its other records have been processed.",
+  "report-rejected":
+    "Process such a record or, if the application does not support it, log it or keep it in a dead letter topic (--or-expect).",
   "find-wait":
     "Find what the process waits for after its last request, for example in a thread dump. After an error " +
     "from which the client does not recover, replace the client or exit. If the process is only slow, raise --recovery-timeout.",

@@ -1,10 +1,17 @@
 import type { CallName, Cause, FlushPolicy, ProcessError } from "../checks/cause.ts";
-import type { Stall } from "../checks/liveness/types.ts";
+import type { Block, Stall } from "../checks/liveness/types.ts";
+import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
 const NOT_SAMPLED =
   "The cause is not known: the proxy only samples the leaders and the ISR, and cannot see an unclean election.";
 const WENT_ON = "The application went on with later records.";
+
+const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
+  exits: "The process exited again after each restart.",
+  "left-group": "The consumer left its group, and the process stayed alive without it.",
+  "no-progress": "The application made no progress for the recovery timeout.",
+};
 
 /** The words for each cause. A code without them does not compile. */
 const WORDS: WordsByCode<Cause, string> = {
@@ -108,6 +115,20 @@ const WORDS: WordsByCode<Cause, string> = {
     `A call to the schema registry ${failed(cause)} while the application had these records, so their schema was unavailable. The records themselves are valid. ${describeGivingUp(cause)}`,
   "dropped-while-dependency-failed": (cause) =>
     `The application had these records while its dependency was failing, and did not complete them afterwards. ${describeGivingUp(cause)}`,
+  "dropped-with-irregular": ({ variant }) =>
+    `These records were valid, and came beside ${IRREGULAR_INPUTS[variant]}. The application moved past them ` +
+    "without their output, as when one record fails a whole batch that is then committed.",
+  "unusual-passed-over": ({ variant }) =>
+    `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application went on without a sign of having rejected it.`,
+
+  blocked: ({ sign, line, isCompacted }) =>
+    [
+      BLOCK_SIGNS[sign],
+      ...(isCompacted
+        ? ["On a compacted topic, a tombstone is the regular way to delete a key."]
+        : []),
+      line === null ? "It wrote no error." : `It wrote ${quote(line)}.`,
+    ].join(" "),
 
   "wrong-without-fault": () =>
     "The cause is not known: no fault was injected after the check had last passed.",

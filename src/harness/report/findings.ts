@@ -1,5 +1,6 @@
 import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { FindingKind, LastSeen } from "../checks/types.ts";
+import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
 import { describeCause } from "./causes.ts";
 import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
@@ -47,6 +48,17 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
       `After the recovery, the command of --check ${wrongOutput === undefined ? "failed." : describeCheck(wrongOutput.result)}`,
   },
   stalled: { noun: "record", fate: "pending in a stalled application", message: describeStall },
+  blocked: {
+    noun: "record",
+    fate: "blocking the application",
+    message({ log, explanation: { cause } }, place) {
+      if (cause.code !== "blocked") return "";
+      const outcome = cause.isSkipped
+        ? "It went on after Holdfast had moved its group past that record."
+        : "The run ended there, and the input that was pending is not owed.";
+      return `The application stopped at ${IRREGULAR_INPUTS[cause.variant]}${log === null ? "" : ` in ${place}`}. ${outcome}`;
+    },
+  },
   lost: {
     noun: "acknowledged record",
     fate: "lost",

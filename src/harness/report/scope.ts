@@ -5,6 +5,7 @@ import { isOnApplication } from "../checks/evidence/cluster-history.ts";
 import type { FaultEvent } from "../checks/types.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
+import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { passLimitsOf } from "./target.ts";
@@ -47,7 +48,7 @@ export function breakageOf({
   coverage,
   dependencies = NO_DEPENDENCIES,
 }: AuditReport): Breakage {
-  const hasHitInput = Object.entries(SCENARIOS).some(
+  const hasHitInput = [...Object.entries(SCENARIOS), ...IRREGULAR_INPUT_SCENARIOS].some(
     ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
   );
   return {

@@ -1,6 +1,7 @@
 // The events that a run records beside those of the brokers. They are facts: what they mean is for the checks to decide.
 import type { CommittedOffset } from "../../client/group-lag.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
+import type { IrregularVariant } from "./variants.ts";
 
 /** The client id of the run's feed. Its requests are on the timeline, but they are not the application's. */
 export const FEED_CLIENT_ID = "holdfast-feed";
@@ -41,6 +42,8 @@ export type RunFact =
   | InputErrorEvent
   | CheckResultEvent
   | SchemaEvent
+  | GroupMovedEvent
+  | GivenUpEvent
   | SinkReadEvent
   | SinkContentsEvent;
 
@@ -94,10 +97,12 @@ export interface PhaseEvent {
 /**
  * The run has begun to wait for the application. For `recovery` and `catch-up`, a fault has ended and the cluster is
  * healthy. For `end`, the faults are over and the input has stopped. For `check`, no input flows, and the option
- * `check` is polled.
+ * `check` is polled. For `input`, a scenario has sent invalid or unusual input.
  */
 export type WaitBeginEvent = { readonly kind: "wait-begin" } & WaitGoal;
-export type WaitGoal = { readonly goal: "recovery" | "catch-up" | "check" | "end" } | FailoverGoal;
+export type WaitGoal =
+  | { readonly goal: "recovery" | "catch-up" | "input" | "check" | "end" }
+  | FailoverGoal;
 
 /** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
 export interface FailoverGoal {
@@ -398,7 +403,7 @@ export interface InputEvent {
 }
 
 /** A way in which an input differs from the description. Such an input need not arrive, unless it is `committed`. */
-export type InputVariant = "aborted" | "committed";
+export type InputVariant = "aborted" | "committed" | IrregularVariant;
 
 /** The feed sends an accepted input again, with the same bytes. */
 export interface InputRepeatEvent {
@@ -442,6 +447,19 @@ export interface Schema {
 export interface SchemaReference {
   readonly name: string;
   readonly schema: Schema;
+}
+
+/** The run has stopped a blocked application, and has committed the offset after an input for its groups. */
+export interface GroupMovedEvent {
+  readonly kind: "group-moved";
+  readonly input: number;
+  readonly groups: readonly string[];
+}
+
+/** The run ends early, because it cannot get the application past the input at which that is blocked. */
+export interface GivenUpEvent {
+  readonly kind: "given-up";
+  readonly input: number;
 }
 
 /** A sink has been read while the application runs. An output is a record or line with the id of an input. */

@@ -47,16 +47,20 @@ async function remainsOf({ stderr }: CliProcess, folder: string): Promise<string
   ];
 }
 
-/** Starts an HTTP proxy that notes the ids for which the service has responded with success. */
+/** Starts an HTTP proxy that notes the ids for which the service has responded with success, until the first invalid input. */
 async function startWitness(port: number, onFinished: TestContext["onTestFinished"]) {
   const accepted: string[] = [];
+  let isBlocked = false;
   const server = createServer((request, response) => {
     const forward = async (body: string): Promise<number> => {
+      const id = /^\{"id":(\d+)\}$/.exec(body)?.[1];
+      // The example passes it on to its consumer, which stops there.
+      isBlocked ||= id === undefined;
       const { ok, status } = await fetch(`http://127.0.0.1:${port}/orders`, {
         method: "POST",
         body,
       });
-      if (ok) accepted.push(String((JSON.parse(body) as { id: number }).id));
+      if (ok && id !== undefined && !isBlocked) accepted.push(id);
       return status;
     };
     void text(request)

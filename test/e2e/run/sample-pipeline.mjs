@@ -17,6 +17,8 @@ const { values } = parseArgs({
     deduplicate: { type: "boolean", default: false },
     // It counts its starts in this file, and exits at the first batch of the second.
     "choke-after-restart": { type: "string" },
+    // It parses each value. At an invalid one, it does "exit" or "drop-batch".
+    "on-invalid": { type: "string" },
   },
 });
 
@@ -46,6 +48,16 @@ const startsFile = values["choke-after-restart"];
 if (startsFile !== undefined) appendFileSync(startsFile, ".");
 const chokes = startsFile !== undefined && statSync(startsFile).size === 2;
 
+function isInvalid({ value }) {
+  try {
+    JSON.parse(value);
+    return false;
+  } catch (error) {
+    console.error(String(error));
+    return true;
+  }
+}
+
 await Promise.all([producer.connect(), consumer.connect()]);
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
 await consumer.run({
@@ -57,6 +69,12 @@ await consumer.run({
     let messages = batch.messages.map(({ value }) => ({ value }));
     if (values.deduplicate)
       messages = messages.filter(({ value }) => copied.size < copied.add(String(value)).size);
+    const invalidAt = values["on-invalid"] === undefined ? -1 : messages.findIndex(isInvalid);
+    if (invalidAt >= 0) {
+      if (values["on-invalid"] === "drop-batch") return;
+      await producer.send({ topic: "invoices", messages: messages.slice(0, invalidAt) });
+      process.exit(1);
+    }
     if (values["write-behind"]) [messages, heldBack] = [heldBack, messages];
     try {
       const sending = producer.send({ topic: "invoices", messages });

@@ -18,6 +18,7 @@ import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { outputOf } from "../../support/programs.ts";
 import { PEERS_FOLDER } from "../../support/python.ts";
 import { type FieldApplication, type Harm, idsInText, type Observer } from "./application.ts";
+import { type FedRecord, heldUpIds } from "./blocked.ts";
 
 const SEED = process.env["HOLDFAST_SEED"] ?? "1";
 const FLAGS = process.env["HOLDFAST_FIELD_FLAGS"]?.match(/\S+/g) ?? [];
@@ -126,6 +127,7 @@ async function truthOf(observer: Observer, folder: string): Promise<Truth> {
       "isolation.level=read_committed",
     ];
     const partitions = new Map<readonly string[], readonly string[]>();
+    const records = new Map<readonly string[], readonly FedRecord[]>();
     const initialCounts = new Map<readonly string[], number | undefined>();
     const ids = await observer.read(async (topic) => {
       const output = await outputOf("kcat", [...kcat, "-f", String.raw`%p %s\n`, "-t", topic]);
@@ -135,16 +137,25 @@ async function truthOf(observer: Observer, folder: string): Promise<Truth> {
         found,
         lines.flatMap((line) => idsInText(line).map(() => line.split(" ")[0]!)),
       );
+      records.set(
+        found,
+        lines
+          .filter((line) => line !== "")
+          .map((line) => ({ partition: line.split(" ")[0]!, id: idsInText(line)[0] ?? null })),
+      );
       initialCounts.set(found, topics[topic]?.partitions);
       return found;
     });
+    const arrivedIds = new Set(ids.arrived);
     const accepted = withoutProbes(
       ids.accepted,
       partitions.get(ids.accepted),
-      new Set(ids.arrived),
+      arrivedIds,
       initialCounts.get(ids.accepted),
     );
     const committed = new Set(ids.accepted);
+    const hasArrived = (id: string) => arrivedIds.has(id);
+    for (const id of heldUpIds(records.get(ids.accepted) ?? [], hasArrived)) accepted.delete(id);
     const arrivals = ids.arrived.filter((id) => accepted.has(id));
     const arrived = new Set(arrivals).size;
     return {

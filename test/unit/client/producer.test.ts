@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster-client.ts";
 import { PartitionProducer } from "../../../src/client/producer.ts";
@@ -71,14 +72,21 @@ async function start(script: readonly (ErrorName | "disconnect")[]) {
 
 test("retries a batch with the same sequence number before it sends the next", async () => {
   const { attempts, producer } = await start(["disconnect", "NOT_LEADER_OR_FOLLOWER"]);
-  expect(await Promise.all([1, 2, 3].map(() => producer.send(record)))).toEqual([30, 40, 41]);
+  const first = producer.send(record);
+  await setImmediate();
+  // The records of one tick share a batch.
+  expect(await Promise.all([first, producer.send(record), producer.send(record)])).toEqual([
+    30, 40, 41,
+  ]);
   await producer.send(record);
   expect(attempts).toEqual(["1/0", "1/0", "1/0", "1/1", "1/3"]);
 });
 
 test("fails a batch whose sequence the log has lost, and goes on with a new producer id", async () => {
   const { attempts, producer } = await start(["OUT_OF_ORDER_SEQUENCE_NUMBER"]);
-  const results = await Promise.allSettled([producer.send(record), producer.send(record)]);
+  const first = producer.send(record);
+  const second = setImmediate().then(() => producer.send(record));
+  const results = await Promise.allSettled([first, second]);
   expect(results.map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
   expect(attempts).toEqual(["1/0", "2/0"]);
 });

@@ -13,7 +13,7 @@ ConfigValue = Union[str, int, float, bool]
 
 Profile = Literal["durable", "kafka"]
 
-Guarantee = Literal["at-least-once", "exactly-once", "ordered", "idempotent"]
+Guarantee = Literal["at-least-once", "exactly-once", "ordered", "idempotent", "skips-invalid"]
 
 ErrorCode = Literal[
     "INVALID_ARGUMENT",
@@ -31,6 +31,7 @@ FindingKind = Literal[
     "missing",
     "wrong-output",
     "stalled",
+    "blocked",
     "lost",
     "read-then-lost",
     "skipped",
@@ -110,6 +111,8 @@ ScenarioName = Literal[
     "repeated-input-restart",
     "backlog",
     "long-backlog",
+    "unusual-input",
+    "invalid-input",
 ]
 
 

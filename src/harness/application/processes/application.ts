@@ -182,6 +182,16 @@ export class Application {
     return running[this.#stdinCount % running.length]?.writeLine(line) ?? Promise.resolve(false);
   }
 
+  /** Stops all instances but the drivers, runs `action`, and lets them start again. */
+  async whileStopped<Result>(action: () => Promise<Result>): Promise<Result> {
+    try {
+      await Promise.all(this.#targets.map((instance) => instance.holdDown()));
+      return await action();
+    } finally {
+      for (const instance of this.#targets) instance.resume();
+    }
+  }
+
   /** Lets the current repetition be the last. */
   stopRepeating(): void {
     this.#isRepeating = false;

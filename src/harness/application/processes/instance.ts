@@ -111,6 +111,15 @@ export class Instance {
     await this.#close(execution, RESTART_TIMEOUT_MS);
   }
 
+  /** Stops it with SIGTERM even between two starts, and ends its group sessions. It stays down until `resume`. */
+  async holdDown(): Promise<void> {
+    const execution = this.#execution;
+    await execution?.localPorts();
+    this.#fault ??= { ended: new AbortController(), isDown: true };
+    await this.interrupt("SIGTERM");
+    await this.#dependencies.expireClients?.([...(execution?.seenPorts ?? [])]);
+  }
+
   /** Ends the fault, so that the instance continues or starts again. */
   resume(): void {
     this.#execution?.unfreeze();

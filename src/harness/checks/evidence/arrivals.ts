@@ -1,5 +1,6 @@
 import type { Decoder } from "../../codecs/decoder.ts";
 import type { SinkContentsEvent, SinkGap } from "../../timeline/run-events.ts";
+import { isInvalid } from "../../timeline/variants.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { getOrCreate } from "./collections.ts";
@@ -65,9 +66,11 @@ export class Arrivals implements IdSearch {
     this.excuse(this.#findCompacted(evidence));
     this.acceptedCount = ids.length - ignoredCount;
     this.arrivedCount = this.acceptedCount - this.absent.length;
-    for (const sink of sinks) for (const gap of sink.contents?.gaps ?? []) this.#addGap(sink, gap);
+    for (const sink of sinks) this.#addGaps(sink);
     this.sinks = sinks.flatMap((sink) =>
-      sink.contents?.error === null ? ownArrivalsOf(sink, sink.contents, evidence.logs) : [],
+      sink.contents?.error === null
+        ? ownArrivalsOf(sink, withoutInvalid(sink.contents, deliveries), evidence.logs)
+        : [],
     );
     this.foreignOnlyCount = this.#countForeignOnly();
     const areIdsComplete = source?.isFed === true || inputError === null;
@@ -136,6 +139,10 @@ export class Arrivals implements IdSearch {
     return found;
   }
 
+  #addGaps(sink: SinkOutputs): void {
+    for (const gap of sink.contents?.gaps ?? []) this.#addGap(sink, gap);
+  }
+
   #addGap(sink: SinkOutputs, gap: SinkGap): void {
     if (gap.kind === "server-stopped") {
       const sinceMs = Math.max(gap.firstMs, this.deliveries.acceptedMs.at(-1) ?? 0);
@@ -152,19 +159,22 @@ export class Arrivals implements IdSearch {
   }
 
   #countForeignOnly(): number {
-    const { ids, sinks } = this.deliveries;
+    const { ids, sinks, irregular } = this.deliveries;
     const isForeign = new Uint8Array(ids.length);
     for (const { contents } of sinks)
       for (const input of contents?.error === null ? contents.inputs : []) isForeign[input] = 1;
     for (const { inputs } of this.sinks) for (const input of inputs) isForeign[input] = 0;
+    for (const { input } of irregular.all) isForeign[input] = 0;
     return isForeign.reduce((sum, each) => sum + each, 0);
   }
 }
 
-/** An aborted input was never accepted, so its outputs deliver nothing. */
+/** An aborted input was never accepted, and an invalid one has no result, so their outputs deliver nothing. */
 function isDelivered(deliveries: Deliveries, input: number): boolean {
+  const variant = deliveries.variants.get(input);
   return (
-    deliveries.variants.get(input) !== "aborted" &&
+    variant !== "aborted" &&
+    !isInvalid(variant) &&
     deliveries.isComplete((sink) => sink.finalCount(input))
   );
 }
@@ -221,16 +231,28 @@ function withoutForeignRecords(
   // If the application does not write to the sink itself, all of its records come from further downstream.
   if (![...byPartition.values()].some((log) => log.isShared && log.recordCount() > 0))
     return contents;
-  const { inputs, partitions, offsets, digests } = contents;
-  const isOwn = (_: number, position: number): boolean => {
-    const log = byPartition.get(partitions[position] ?? -1);
-    return log !== undefined && log.slotAt(offsets[position] ?? -1) !== "foreign";
-  };
+  return outputsWhere(contents, (position) => {
+    const log = byPartition.get(contents.partitions[position] ?? -1);
+    return log !== undefined && log.slotAt(contents.offsets[position] ?? -1) !== "foreign";
+  });
+}
+
+/** No guarantee covers what an application makes of an invalid input, such as an error record for each attempt. */
+function withoutInvalid(contents: SinkContentsEvent, { variants }: Deliveries): SinkContentsEvent {
+  const isValid = (position: number) => !isInvalid(variants.get(contents.inputs[position] ?? -1));
+  return outputsWhere(contents, isValid);
+}
+
+function outputsWhere(
+  contents: SinkContentsEvent,
+  isKept: (position: number) => boolean,
+): SinkContentsEvent {
+  const keep = (list: readonly number[]) => list.filter((_, position) => isKept(position));
   return {
     ...contents,
-    inputs: inputs.filter(isOwn),
-    partitions: partitions.filter(isOwn),
-    offsets: offsets.filter(isOwn),
-    digests: digests.filter(isOwn),
+    inputs: keep(contents.inputs),
+    partitions: keep(contents.partitions),
+    offsets: keep(contents.offsets),
+    digests: keep(contents.digests),
   };
 }

@@ -1,6 +1,7 @@
 import type { FindingKind } from "../types.ts";
 import { findAbandoned } from "./abandoned.ts";
 import { findAbortedOutputs, findAbortedReads } from "./aborted-read.ts";
+import { findBlocked } from "./blocked.ts";
 import type { Check } from "./check.ts";
 import { findDuplicated } from "./duplicated.ts";
 import { findHangingTransactions } from "./hanging-transaction.ts";
@@ -19,6 +20,7 @@ export const CHECKS: Readonly<Record<FindingKind, Check>> = {
   missing: { onRun: findMissing },
   "wrong-output": { onRun: findWrongOutput },
   stalled: { onRun: findStalled },
+  blocked: { onRun: findBlocked },
   lost: { onSuspects: findLost },
   "read-then-lost": { onPartition: findReadThenLost },
   skipped: { onGroup: findSkipped },

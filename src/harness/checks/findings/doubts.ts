@@ -32,6 +32,7 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
   if (guarantee.includes("exactly-once")) kinds.add("duplicated").add("aborted-read");
   if (guarantee.includes("idempotent")) kinds.add("duplicated");
   if (guarantee.includes("ordered")) kinds.add("reordered");
+  if (guarantee.includes("skips-invalid")) kinds.add("blocked");
   return [...kinds];
 }
 

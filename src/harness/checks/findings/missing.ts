@@ -10,6 +10,7 @@ import {
 } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
+import { explainNeighbour, findPassedOver } from "./blocked.ts";
 import { explainFailedCall } from "./call-cause.ts";
 import type { RunEvidence } from "./check.ts";
 import { explainTooLarge } from "./failure-cause.ts";
@@ -48,6 +49,7 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
   excuseSkippedProbes(evidence, arrivals, findings);
   if (!arrivals.isFinal) return;
   if (arrivals.absent.length > 0) addAbsentIds(evidence, run, arrivals, findings);
+  findPassedOver(evidence, run, findings);
   // The application had not accepted the other abandoned writes, or has delivered them in another way.
   if (!failOn.includes("abandoned")) findings.discard("abandoned");
 }
@@ -176,9 +178,11 @@ class MissingRecords {
 
   add(index: number, lastSeen: LastSeen, place: Place, failOn: readonly FindingKind[]): void {
     const { log, clientId, group, offset, timeMs, known, unnamedTopic } = place;
-    const { ids } = this.#arrivals.deliveries;
+    const { deliveries } = this.#arrivals;
+    const { ids } = deliveries;
     const lacking = this.#arrivals.sinksLacking(index);
-    const explanation = known?.incident.explanation ?? place.explain();
+    const explanation =
+      known?.incident.explanation ?? explainNeighbour(deliveries, index, place.explain());
     const mayBeDropped = explanation.cause.code === "dropped-too-large";
     const tally = this.#findings.tally({
       kind: "missing",

@@ -2,6 +2,7 @@ import type { OutputLine, RequestEvent, RunEvent } from "../../timeline/run-even
 import type { Evidence } from "../evidence/evidence.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { RunEvidence } from "./check.ts";
+import { errorLineIn } from "./error-line.ts";
 import type { Findings, Tally } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
@@ -9,12 +10,6 @@ const BACKLOGS: ReadonlySet<string> = new Set(["backlog", "long-backlog"]);
 const EVICTION_ERRORS: ReadonlySet<string> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
 /** A process may take a moment to exit after its error, and its last lines may follow the exit. */
 const ERROR_WINDOW = { beforeMs: 5_000, afterMs: 500 };
-/** The lines that may name an error, best first. The frames of a stack trace are indented. */
-const ERROR_LINES = [
-  /^(?!\s).*\w(Error|Exception)\b/,
-  /^(?!\s).*(error|fatal|panic|exceeded|expired|out of memory)/i,
-];
-const MAX_QUOTE_LENGTH = 300;
 
 /** An exit or an eviction that no fault has caused. */
 interface Interruption {
@@ -70,8 +65,7 @@ function errorLineOf(
   const near = output.filter(
     (line) => line.process === process && fromMs <= line.timeMs && line.timeMs <= toMs,
   );
-  const [best] = ERROR_LINES.flatMap((form) => near.findLast(({ text }) => form.test(text)) ?? []);
-  return best?.text.trim().slice(0, MAX_QUOTE_LENGTH) ?? null;
+  return errorLineIn(near);
 }
 
 /** The membership of a process since its last start. */
@@ -90,7 +84,7 @@ class Interruptions {
   read(event: RunEvent): void {
     const { timeMs } = event;
     if (event.kind === "step-begin")
-      this.#sinceMs = event.names.every((name) => BACKLOGS.has(name)) ? timeMs : Infinity;
+      this.#sinceMs = BACKLOGS.has(event.names.join()) ? timeMs : Infinity;
     else if (event.kind === "phase" && event.phase === "stopping") this.#sinceMs = Infinity;
     else if (event.kind === "process-start") this.#members.delete(event.process);
     else if (event.kind === "process-exit" && event.ownCode !== undefined)

@@ -33,13 +33,14 @@ export class Completion {
 
   /** The reasons why the run broke come first. */
   doubts(): LivenessDoubt[] {
-    const [exit, { run, traffic }] = [this.#exit, this.#work];
+    const [exit, { run, traffic, deliveries }] = [this.#exit, this.#work];
     const breakdowns = [...this.#breakdowns];
     const doubts = traffic.unusedGroups.map(({ name }): LivenessDoubt => ({
       code: "unused-group",
       group: name,
     }));
-    if (exit !== null && exit.code !== 0)
+    // A blocked application may be in a crash loop when it is stopped.
+    if (exit !== null && exit.code !== 0 && deliveries.irregular.givenUpAt === null)
       breakdowns.push({ cause: "application-failed", status: exit.status });
     // Running out of time to start is inconclusive (rule `slow-is-not-stalled`).
     if (this.#notReady !== null) doubts.push({ code: "not-ready", problem: this.#notReady });

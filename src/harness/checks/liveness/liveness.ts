@@ -1,9 +1,10 @@
 import { must } from "../../../base/assert.ts";
 import type { GroupMembersEvent, RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../deliveries.ts";
+import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
 import { FailoverWait } from "./failover-wait.ts";
-import type { LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
+import type { Block, LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
 import { type AfterFault, DrainWait, exitWait, RecoveryWait } from "./waits.ts";
 import { Work } from "./work.ts";
 import type { Aggregate } from "../aggregate.ts";
@@ -14,6 +15,7 @@ export interface LivenessResult {
   readonly stalls: readonly Stall[];
   /** The pauses that exceeded the recovery timeout, and ended by themselves. */
   readonly pauses: readonly Pause[];
+  readonly blocks: readonly Block[];
   readonly doubts: readonly LivenessDoubt[];
   /** Whether the application had its full time. If not, as after Ctrl-C, an absent id may still have been on its way. */
   readonly hasRecoveryEnded: boolean;
@@ -41,6 +43,7 @@ export class Liveness {
   lastStatus: WaitStatus = { state: "recovered" };
   readonly #work = new Work();
   readonly #completion = new Completion(this.#work);
+  readonly #blocks = new Blocks(this.#work.deliveries.irregular);
   readonly #pauses: Pause[] = [];
   /** The members of each of the application's groups when it was last stable, on a shared cluster. */
   readonly #members = new Map<string, GroupMembersEvent["members"]>();
@@ -80,6 +83,7 @@ export class Liveness {
   read(event: RunEvent): void {
     this.#work.read(event);
     this.#completion.read(event);
+    this.#blocks.read(event);
     this.#afterFault?.wait.read(event);
     if (this.#current !== this.#afterFault?.wait) this.#current?.read?.(event);
     if (event.kind === "wait-begin") this.#current = this.#beginWait(event, event.timeMs);
@@ -91,7 +95,10 @@ export class Liveness {
 
   /** Returns the state of the wait in progress. */
   statusAt(nowMs: number): WaitStatus {
-    return must(this.#current, "a wait has begun").statusAt(nowMs);
+    const wait = must(this.#current, "a wait has begun");
+    const status = wait.statusAt(nowMs);
+    const isAboutInput = !(wait instanceof FailoverWait || wait instanceof CheckWait);
+    return isAboutInput ? this.#blocks.statusOf(status, nowMs) : status;
   }
 
   /** Returns the result after the last event. `sinks` is null if the run has none. */
@@ -112,6 +119,7 @@ export class Liveness {
           sinks?.arrivedCount !== 0 && !(pending === "inputs" && this.#mayHideOutput(sinks)),
       ),
       pauses: excuses.length > 0 ? [] : this.#pauses,
+      blocks: excuses.length > 0 ? [] : this.#lastingBlocks(),
       doubts: [...general, ...excuses, ...doubts],
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
       hasRecoveryEnded: this.#hasHadTime && isObserved,
@@ -129,6 +137,19 @@ export class Liveness {
   #mayHideOutput(sinks: FinalSinks | null): boolean {
     if (sinks === null) return false;
     return !sinks.isReadable || (this.#work.run.isClusterShared && sinks.hasGaps);
+  }
+
+  /** An application that writes in batches keeps the last one until it is stopped. That is no block. */
+  #lastingBlocks(): Block[] {
+    const { deliveries } = this.#work;
+    const isWaiting = (input: number): boolean =>
+      !deliveries.variants.has(input) && !deliveries.hasArrived(input);
+    return [...this.#blocks.found.values()].filter(
+      ({ input, sign, isSkipped }) =>
+        isSkipped ||
+        sign !== "no-progress" ||
+        deliveries.ids.some((_, later) => later > input && isWaiting(later)),
+    );
   }
 
   /** A command that has ended by itself has had all the time that it wanted. */
@@ -152,7 +173,8 @@ export class Liveness {
 
   #endWait(timeMs: number): void {
     const wait = must(this.#current, "a wait has begun");
-    const status = wait.statusAt(timeMs);
+    const status = this.statusAt(timeMs);
+    if (status.state === "blocked") this.#blocks.found.set(status.block.input, status.block);
     this.#current = null;
     this.lastStatus = status;
     // `Aggregate` decides what follows from it.

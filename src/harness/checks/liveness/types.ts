@@ -1,6 +1,7 @@
 // The answers of the liveness check. All times are in ms since the epoch.
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
+import type { IrregularVariant } from "../../timeline/variants.ts";
 
 /** A wait for the application, from its `wait-begin` event on. */
 export interface Wait {
@@ -11,15 +12,29 @@ export interface Wait {
 
 /**
  * The state of a wait for the application. Every state but `waiting` ends the wait. `overdue` means that inputs have
- * not arrived although the application has gone past them, which the check for missing ids reports. `isIdle` means that
+ * not arrived although the application has gone past them, which the check for missing ids reports.
+ * With `isLagging`, a later stage has not committed its own input in the end. `isIdle` means that
  * the awaited event has not happened, but that no work is known to be stuck either.
  */
 export type WaitStatus =
   | { readonly state: "recovered"; readonly isIdle?: true }
-  | { readonly state: "overdue" }
+  | { readonly state: "overdue"; readonly isLagging?: true }
   | { readonly state: "waiting" }
   | { readonly state: "stalled"; readonly stalls: readonly Stall[] }
+  | { readonly state: "blocked"; readonly block: Block }
   | { readonly state: "unknown"; readonly doubt: LivenessDoubt };
+
+/** An invalid or unusual input at which the application has stopped. */
+export interface Block {
+  readonly input: number;
+  readonly variant: IrregularVariant;
+  /** How that has shown: as a crash loop, as a consumer that has left its group, or only after the recovery timeout. */
+  readonly sign: "exits" | "left-group" | "no-progress";
+  /** When the run stopped waiting. */
+  readonly endMs: number;
+  /** Whether the run has got the application going again, by moving its groups past the input. */
+  readonly isSkipped: boolean;
+}
 
 /** A time in which the application made no progress, although it had work and the cluster could serve it. */
 export interface Pause {

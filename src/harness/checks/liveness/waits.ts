@@ -18,7 +18,7 @@ export class RecoveryWait extends Progress {
   readonly #catchesUp: boolean;
 
   constructor(work: Work, beginMs: number, { catchesUp }: { readonly catchesUp: boolean }) {
-    super(work, beginMs);
+    super(work, beginMs, { awaitsCommits: awaitsIrregularCommit(work) });
     this.#catchesUp = catchesUp;
   }
 
@@ -30,7 +30,7 @@ export class RecoveryWait extends Progress {
   /** Rule `recover-each-partition`. Where no feed and sink show the recovery, the requests must. */
   get #worksAgain(): boolean {
     const { isFed, oldestPending, inputCount } = this.work;
-    if (this.hasStuckPartition) return false;
+    if (this.hasStuckPartition || awaitsIrregularCommit(this.work)) return false;
     if (isFed) return this.hasNewInput;
     if (oldestPending < inputCount && !this.hasNewOutput) return false;
     return this.haveConsumersResumed && this.silentWriters.length === 0;
@@ -85,9 +85,14 @@ export class DrainWait extends Progress {
       findStall(this, this.#afterFault?.wait ?? this, nowMs) ??
       // The output is incomplete, which another check reports, or a group is only slow to commit.
       (work.hasSink || work.aggregate.isChecked
-        ? OVERDUE
+        ? this.#overdue
         : unknown({ code: "no-progress", waitedMs, hasSink: false }))
     );
+  }
+
+  get #overdue(): WaitStatus {
+    const isLagging = this.work.deliveries.irregular.hasLaterStage && this.laggingGroups.length > 0;
+    return isLagging ? { ...OVERDUE, isLagging } : OVERDUE;
   }
 
   /** Whether the wait after the last fault has already spent a whole timeout on the same work. */
@@ -104,6 +109,11 @@ export class DrainWait extends Progress {
 export function exitWait({ run: { commandTimeoutMs: timeoutMs } }: Work, beginMs: number): Wait {
   const cutOff = unknown({ code: "command-cut-off", timeoutMs });
   return { pauses: [], statusAt: (nowMs) => (nowMs <= beginMs + timeoutMs ? WAITING : cutOff) };
+}
+
+/** Without a sink, only a commit shows that the application has got past an invalid or unusual input. */
+function awaitsIrregularCommit({ hasSink, deliveries }: Work): boolean {
+  return !hasSink && deliveries.irregular.unpassed !== undefined;
 }
 
 function unknown(doubt: LivenessDoubt): WaitStatus {

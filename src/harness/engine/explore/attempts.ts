@@ -73,7 +73,10 @@ export class Attempts implements Strategy {
   }
 
   #endsRecovery(event: RunEvent): boolean {
-    if (event.kind === "wait-begin") this.#isWaitingForRecovery = event.goal !== "failover";
+    if (event.kind === "wait-begin")
+      this.#isWaitingForRecovery = event.goal !== "failover" && event.goal !== "input";
+    // A block ends the trial, so that no later point inherits it. It leaves nothing unknown about its own point.
+    if (event.kind === "given-up") return true;
     return event.kind === "wait-end" && this.#isWaitingForRecovery && this.#liveness.hasRecovered;
   }
 }

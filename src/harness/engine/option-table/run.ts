@@ -148,7 +148,7 @@ export const APPLICATION_OPTIONS = {
   guarantee: {
     type: values.namesOf("guarantee", GUARANTEES),
     flag: "--guarantee <list>",
-    help: "What the application promises: at-least-once, exactly-once (duplicates fail), ordered (reordering fails), idempotent (an input that is sent twice arrives once)",
+    help: "What the application promises: at-least-once, exactly-once (duplicates fail), ordered (reordering fails), idempotent (an input that is sent twice arrives once), skips-invalid (stopping at an invalid record fails)",
     defaultHelp: "at-least-once",
     save: save.asIs,
   },

@@ -83,6 +83,7 @@ export class FaultPhase {
         }),
         waitUntilServed: (request) =>
           dependencies.recovery.waitUntilServed(request, this.#stopped.signal),
+        unblock: () => dependencies.recovery.unblock(this.#stopped.signal),
       },
       scenarios,
       onNext: (names) => {

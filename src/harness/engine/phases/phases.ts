@@ -43,7 +43,7 @@ export class Phases {
 
   /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */
   async run(interrupted: AbortSignal): Promise<void> {
-    const { application, tracker, state, faults, enter } = this.#dependencies;
+    const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, interrupted]);
     void application.exited.then(() => ended.abort());
@@ -56,7 +56,7 @@ export class Phases {
         if (!(await this.#start(signal))) return;
         do await this.#injectFaults(signal);
         while (!signal.aborted && (await this.#waitForEnd(signal)));
-        if (this.#dependencies.recovery.hasRecovered) await this.#waitForCheck(signal);
+        if (recovery.hasRecovered || recovery.hasGivenUp) await this.#waitForCheck(signal);
       } finally {
         await faults.stop();
       }
@@ -106,13 +106,14 @@ export class Phases {
   }
 
   async #injectFaults(signal: AbortSignal): Promise<void> {
-    const { application, faults, enter } = this.#dependencies;
+    const { application, faults, recovery, enter } = this.#dependencies;
     enter("faults");
     application.isUnderFaults = true;
     try {
       await faults.play(signal);
     } finally {
-      application.isUnderFaults = false;
+      // A blocked application may go on exiting until it is stopped.
+      application.isUnderFaults = recovery.hasGivenUp;
     }
   }
 

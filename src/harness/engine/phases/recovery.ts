@@ -1,6 +1,6 @@
 import { ignore } from "../../../base/ignore.ts";
 import { Liveness } from "../../checks/liveness/liveness.ts";
-import type { WaitStatus } from "../../checks/liveness/types.ts";
+import type { Block, WaitStatus } from "../../checks/liveness/types.ts";
 import { type HeldRequest, TRIGGER_APIS } from "../../faults/target.ts";
 import type { WaitGoal } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
@@ -15,10 +15,16 @@ interface WaitHooks {
 export class Recovery {
   readonly #state: LiveState;
   readonly #liveness: Liveness;
+  readonly #skip: (block: Block) => Promise<boolean>;
   #lastWait: Promise<unknown> = Promise.resolve();
 
-  /** Create it before the first event. */
-  constructor(state: LiveState, timeline: Pick<TimelineWriter, "follow">) {
+  /** Create it before the first event. `skip` tries to get a blocked application past its input. */
+  constructor(
+    state: LiveState,
+    timeline: Pick<TimelineWriter, "follow">,
+    skip: (block: Block) => Promise<boolean> = () => Promise.resolve(false),
+  ) {
+    this.#skip = skip;
     this.#state = state;
     this.#liveness = timeline.follow(new Liveness());
   }
@@ -38,6 +44,11 @@ export class Recovery {
     return this.#liveness.hasRecovered;
   }
 
+  /** Whether the run ends because the application is blocked. */
+  get hasGivenUp(): boolean {
+    return this.#liveness.deliveries.irregular.givenUpAt !== null;
+  }
+
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
   async waitUntilServed(held: HeldRequest, signal: AbortSignal): Promise<boolean> {
     const { api, leader: downNode, topic, partition, groups, transactionalIds, isAcksAll } = held;
@@ -54,6 +65,16 @@ export class Recovery {
   async waitAfterFault(catchUp: boolean, signal: AbortSignal): Promise<boolean> {
     await this.#wait({ goal: catchUp ? "catch-up" : "recovery" }, signal);
     return this.hasRecovered;
+  }
+
+  /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */
+  async unblock(signal: AbortSignal): Promise<("skipped" | "given-up")[]> {
+    const status = await this.#wait({ goal: "input" }, signal);
+    if (status.state !== "blocked") return [];
+    if (!signal.aborted && (await this.#skip(status.block)))
+      return ["skipped", ...(await this.unblock(signal))];
+    this.#giveUp(status.block);
+    return ["given-up"];
   }
 
   /**
@@ -99,6 +120,12 @@ export class Recovery {
       signal,
     );
     state.append({ kind: "wait-end" });
-    return liveness.lastStatus;
+    const status = liveness.lastStatus;
+    if (status.state === "blocked" && goal.goal !== "input") this.#giveUp(status.block);
+    return status;
+  }
+
+  #giveUp({ input }: Block): void {
+    if (!this.hasGivenUp) this.#state.append({ kind: "given-up", input });
   }
 }

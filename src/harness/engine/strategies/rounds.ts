@@ -34,7 +34,7 @@ export class Rounds implements Strategy {
   /** Whether only the scenarios after the last round are left. */
   isOver = false;
   readonly #config: RunConfig;
-  readonly #selected: Selected[];
+  #selected: Selected[];
   readonly #random: SeededRandom;
   readonly #traffic = new Traffic();
   /** The scenarios of a set that change the cluster for good, until `beginLast`. */
@@ -90,6 +90,7 @@ export class Rounds implements Strategy {
       const { firstInput, reachedSinks } = this.#step;
       if (event.arrived.some((input) => input >= firstInput)) reachedSinks.add(event.sink);
     } else if (event.kind === "step-end" && event.outcome === "missed") this.#onMiss(event.name);
+    else if (event.kind === "given-up") this.#withdrawLast();
   }
 
   /**
@@ -159,6 +160,14 @@ export class Rounds implements Strategy {
 
   #recurs({ id, steps: [step] }: ScenarioPoint): boolean {
     return this.#recurringAtEnd?.has(id) ?? this.#intervalOf(step)?.isSteady === true;
+  }
+
+  /** A block may end the run among the last scenarios. The others of a set are then no longer owed. */
+  #withdrawLast(): void {
+    this.#selected = this.#selected.filter(
+      ({ name, isNamed }) =>
+        isNamed || this.#scenarioOf(name).isLast !== true || this.#latest.has(name),
+    );
   }
 
   #onMiss(name: string): void {

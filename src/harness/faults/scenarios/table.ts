@@ -6,6 +6,7 @@ import * as errors from "./errors.ts";
 import * as expiry from "./expiry.ts";
 import * as groups from "./groups.ts";
 import * as inputFlow from "./input-flow.ts";
+import * as irregular from "./irregular-input.ts";
 import * as leaders from "./leaders.ts";
 import * as outages from "./outages.ts";
 import * as writes from "./writes.ts";
@@ -65,6 +66,8 @@ export const SCENARIOS = {
   "repeated-input-restart": inputFlow.REPEATED_INPUT_RESTART,
   backlog: inputFlow.BACKLOG,
   "long-backlog": inputFlow.LONG_BACKLOG,
+  "unusual-input": irregular.UNUSUAL_INPUT,
+  "invalid-input": irregular.INVALID_INPUT,
 } as const satisfies Record<string, Scenario>;
 
 /** The name of a built-in scenario: a sequence of faults that is known to lose or duplicate records. */

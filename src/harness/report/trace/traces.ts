@@ -2,6 +2,7 @@ import type { OutputLine } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../../checks/deliveries.ts";
 import type { Trace, TraceStep } from "../types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
+import { IRREGULAR_INPUTS } from "../../faults/scenarios/irregular-input.ts";
 import { describeLastRequest } from "../causes.ts";
 import { list, quote } from "../text.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
@@ -49,6 +50,7 @@ export function traceFindings(
       ...(callSteps.get(index) ?? []),
       ...stallSteps(subject.tally),
       ...checkSteps(subject.tally),
+      ...neighbourSteps(subject.tally, deliveries, index),
     ].sort(byTime);
     const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
     const { code } = subject.tally.incident.explanation.cause;
@@ -80,8 +82,12 @@ export function traceFindings(
   }));
 }
 
-function stallSteps({ incident }: Tally): TraceStep[] {
+function stallSteps({ incident, endMs }: Tally): TraceStep[] {
   const { cause } = incident.explanation;
+  if (cause.code === "blocked" && cause.isSkipped) {
+    const text = "Holdfast stopped the blocked application, and moved its group past this record.";
+    return [{ kind: "stall", timeMs: endMs, text }];
+  }
   return (cause.code === "stall" ? cause.stalls : []).flatMap((stall): TraceStep[] => {
     const { process, lastRequest, lastProgressMs } = stall;
     const text = `Process ${quote(process)} made progress for the last time.`;
@@ -101,6 +107,25 @@ function checkSteps({ incident: { wrongOutput } }: Tally): TraceStep[] {
     { kind: "check", timeMs: lastPassMs, text: "The check passed for the last time." },
     { kind: "check", timeMs: result.timeMs, text: `The check still ${result.status}.` },
   ];
+}
+
+/** Names the invalid or unusual input that has cost a record. */
+function neighbourSteps(
+  { incident }: Tally,
+  deliveries: Deliveries | null,
+  index = -1,
+): TraceStep[] {
+  const neighbour = deliveries?.irregular.neighbourOf(index);
+  if (deliveries === null || neighbour === undefined) return [];
+  if (incident.explanation.cause.code !== "dropped-with-irregular") return [];
+  const { source, acceptedMs, partitions, offsets } = deliveries;
+  const { input, variant } = neighbour;
+  const place =
+    offsets[input] === undefined
+      ? ""
+      : ` to offset ${offsets[input]} of ${source?.topic}-${partitions[input]}`;
+  const text = `The feed sent ${IRREGULAR_INPUTS[variant]}${place}.`;
+  return [{ kind: "fault", timeMs: acceptedMs[input] ?? 0, text }];
 }
 
 function byTime(a: TraceStep, b: TraceStep): number {

@@ -2,6 +2,7 @@
 // It uses none of the run's evidence.
 import { appendFileSync } from "node:fs";
 import type { FindingKind, Reporter, RunPhase, RunReport } from "../../../../src/index.ts";
+import { heldUpIds } from "../../support/blocked.ts";
 import type { Description } from "./cases.ts";
 import { startReading, type StoredRecord } from "./topic-reader.ts";
 
@@ -29,6 +30,7 @@ const HARMS: Readonly<Record<FindingKind, Harm>> = {
   missing: "missing",
   "wrong-output": "missing",
   stalled: "stalled",
+  blocked: "stalled",
   lost: "missing",
   "read-then-lost": "missing",
   skipped: "missing",
@@ -150,7 +152,7 @@ export function hasHarm(truth: Truth, harm: Harm): boolean {
 /** Compares the ids that the application has accepted with those in its sinks. */
 export function truthOf(description: Description, observed: Observed): Truth {
   const { feed, accepted: source, expect } = description;
-  const inputs = sightingsIn((feed ?? source)!, observed, feed === undefined ? wholeId : fedIds);
+  const inputs = sightingsIn((feed ?? source)!, observed, feed === undefined ? wholeId : validIds);
   const accepted = firstOfEach(inputs);
   const idsOf = feed === undefined ? tokens : fedIds;
   const sinks = expect.map((sink) =>
@@ -161,6 +163,11 @@ export function truthOf(description: Description, observed: Observed): Truth {
     feed === undefined ? expect.map((sink) => sightingsIn(sink, observed, wholeId)) : [];
   const arrived = firstOfEach(sinks.flat());
   if (feed !== undefined) removeProbes(accepted, arrived, observed);
+  const fed = (observed.topics.get(feed ?? "") ?? []).map(({ partition, text }) => ({
+    partition: String(partition),
+    id: validIds(text)[0] ?? null,
+  }));
+  for (const id of heldUpIds(fed, (each) => arrived.has(each))) accepted.delete(id);
   const missing = accepted.size - arrived.size;
   // An application that is stuck may still finish its work when it is stopped.
   const isPending =
@@ -269,6 +276,12 @@ function firstOfEach(sightings: readonly Sighting[]): Map<string, Sighting> {
 /** The ids of a feed are numbers of 14 digits. */
 function fedIds(text: string): string[] {
   return [...new Set(text.match(/(?<!\d)\d{14}(?!\d)/g))];
+}
+
+/** The ids of a fed record, or none if its value is invalid. Its key may have the id even then. */
+function validIds(text: string): string[] {
+  const value = text.slice(text.indexOf(" ") + 1);
+  return value.startsWith("{") && !value.trimEnd().endsWith("}") ? [] : fedIds(value);
 }
 
 /** The words of a text. An application's own ids consist of letters, digits, `_` and `-`. */

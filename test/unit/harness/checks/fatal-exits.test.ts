@@ -38,6 +38,12 @@ describe("fatal-exit", () => {
     expect(isExplained(2, [BEGIN, FATAL, CRASH], { survivesKill: true })).toBe(false);
   });
 
+  test("an exit at an invalid line may lose the rest of a pipe, and one at a valid line may not", () => {
+    const line = { kind: "input", id: "1", partition: 0 } as const;
+    expect(isExplained(2, [BEGIN, { ...line, variant: "truncated" }, CRASH])).toBe(true);
+    expect(isExplained(2, [BEGIN, line, CRASH])).toBe(false);
+  });
+
   test("an id that a group has committed past was not only in memory", () => {
     expect(isExplained(2, [BEGIN, FATAL, CRASH], {}, "committed")).toBe(false);
   });

@@ -7,6 +7,7 @@ export const COMMAND: Situation = {
   instanceCount: 1,
   survivesKill: false,
   brokerCount: 3,
+  isClusterShared: false,
   hasFeed: false,
   isIdempotent: false,
   hasTopicFeed: false,

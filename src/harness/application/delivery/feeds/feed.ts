@@ -28,8 +28,11 @@ export interface Feed {
   readonly chosenKeys?: ReadonlyMap<string, string>;
   /** Runs before the application starts. */
   prepare?(): Promise<void>;
-  /** Sends one input. Resolves when it is accepted, and rejects otherwise. An id always gives the same bytes. */
-  send(id: string, variant?: InputVariant): Promise<Receipt>;
+  /**
+   * Sends one input. Resolves when it is accepted, and rejects otherwise. An id always gives the same bytes. A feed with partitions
+   * sends it to the partition of the id `beside`.
+   */
+  send(id: string, variant?: InputVariant, beside?: string): Promise<Receipt>;
   /** Releases the connections. Inputs in flight are not accepted. */
   close?(): void;
 }

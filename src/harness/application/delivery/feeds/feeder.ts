@@ -2,6 +2,7 @@ import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts
 import { within } from "../../../../client/wait.ts";
 import { type Content, IdMatcher } from "../../../checks/evidence/id-matcher.ts";
 import type { InputVariant } from "../../../timeline/run-events.ts";
+import { isIrregular } from "../../../timeline/variants.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Feed, Receipt } from "./feed.ts";
 
@@ -113,9 +114,12 @@ export class Feeder {
     const goesOn = (): boolean => this.isRunning && clock.nowMs() < endMs;
     const wait = () => within(endMs - clock.nowMs(), this.#nextSettled(), clock);
     const positions: number[] = [];
+    // An invalid or unusual input must share its partition and its batch with its neighbours.
+    const isTogether = variants.some((variant) => isIrregular(variant ?? undefined));
+    const beside = isTogether ? this.idAt(this.#sentCount) : undefined;
     for (const variant of variants) {
       while (goesOn() && this.#isFull) await wait();
-      if (goesOn()) positions.push(this.#send(variant ?? undefined));
+      if (goesOn()) positions.push(this.#send(variant ?? undefined, beside));
     }
     for (const position of positions) while (goesOn() && this.#inFlight.has(position)) await wait();
     return positions.map((position) => this.idAt(position));
@@ -200,12 +204,12 @@ export class Feeder {
   }
 
   /** Returns the position of the input in the feed. */
-  #send(variant?: InputVariant): number {
+  #send(variant?: InputVariant, beside?: string): number {
     const position = this.#sentCount;
     const id = this.idAt(position);
     this.#sentCount += 1;
     this.#sent.add(id);
-    const sending = this.#deliver(id, variant).finally(() => {
+    const sending = this.#deliver(id, variant, beside).finally(() => {
       this.#inFlight.delete(position);
       this.#wakeWaiters();
     });
@@ -213,10 +217,10 @@ export class Feeder {
     return position;
   }
 
-  async #deliver(id: string, variant?: InputVariant): Promise<void> {
+  async #deliver(id: string, variant?: InputVariant, beside?: string): Promise<void> {
     const { feed, onAccepted, onResult } = this.#options;
     try {
-      const receipt = await feed.send(id, variant);
+      const receipt = await feed.send(id, variant, beside);
       if (this.#state === "stopped") return;
       this.#acceptedCount += 1;
       onAccepted(id, variant === undefined ? receipt : { ...receipt, variant });

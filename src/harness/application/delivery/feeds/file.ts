@@ -1,7 +1,9 @@
 import { appendFile } from "node:fs/promises";
+import type { InputVariant } from "../../../timeline/run-events.ts";
 import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
+import { lineOf, lineVariantsOf } from "./variants.ts";
 
 export const FILE_FEED: EndpointKind<FeedSpec> = {
   ...FILE,
@@ -23,8 +25,12 @@ class FileFeed implements Feed {
     this.#inputs = inputs;
   }
 
-  async send(id: string): Promise<Receipt> {
-    await appendFile(this.#path, `${this.#inputs.textOf(id).value}\n`);
+  get variants(): InputVariant[] {
+    return lineVariantsOf(this.#inputs);
+  }
+
+  async send(id: string, variant?: InputVariant): Promise<Receipt> {
+    await appendFile(this.#path, `${lineOf(this.#inputs, id, variant)}\n`);
     return { partition: 0 };
   }
 }

@@ -1,8 +1,12 @@
 import { setMaxListeners } from "node:events";
+import type { InputVariant } from "../../../timeline/run-events.ts";
+import { isInvalid } from "../../../timeline/variants.ts";
 import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { httpRequest } from "../common/http-request.ts";
+import { reasonOf } from "../common/text.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
+import { valueOf, valueVariantsOf } from "./variants.ts";
 
 const TIMEOUT_MS = 10_000;
 const CONTENT_TYPES = {
@@ -37,7 +41,11 @@ class HttpFeed implements Feed {
     setMaxListeners(0, this.#closed.signal);
   }
 
-  async send(id: string): Promise<Receipt> {
+  get variants(): InputVariant[] {
+    return valueVariantsOf(this.#inputs);
+  }
+
+  async send(id: string, variant?: InputVariant): Promise<Receipt> {
     const { value: body, headers: given } = this.#inputs.bytesOf(id);
     const headers: Record<string, string> = { "content-type": this.#contentTypeOf(id) };
     for (const { key, value } of given) headers[key.toLowerCase()] = value.toString();
@@ -49,11 +57,15 @@ class HttpFeed implements Feed {
       await httpRequest(this.#inputs.render(this.#url, id), {
         method: "POST",
         headers,
-        body,
+        body: valueOf(this.#inputs, id, body, variant),
         timeoutMs: TIMEOUT_MS,
         signal,
       });
       return { partition: wasIdle && number === this.#startedCount ? 0 : -1 };
+    } catch (error) {
+      // Only a 4xx shows that an invalid input has gone no further. After any other failure, it may block a consumer.
+      if (!isInvalid(variant) || reasonOf(error).startsWith("HTTP 4")) throw error;
+      return { partition: -1 };
     } finally {
       this.#inFlightCount -= 1;
     }

@@ -1,6 +1,8 @@
+import type { InputVariant } from "../../../timeline/run-events.ts";
 import type { EndpointKind } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
+import { lineOf, lineVariantsOf } from "./variants.ts";
 
 export const STDIN_FEED: EndpointKind<FeedSpec> = {
   form: "stdin",
@@ -33,8 +35,13 @@ class StdinFeed implements Feed {
     this.#partition = instanceCount === 1 ? 0 : -1;
   }
 
-  async send(id: string): Promise<Receipt> {
-    if (await this.#writeLine(this.#inputs.textOf(id).value)) return { partition: this.#partition };
+  get variants(): InputVariant[] {
+    return lineVariantsOf(this.#inputs);
+  }
+
+  async send(id: string, variant?: InputVariant): Promise<Receipt> {
+    if (await this.#writeLine(lineOf(this.#inputs, id, variant)))
+      return { partition: this.#partition };
     throw new Error("no running process has its stdin open");
   }
 }

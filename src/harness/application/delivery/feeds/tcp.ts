@@ -1,9 +1,11 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { ignore } from "../../../../base/ignore.ts";
+import type { InputVariant } from "../../../timeline/run-events.ts";
 import type { EndpointKind } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
+import { lineOf, lineVariantsOf } from "./variants.ts";
 
 export const TCP_FEED: EndpointKind<FeedSpec> = {
   form: "tcp:PORT",
@@ -36,10 +38,14 @@ class TcpFeed implements Feed {
     this.#inputs = inputs;
   }
 
-  async send(id: string): Promise<Receipt> {
+  get variants(): InputVariant[] {
+    return lineVariantsOf(this.#inputs);
+  }
+
+  async send(id: string, variant?: InputVariant): Promise<Receipt> {
     const socket = this.#socket?.writable === true ? this.#socket : await this.#connect();
     await new Promise<void>((resolve, reject) => {
-      socket.write(`${this.#inputs.textOf(id).value}\n`, (error) =>
+      socket.write(`${lineOf(this.#inputs, id, variant)}\n`, (error) =>
         error ? reject(error) : resolve(),
       );
     });

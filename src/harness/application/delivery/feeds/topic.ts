@@ -11,6 +11,7 @@ import { FEED_CLIENT_ID, type InputVariant } from "../../../timeline/run-events.
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
+import { recordOf, recordVariantsOf } from "./variants.ts";
 
 const NEW_TOPIC_PARTITIONS = 3;
 const CREATE_TIMEOUT_MS = 5_000;
@@ -31,7 +32,6 @@ export const TOPIC_FEED: EndpointKind<FeedSpec> = {
 /** Produces each input as a record, to the partition that Kafka's Java producer would choose for its key. */
 export class TopicFeed implements Feed {
   readonly maxInFlight = 10_000;
-  readonly variants = ["aborted", "committed"] as const;
   readonly topic: string;
   readonly chosenKeys = new Map<string, string>();
   readonly #client: ClusterClient;
@@ -69,10 +69,15 @@ export class TopicFeed implements Feed {
     }
   }
 
-  async send(id: string, variant?: InputVariant): Promise<Receipt> {
+  get variants(): InputVariant[] {
+    return ["aborted", "committed", ...recordVariantsOf(this.#inputs)];
+  }
+
+  async send(id: string, variant?: InputVariant, beside = id): Promise<Receipt> {
     const input = this.#inputs.bytesOf(id);
-    const key = input.key ?? this.#sharedKeyOf(id);
-    const partition = partitionForKey(key, this.#producers.length);
+    const key = input.key ?? this.#sharedKeyOf(id, beside);
+    const placingKey = beside === id ? key : (this.#inputs.bytesOf(beside).key ?? key);
+    const partition = partitionForKey(placingKey, this.#producers.length);
     if (variant === "aborted" || variant === "committed") {
       const transaction = {
         transactionalId: `${FEED_CLIENT_ID}-${id}`,
@@ -86,7 +91,8 @@ export class TopicFeed implements Feed {
       return { partition, offset };
     }
     const producer = must(this.#producers[partition], "the feed has been prepared");
-    return { partition, offset: await producer.send({ ...input, key }) };
+    const record = recordOf(this.#inputs, id, { ...input, key }, variant);
+    return { partition, offset: await producer.send(record) };
   }
 
   close(): void {
@@ -94,12 +100,12 @@ export class TopicFeed implements Feed {
     this.#client.close();
   }
 
-  /** Takes the partitions in turn, and returns the first of the keys key-0, key-1, … that leads to this id's. */
-  #sharedKeyOf(id: string): Buffer {
+  /** Takes the partitions in turn, and returns the first of the keys key-0, key-1, … that leads to that of `beside`. */
+  #sharedKeyOf(id: string, beside: string): Buffer {
     const { length } = this.#producers;
     for (let number = 0; ; number += 1) {
       const key = Buffer.from(`key-${number}`);
-      if (partitionForKey(key, length) !== Number(id) % length) continue;
+      if (partitionForKey(key, length) !== Number(beside) % length) continue;
       this.chosenKeys.set(id, key.toString());
       return key;
     }

@@ -2,6 +2,7 @@ import type { AuditOptions } from "../../../../../src/harness/checks/types.ts";
 import type { AuditReport } from "../../../../../src/harness/report/types.ts";
 import type {
   DescriptionEvent,
+  InputVariant,
   SinkContentsEvent,
 } from "../../../../../src/harness/timeline/run-events.ts";
 import { Script } from "./script.ts";
@@ -28,12 +29,14 @@ export class PipelineRun extends ScriptedRun {
 
   /** Accepts an input on each of these partitions, and returns their numbers. */
   feed(...partitions: readonly number[]): number[] {
-    return partitions.map((partition) => {
-      const [input, offset] = [this.deliveries.ids.length, this.#nextOffsets[partition] ?? 0];
-      this.#nextOffsets[partition] = offset + 1;
-      this.append({ kind: "input", id: String(101 + input), partition, offset });
-      return input;
-    });
+    return partitions.map((partition) => this.feedVariant(undefined, partition));
+  }
+
+  feedVariant(variant: InputVariant | undefined, partition: number): number {
+    const [input, offset] = [this.deliveries.ids.length, this.#nextOffsets[partition] ?? 0];
+    this.#nextOffsets[partition] = offset + 1;
+    this.append({ kind: "input", id: String(101 + input), partition, offset, variant });
+    return input;
   }
 
   /** Writes an output with each of these contents for each input, and reads the sink. */

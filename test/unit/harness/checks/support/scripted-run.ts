@@ -160,7 +160,7 @@ export class ScriptedRun {
 
   /** Waits as the engine does, and calls `onSecond` with the number of each second of the wait. */
   wait(
-    goal: WaitGoal | "recovery" | "catch-up" | "end",
+    goal: WaitGoal | "recovery" | "catch-up" | "input" | "end",
     onSecond: (second: number) => void = () => undefined,
   ): WaitStatus {
     const beginMs = this.nowMs;

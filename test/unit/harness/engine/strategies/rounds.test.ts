@@ -56,9 +56,21 @@ describe("a round", () => {
     expect(finishRound()).not.toContain("added-input-partition");
     expect(rounds.planned().map(({ id }) => id)).not.toContain("added-input-partition");
     expect(rounds.beginLast()).toBe(true);
-    expect(finishRound()).toEqual(["added-input-partition"]);
+    expect(finishRound()).toEqual(["added-input-partition", "invalid-input"]);
     expect(rounds.planned().map(({ id }) => id)).toContain("added-input-partition");
     expect(rounds.beginLast()).toBe(false);
+  });
+
+  test("no longer plans a set's last scenarios when a block has ended the run", () => {
+    const { append, send, next, rounds, finishRound } = setUp("all", { feed: "topic:orders" });
+    send("Fetch");
+    finishRound();
+    rounds.beginLast();
+    next();
+    append({ kind: "given-up", input: 0 });
+    const ids = rounds.planned().map(({ id }) => id);
+    expect(ids).toContain("added-input-partition");
+    expect(ids).not.toContain("invalid-input");
   });
 
   test("aims at a careless writer too, although a careful one writes first and more", () => {

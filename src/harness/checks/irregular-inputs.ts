@@ -1,0 +1,144 @@
+import type { DescriptionEvent, GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
+import { type IrregularVariant, isIrregular } from "../timeline/variants.ts";
+
+type CommittedOffset = NonNullable<GroupLagEvent["offsets"]>[number];
+
+/** The part of `Deliveries` that this needs. */
+interface Deliveries {
+  readonly source: DescriptionEvent["source"] | null;
+  readonly sinks: readonly unknown[];
+  readonly ids: readonly string[];
+  readonly partitions: readonly number[];
+  readonly offsets: readonly number[];
+  readonly justArrived: readonly number[];
+  partitionOf(input: number): number;
+  isPending(input: number): boolean;
+}
+
+/** An invalid or unusual input. An input is known by its number. */
+export interface IrregularInput {
+  readonly input: number;
+  readonly variant: IrregularVariant;
+  /** The inputs of the step that has sent it: from `first` to before `end`. */
+  readonly step: { readonly first: number; end: number };
+  /** The inputs before this one had been through a recovery when it was sent, so it cannot have held them up. */
+  readonly firstUnsettled: number;
+  /** Whether a later input of its partition has arrived. */
+  isOvertaken: boolean;
+}
+
+/** Follows how far the application has got with the invalid and unusual inputs of a run. */
+export class IrregularInputs {
+  readonly all: IrregularInput[] = [];
+  /** The input at which the application was blocked when the run gave up on it, or null. */
+  givenUpAt: IrregularInput | null = null;
+  readonly #deliveries: Deliveries;
+  /** The committed offsets of each group. */
+  readonly #offsets = new Map<string, readonly CommittedOffset[]>();
+  #step = { first: 0, end: Infinity };
+  #inputCountAtWait = 0;
+
+  constructor(deliveries: Deliveries) {
+    this.#deliveries = deliveries;
+  }
+
+  /** The first one that the application has not got past. The commits lag, so the sinks decide first. */
+  get unpassed(): IrregularInput | undefined {
+    return (
+      this.all.find(({ isOvertaken }) => this.#deliveries.sinks.length > 0 && !isOvertaken) ??
+      this.all.find(({ input }) => this.isCommitted(input) === false)
+    );
+  }
+
+  /** Of those of the current step, the last that was sent before any of its inputs was left pending. */
+  get latest(): IrregularInput | undefined {
+    const own = this.all.filter(({ step }) => step === this.#step);
+    let pending = own[0]?.input ?? Infinity;
+    const deliveries = this.#deliveries;
+    while (pending < deliveries.ids.length && !deliveries.isPending(pending)) pending += 1;
+    return own.findLast(({ input }) => input <= pending);
+  }
+
+  /** Whether a group reads another topic than the feed's, so that an input may wait there after its commit. */
+  get hasLaterStage(): boolean {
+    const topic = this.#deliveries.source?.topic;
+    return [...this.#offsets.values()].flat().some((each) => each.topic !== topic);
+  }
+
+  /** Call it after `Deliveries` has read the event. */
+  read(event: RunEvent): void {
+    const deliveries = this.#deliveries;
+    const inputCount = deliveries.ids.length;
+    if (event.kind === "input" && isIrregular(event.variant)) {
+      const [variant, step, firstUnsettled] = [
+        event.variant,
+        this.#step,
+        this.#inputCountAtWait,
+      ] as const;
+      this.all.push({ input: inputCount - 1, variant, step, firstUnsettled, isOvertaken: false });
+    } else if (event.kind === "step-begin") {
+      this.#step.end = inputCount;
+      this.#step = { first: inputCount, end: Infinity };
+    } else if (event.kind === "wait-begin") this.#inputCountAtWait = inputCount;
+    else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
+    else if (event.kind === "given-up") this.givenUpAt ??= this.find(event.input) ?? null;
+    for (const each of this.all) {
+      const partition = deliveries.partitionOf(each.input);
+      each.isOvertaken ||= deliveries.justArrived.some(
+        (input) => input > each.input && deliveries.partitionOf(input) === partition,
+      );
+    }
+  }
+
+  find(input: number): IrregularInput | undefined {
+    return this.all.find((each) => each.input === input);
+  }
+
+  /** Returns the irregular input of the same step that is closest to an input, if possible in its partition. */
+  neighbourOf(input: number): IrregularInput | undefined {
+    const partitionOf = (each: number): number => this.#deliveries.partitionOf(each);
+    const near = this.all
+      .filter(({ step }) => step.first <= input && input < step.end)
+      .sort((a, b) => Math.abs(a.input - input) - Math.abs(b.input - input));
+    return near.find((each) => partitionOf(each.input) === partitionOf(input)) ?? near[0];
+  }
+
+  /** Whether each group that commits the feed's topic has committed past an input. Null if none does. */
+  isCommitted(input: number): boolean | null {
+    const { source, partitions, offsets } = this.#deliveries;
+    const groups = [...this.#offsets.values()]
+      .map((committed) => committed.filter(({ topic }) => topic === source?.topic))
+      .filter((committed) => committed.length > 0);
+    const isPast = ({ partition, offset }: CommittedOffset): boolean =>
+      partition === partitions[input] && offset > (offsets[input] ?? Infinity);
+    return groups.length === 0 ? null : groups.every((committed) => committed.some(isPast));
+  }
+
+  /** Whether a group can be moved past an input without skipping an earlier one that is still to be processed. */
+  canSkip(input: number): boolean {
+    const deliveries = this.#deliveries;
+    return deliveries.partitions.every(
+      (partition, earlier) =>
+        earlier >= input ||
+        partition !== deliveries.partitions[input] ||
+        !deliveries.isPending(earlier) ||
+        this.isCommitted(earlier) === true,
+    );
+  }
+
+  /**
+   * Rule `blocked-is-not-missing`: whether an input that has not arrived may be waiting in an application that the run
+   * has given up on. One that the application had moved past before the block is lost instead.
+   */
+  isHeldUp(input: number): boolean {
+    const { givenUpAt } = this;
+    if (givenUpAt === null) return false;
+    // A later stage may have stopped at an earlier one on only some of its partitions.
+    const first = this.all.find(({ step }) => this.hasLaterStage && step === givenUpAt.step);
+    if (input >= (first ?? givenUpAt).firstUnsettled) return true;
+    // Without a sink, nothing shows that an input has come through a later stage.
+    if (this.#deliveries.sinks.length === 0)
+      return this.hasLaterStage || this.isCommitted(input) !== true;
+    return this.isCommitted(input) === false;
+  }
+}

@@ -1,0 +1,76 @@
+import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
+import type { IrregularInput, IrregularInputs } from "../irregular-inputs.ts";
+import type { Block, WaitStatus } from "./types.ts";
+
+/** This many exits at one input are a crash loop. An application may count its attempts, and skip it after three. */
+const MAX_EXIT_COUNT = 4;
+/** A process that has left its group for this long has stopped consuming, rather than replacing its consumer. */
+const ABSENCE_MS = 10_000;
+const MEMBER_APIS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "Heartbeat"]);
+/** The doubts which say only that nothing has happened. */
+const SILENCES: ReadonlySet<string> = new Set(["no-progress", "silent-writer", "input-rejected"]);
+
+/** Rule `blocked`: decides whether the application has stopped at an invalid or unusual input. */
+export class Blocks {
+  /** The blocks at which a wait has ended, by input. */
+  readonly found = new Map<number, Block>();
+  readonly #inputs: IrregularInputs;
+  /** The input that the application has not got past. Its exits are counted anew for each. */
+  #suspect: IrregularInput | undefined;
+  #exitCount = 0;
+  #lastStartOrExitMs = -Infinity;
+  /** When each group was left, unless it has had a member since. */
+  readonly #leftMs = new Map<string, number>();
+
+  /** `inputs` must read each event before this does. */
+  constructor(inputs: IrregularInputs) {
+    this.#inputs = inputs;
+  }
+
+  read(event: RunEvent): void {
+    const suspect = this.#inputs.unpassed;
+    // A scenario may have restarted the application before it begins to wait.
+    if (suspect !== this.#suspect || (event.kind === "wait-begin" && event.goal === "input"))
+      this.#exitCount = 0;
+    this.#suspect = suspect;
+    if (event.kind === "process-start" || event.kind === "process-exit") {
+      this.#exitCount += Number(event.kind === "process-exit");
+      this.#lastStartOrExitMs = event.timeMs;
+      this.#leftMs.clear();
+    } else if (event.kind === "request") this.#readRequest(event);
+    else if (event.kind === "group-moved") {
+      const block = this.found.get(event.input);
+      if (block !== undefined) this.found.set(event.input, { ...block, isSkipped: true });
+    }
+  }
+
+  /** Returns the status of a wait, which is `blocked` if an irregular input keeps the application from going on. */
+  statusOf(status: WaitStatus, nowMs: number): WaitStatus {
+    const known = this.found.get(this.#inputs.givenUpAt?.input ?? -1);
+    if (known !== undefined) return { state: "blocked", block: known };
+    const sign = this.#signOf(status, nowMs);
+    const suspect = sign === null ? undefined : (this.#suspect ?? this.#inputs.latest);
+    if (suspect === undefined || sign === null) return status;
+    const { input, variant } = suspect;
+    return { state: "blocked", block: { input, variant, sign, endMs: nowMs, isSkipped: false } };
+  }
+
+  #readRequest({ request: { api, groups, timestampMs } }: RequestEvent): void {
+    for (const group of timestampMs > this.#lastStartOrExitMs ? groups : []) {
+      if (api === "LeaveGroup") this.#leftMs.set(group, timestampMs);
+      else if (MEMBER_APIS.has(api) && timestampMs >= (this.#leftMs.get(group) ?? 0))
+        this.#leftMs.delete(group);
+    }
+  }
+
+  #signOf(status: WaitStatus, nowMs: number): Block["sign"] | null {
+    if (this.#exitCount >= MAX_EXIT_COUNT) return "exits";
+    // A later stage may have stopped at an input that the first has passed on.
+    if (this.#inputs.unpassed === undefined && !this.#inputs.hasLaterStage) return null;
+    if (status.state === "waiting")
+      return Math.min(...this.#leftMs.values()) < nowMs - ABSENCE_MS ? "left-group" : null;
+    const isSilent = status.state === "unknown" && SILENCES.has(status.doubt.code);
+    const isLagging = status.state === "overdue" && status.isLagging === true;
+    return status.state === "stalled" || isLagging || isSilent ? "no-progress" : null;
+  }
+}

@@ -1,0 +1,191 @@
+import { describe, expect, test } from "vitest";
+import type { IrregularVariant } from "../../../../src/harness/timeline/variants.ts";
+import { PipelineRun } from "./support/pipeline-run.ts";
+
+/** A run that has had a fault and a recovery, and whose scenario has then sent an irregular input to partition 0. */
+class IrregularRun extends PipelineRun {
+  /** An input that the earlier fault has hit. It has not arrived. */
+  readonly earlier: number;
+  readonly before: number;
+  readonly irregular: number;
+  readonly after: number;
+
+  constructor(variant: IrregularVariant = "truncated", sinks?: string[]) {
+    super(sinks);
+    const write = (inputs: number[]) => sinks?.length === 0 || this.write(inputs);
+    write(this.feed(0, 1));
+    this.endBaseline();
+    this.earlier = this.feed(1)[0]!;
+    this.wait("recovery", () => write(this.feed(0, 1)));
+    this.append({ kind: "step-begin", names: ["invalid-input"] });
+    this.before = this.feed(0)[0]!;
+    this.irregular = this.feedVariant(variant, 0);
+    this.after = this.feed(0)[0]!;
+  }
+
+  /** Measures a group that has committed up to these inputs, each in its partition. */
+  commitUpTo(inputs: readonly number[], group = "billing"): void {
+    const { partitions, offsets } = this.deliveries;
+    this.append({
+      kind: "group-lag",
+      group,
+      startMs: this.nowMs,
+      pending: 1,
+      committed: 0,
+      offsets: inputs.map((input) => ({
+        topic: "orders",
+        partition: partitions[input]!,
+        offset: offsets[input]! + 1,
+      })),
+    });
+  }
+
+  /** Waits as the scenario does, with an input for each partition every second. From `passesAt` on, all of it arrives. */
+  waitForInput(onSecond: (second: number) => void = () => undefined, passesAt = Infinity) {
+    return this.wait("input", (second) => {
+      onSecond(second);
+      const inputs = this.feed(0, 1);
+      if (second >= passesAt) this.write(inputs);
+    });
+  }
+
+  crashLoop(): void {
+    this.waitForInput(() => {
+      const output = { process: "application", stream: "stderr" } as const;
+      this.append({ kind: "output", ...output, text: "JSONDecodeError: Expecting value" });
+      this.restart();
+    });
+  }
+
+  giveUp(): void {
+    this.append({ kind: "given-up", input: this.irregular });
+  }
+}
+
+describe("blocked", () => {
+  test("four exits at a record are a block, and three are not", () => {
+    const looping = new IrregularRun();
+    expect(looping.waitForInput(() => looping.restart())).toMatchObject({
+      block: { input: looping.irregular, sign: "exits" },
+    });
+    expect(looping.waitedMs).toBe(4_000);
+    const run = new IrregularRun();
+    expect(run.waitForInput((second) => second <= 3 && run.restart(), 5).state).toBe("recovered");
+  });
+
+  test("no progress is a block only after the recovery timeout", () => {
+    expect(new IrregularRun().waitForInput()).toMatchObject({ block: { sign: "no-progress" } });
+    expect(new IrregularRun().waitForInput(undefined, 5).state).toBe("recovered");
+  });
+
+  test.for([
+    ["that stays out of its group is blocked", [], "blocked"],
+    ["that joins its group again is not", ["JoinGroup"], "waiting"],
+  ] as const)("a process %s", ([, apis, state]) => {
+    const run = new IrregularRun();
+    run.append({ kind: "wait-begin", goal: "input" });
+    for (const api of ["LeaveGroup", ...apis]) run.send(api, { group: "billing" });
+    run.tick(11);
+    run.write([run.before]);
+    expect(run.liveness.statusAt(run.nowMs).state).toBe(state);
+  });
+
+  test("a stall after the application has got past the record is still a stall", () => {
+    const run = new IrregularRun();
+    run.waitForInput(undefined, 1);
+    expect(run.wait("recovery", () => run.feed(0, 1)).state).toBe("stalled");
+  });
+
+  test.for([
+    ["has not committed its input is blocked", 1, "blocked"],
+    ["has committed its input has lost what is missing", 0, "overdue"],
+  ] as const)("a later stage that %s", ([, pending, state]) => {
+    const run = new IrregularRun();
+    run.waitForInput(undefined, 1);
+    const offsets = [{ topic: "parsed", partition: 0, offset: 1 }];
+    const lag = { kind: "group-lag", group: "second", pending, committed: 1, offsets } as const;
+    expect(run.wait("end", () => run.append({ ...lag, startMs: run.nowMs })).state).toBe(state);
+  });
+
+  test("without a sink, a commit shows that the application has got past the record", () => {
+    const [stuck, going] = [new IrregularRun("empty", []), new IrregularRun("empty", [])];
+    for (const run of [stuck, going]) run.commitUpTo([run.before]);
+    expect(stuck.wait("input").state).toBe("blocked");
+    expect(going.wait("input", () => going.commitUpTo([going.after])).state).toBe("recovered");
+  });
+
+  test("is a warning that quotes the application, and an error with skips-invalid", async () => {
+    const audit = (guarantee: "skips-invalid"[]) => {
+      const run = new IrregularRun();
+      run.write([run.earlier]);
+      run.send("Fetch");
+      run.crashLoop();
+      run.giveUp();
+      run.append({ kind: "application-exit", status: "exited", code: 1, hasStarted: true });
+      return run.audit({ guarantee });
+    };
+    const report = await audit([]);
+    expect(report).toMatchObject({ verdict: "passed", doubts: [] });
+    expect(report.findings).toMatchObject([{ kind: "blocked", severity: "warning" }]);
+    expect(report.findings[0]?.cause).toContain("JSONDecodeError: Expecting value");
+    expect((await audit(["skips-invalid"])).verdict).toBe("failed");
+  });
+});
+
+describe("blocked-is-not-missing", () => {
+  test("pending input is not owed after the run has given up, but an earlier loss is", () => {
+    const run = new IrregularRun();
+    run.crashLoop();
+    const owed = () => [run.earlier, run.before, run.after].map((i) => run.deliveries.isOwed(i));
+    expect(owed()).toEqual([true, true, true]);
+    run.giveUp();
+    expect(owed()).toEqual([true, false, false]);
+    // The group would receive the earlier input again.
+    run.commitUpTo([0, 1]);
+    expect(owed()).toEqual([false, false, false]);
+  });
+
+  test("a group is moved only if that skips no other pending input", () => {
+    const run = new IrregularRun();
+    expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(false);
+    run.write([run.before]);
+    expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(true);
+  });
+
+  test("a neighbour that the application has moved past is missing, and its trace names the record", async () => {
+    const run = new IrregularRun();
+    run.write([run.earlier, run.before]);
+    run.waitForInput(undefined, 1);
+    const { findings } = await run.audit();
+    expect(findings).toMatchObject([
+      { kind: "missing", severity: "error", count: 1, causeCode: "dropped-with-irregular" },
+    ]);
+    expect(findings[0]?.trace.steps.map(({ text }) => text)).toContain(
+      "The feed sent an input with a truncated value to offset 3 of orders-0.",
+    );
+  });
+});
+
+describe("unusual-is-not-owed", () => {
+  test.for([
+    ["a valid record that is passed over in silence is a warning", "no-key", "", 1],
+    ["one that the application complains about is nothing", "no-key", "error: no key", 0],
+    ["an invalid record is nothing", "empty", "", 0],
+  ] as const)("%s", async ([, variant, text, count]) => {
+    const run = new IrregularRun(variant);
+    run.append({ kind: "output", process: "application", stream: "stdout", text });
+    run.write([run.earlier, run.before, run.after]);
+    run.waitForInput(undefined, 1);
+    const { verdict, findings } = await run.audit();
+    expect(verdict).toBe("passed");
+    expect(findings.map(({ causeCode }) => causeCode)).toEqual(
+      Array(count).fill("unusual-passed-over"),
+    );
+  });
+
+  test("the outputs of an invalid record are no duplicates", async () => {
+    const run = new IrregularRun();
+    run.write([run.earlier, run.before, run.irregular, run.irregular, run.after]);
+    expect((await run.audit({ guarantee: ["exactly-once"] })).findings).toEqual([]);
+  });
+});
