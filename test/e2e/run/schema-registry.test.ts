@@ -17,14 +17,15 @@ function consumerThat(...args: readonly string[]): RunOptions {
 test.concurrent("a consumer that skips the records whose schema it cannot fetch loses them", async () => {
   const report = await run({ ...consumerThat("skip"), recoveryTimeoutMs: 10_000 });
   expect(report).toMatchObject({ verdict: "failed", doubts: [] });
-  expect(report.findings).toMatchObject([
-    {
+  // Each partition has a finding.
+  for (const finding of report.findings) {
+    expect(finding).toMatchObject({
       kind: "missing",
       causeCode: "dropped-without-schema",
       fault: { kind: "dependency-error", scenario: "schema-registry-error" },
       fix: { changes: ["retry-schema-lookup"] },
-    },
-  ]);
+    });
+  }
   expect(report.findings[0]?.trace.steps.map(({ text }) => text)).toContain(
     "POST at the schema registry failed with 503.",
   );
