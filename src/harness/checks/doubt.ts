@@ -1,9 +1,9 @@
 import type { TargetLimit } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../timeline/source.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
+import type { AggregateDoubt } from "./aggregate.ts";
 import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
-import type { AggregateDoubt } from "./aggregate.ts";
 
 /** A reason why neither a pass nor harm is shown. report/doubts.ts has the words for each code. */
 export type CodedDoubt =

@@ -17,6 +17,8 @@ const CODES_OF_EXIT: ReadonlySet<CodedDoubt["code"]> = new Set([
 interface Period {
   readonly startMs: number;
   endMs: number;
+  /** When the last passing run of the option `check` before those steps began. */
+  readonly checkedMs: number;
   hasFatalError: boolean;
   /** The number of inputs at the last exit with an error, or null without one. */
   inputCountAtExit: number | null;
@@ -30,11 +32,12 @@ interface Period {
 export class FatalExits implements EventReader {
   #run = { isService: false, survivesKill: true };
   #lastWaitMs = -Infinity;
+  #checkedMs = -Infinity;
   /** The steps between two waits share their start, because one may hold back an id for the next. */
   #startMs: number | null = null;
   readonly #order = new ArrivalOrder();
   /** A command has a single period, because its exit code does not tell which fault has caused it. */
-  #current = periodFrom(-Infinity);
+  #current = periodFrom(-Infinity, -Infinity);
   readonly #periods = [this.#current];
   /** The number of points that have begun, and the numbers of those that have hit. */
   #pointCount = 0;
@@ -53,6 +56,7 @@ export class FatalExits implements EventReader {
   read(event: RunEvent): void {
     const [period, order, { timeMs }] = [this.#current, this.#order, event];
     order.read(event);
+    this.#readCheck(event);
     period.hasFatalError ||= this.#isFatal(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "wait-begin") [this.#lastWaitMs, this.#startMs] = [timeMs, null];
@@ -70,16 +74,28 @@ export class FatalExits implements EventReader {
   explains({ incident, startMs, endMs }: Pick<Tally, "incident" | "startMs" | "endMs">): boolean {
     return (
       wasOnlyInMemory(incident) &&
-      !this.#run.survivesKill &&
-      this.#periods.some(
-        (each) => isFatalExit(each) && each.startMs <= startMs && endMs <= each.endMs,
-      )
+      this.#lossyPeriods.some((each) => each.startMs <= startMs && endMs <= each.endMs)
+    );
+  }
+
+  /** Whether an aggregate may lack an input because of such an exit. Only a pass of the check shows what had left the memory. */
+  mayHaveTaken(acceptedMs: number): boolean {
+    return this.#lossyPeriods.some(
+      ({ checkedMs, endMs }) => checkedMs <= acceptedMs && acceptedMs <= endMs,
     );
   }
 
   /** Returns the doubts that remain if a command was right to exit. */
   unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] {
     return doubts.filter((doubt) => !this.hasEndedCommand || !followsFromExit(doubt));
+  }
+
+  get #lossyPeriods(): Period[] {
+    return this.#run.survivesKill ? [] : this.#periods.filter(isFatalExit);
+  }
+
+  #readCheck(event: RunEvent): void {
+    if (event.kind === "check-result" && event.code === 0) this.#checkedMs = event.startMs;
   }
 
   /** A process may exit at a bad line too, and then loses the rest of its pipe. */
@@ -93,7 +109,7 @@ export class FatalExits implements EventReader {
     if (!this.#run.isService) return;
     this.#current.endMs = Math.min(this.#current.endMs, timeMs);
     this.#startMs ??= Math.max(this.#lastWaitMs, this.#order.inMemorySinceMs(timeMs));
-    this.#periods.push((this.#current = periodFrom(this.#startMs)));
+    this.#periods.push((this.#current = periodFrom(this.#startMs, this.#checkedMs)));
   }
 }
 
@@ -142,8 +158,8 @@ function wasOnlyInMemory({ kind, lastSeen, isEndToEnd }: Incident): boolean {
     : kind === "abandoned" && isEndToEnd === true;
 }
 
-function periodFrom(startMs: number): Period {
-  return { startMs, endMs: Infinity, hasFatalError: false, inputCountAtExit: null };
+function periodFrom(startMs: number, checkedMs: number): Period {
+  return { startMs, endMs: Infinity, checkedMs, hasFatalError: false, inputCountAtExit: null };
 }
 
 function isFatalExit({ hasFatalError, inputCountAtExit }: Period): boolean {

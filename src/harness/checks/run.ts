@@ -1,5 +1,6 @@
 import type { Decoder } from "../codecs/decoder.ts";
 import type { Obstacle, OutputLine } from "../timeline/run-events.ts";
+import type { WrongOutput } from "./aggregate.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { DependencyUse } from "./dependency-use.ts";
@@ -8,7 +9,6 @@ import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import { FatalExits } from "./fatal-exits.ts";
 import { type FinalSinks, Liveness, type LivenessResult } from "./liveness/liveness.ts";
-import type { WrongOutput } from "./aggregate.ts";
 
 /** The last lines of the application's output that traces can quote. */
 const MAX_OUTPUT_LINES = 20_000;

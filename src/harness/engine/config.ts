@@ -242,6 +242,7 @@ function situationOf(options: RunOptions): Situation {
     hasFeed: feed !== null,
     isIdempotent: options.guarantee?.includes("idempotent") === true,
     sink: sinkKindOf(options),
+    hasCheck: options.check !== undefined,
     ...clusterSituationOf(options),
   };
 }

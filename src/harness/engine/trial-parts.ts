@@ -19,6 +19,7 @@ import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
 import { operatorOf } from "./operator.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
 import { aimedAt } from "./phases/aim.ts";
+import { waitForCheck } from "./phases/check.ts";
 import { FaultPhase } from "./phases/faults.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
@@ -28,7 +29,6 @@ import type { Reporters } from "./reporters.ts";
 import type { Redact } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
-import { waitForCheck } from "./phases/check.ts";
 
 const MAX_WARNING_COUNT = 100;
 

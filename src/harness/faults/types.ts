@@ -70,6 +70,8 @@ export interface Situation {
   readonly hasTopicFeed: boolean;
   /** Whether one of the expected sinks is a topic. Null if the run has no sink. */
   readonly sink: "topic" | "other" | null;
+  /** Whether a command of the user's checks an output without ids. */
+  readonly hasCheck: boolean;
   /** Whether the configs of the input's topic or of the brokers enable unclean leader elections. */
   readonly allowsUncleanElection: boolean;
   /** Whether the user has chosen the brokers' ports or advertised addresses. */

@@ -1,10 +1,10 @@
 import type { CodedDoubt } from "../checks/doubt.ts";
+import { AGGREGATE_WORDS } from "./aggregate.ts";
 import type { Doubt } from "./types.ts";
 import { DELIVERY_WORDS } from "./delivery.ts";
 import { LIVENESS_WORDS } from "./liveness.ts";
 import { describeLimit } from "./target.ts";
 import { agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
-import { AGGREGATE_WORDS } from "./aggregate.ts";
 
 /** The beginning of the remedy for unsupported faults, by their origin. */
 const WITHOUT_UNSUPPORTED = {

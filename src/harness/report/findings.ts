@@ -2,11 +2,11 @@ import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { FindingKind, LastSeen } from "../checks/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
+import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "./causes.ts";
 import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
 import { agree, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
-import { describeCheck } from "./aggregate.ts";
 
 interface KindWords {
   /** The words of a title, as in "12 acknowledged records lost": what it counts, and what happened to those. */

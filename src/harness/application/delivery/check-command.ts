@@ -1,4 +1,5 @@
 import type { Deliveries } from "../../checks/deliveries.ts";
+import { FatalExits } from "../../checks/fatal-exits.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import { runShell } from "../execution/shell.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
@@ -11,7 +12,7 @@ const MAX_LINE_COUNT = 5;
 export interface CheckCommandOptions {
   readonly command: string;
   readonly env: EndpointContext["env"];
-  readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
+  readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   readonly deliveries: Deliveries;
   /** Returns every input that the feed has sent, in order. */
   readonly sent: () => readonly SentInput[];
@@ -26,11 +27,14 @@ export interface SentInput extends Pick<Input<string>, "key" | "value"> {
 /** The user's command that says whether an output without ids is right: the option `check`. */
 export class CheckCommand {
   readonly #options: CheckCommandOptions;
+  readonly #fatalExits: FatalExits;
   /** The times in which it has run. */
   readonly #spans: { readonly startMs: number; endMs: number }[] = [];
 
+  /** Create it before the first event. */
   constructor(options: CheckCommandOptions) {
     this.#options = options;
+    this.#fatalExits = options.timeline.follow(new FatalExits());
   }
 
   /** Whether a request that a broker received at this time may be the command's. */
@@ -63,7 +67,8 @@ export class CheckCommand {
     const { deliveries } = this.#options;
     if (input === undefined) return { id, status: "uncertain", key, value };
     const [variant, offset] = [deliveries.variants.get(input), deliveries.offsets[input]];
-    const owed = deliveries.isOwed(input) ? "accepted" : "uncertain";
+    const isExcused = this.#fatalExits.mayHaveTaken(deliveries.acceptedMs[input] ?? Infinity);
+    const owed = deliveries.isOwed(input) && !isExcused ? "accepted" : "uncertain";
     const position = offset !== undefined && { partition: deliveries.partitions[input], offset };
     return { id, status: variant === "aborted" ? variant : owed, key, value, ...position, variant };
   }

@@ -8,7 +8,9 @@ import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
 import type { OutputLine } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
+import { withPlaceholder } from "../dependency-option.ts";
 import type { AcceptedIds } from "./accepted.ts";
+import { CheckCommand, type SentInput } from "./check-command.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
 import { claimFile, releaseFile } from "./common/file-claim.ts";
 import { RegistryClient } from "./common/registry-client.ts";
@@ -21,8 +23,6 @@ import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
 import type { DeliverySpec } from "./spec.ts";
-import { CheckCommand, type SentInput } from "./check-command.ts";
-import { withPlaceholder } from "../dependency-option.ts";
 
 export interface DeliveryTrackerDependencies extends EndpointContext {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
@@ -63,6 +63,8 @@ export class DeliveryTracker {
   /** The reads of the accepted ids, one after the other. */
   #acceptedRead = Promise.resolve();
   #inputError: string | null = null;
+  /** Without a sink, the number of inputs up to the first that the groups have not committed. */
+  #committedCount = 0;
   #isPrepared = false;
   #finished: Promise<void> | null = null;
 
@@ -230,7 +232,9 @@ export class DeliveryTracker {
   }
 
   #checkOf(command: string): CheckCommand {
-    const { timeline, checkContext: { brokers = "", env = {} } = {} } = this.#dependencies;
+    const { timeline, schemaRegistryUrl, checkContext } = this.#dependencies;
+    const { brokers = "", env = {} } = checkContext ?? {};
+    const withBrokers = withPlaceholder(command, "brokers", brokers);
     const hasKeys = this.#spec.feed?.carries === "record";
     const sentOf = (id: string): SentInput => {
       const { key, value } = this.#inputs.textOf(id);
@@ -243,7 +247,7 @@ export class DeliveryTracker {
       };
     };
     return new CheckCommand({
-      command: withPlaceholder(command, "brokers", brokers),
+      command: withPlaceholder(withBrokers, "schema-registry", schemaRegistryUrl),
       env,
       timeline,
       deliveries: this.deliveries,
@@ -286,12 +290,25 @@ export class DeliveryTracker {
   }
 
   #adaptFeed(): void {
-    if (this.#feeder === null || this.#sinks.length === 0) return;
+    if (this.#feeder === null) return;
+    if (this.#sinks.length === 0) this.#adaptToCommits(this.#feeder);
+    else this.#adaptToArrivals(this.#feeder);
+  }
+
+  #adaptToArrivals(feeder: Feeder): void {
     const { clock, catchUp } = this.#dependencies;
     const { acceptedMs, arrivedCount, firstPending, newestArrived } = this.deliveries;
-    this.#feeder.onProgress(arrivedCount, newestArrived);
-    this.#feeder.isSlowed =
+    feeder.onProgress(arrivedCount, newestArrived);
+    feeder.isSlowed =
       catchUp === true && clock.wallMs() > (acceptedMs[firstPending] ?? Infinity) + LATE_MS;
+  }
+
+  /** Without a sink, the commits of the feed's topic stand in for arrivals, once there are any. */
+  #adaptToCommits(feeder: Feeder): void {
+    const { irregular } = this.deliveries;
+    if (irregular.isCommitted(0) === null) return;
+    while (irregular.isCommitted(this.#committedCount) === true) this.#committedCount += 1;
+    feeder.onProgress(this.#committedCount, this.#committedCount - 1);
   }
 
   #readAccepted(): Promise<void> {

@@ -1,4 +1,5 @@
 import type { OutputLine } from "../../timeline/run-events.ts";
+import type { WrongOutput } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Block, Pause, Stall } from "../liveness/types.ts";
 import type { FindingKind, Guarantee } from "../types.ts";
@@ -10,7 +11,6 @@ import type { OffsetSet } from "../evidence/offset-set.ts";
 import type { SortedHistories } from "../evidence/retries.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Findings } from "./findings.ts";
-import type { WrongOutput } from "../aggregate.ts";
 
 /**
  * The search for one kind of finding. It has a function for each subject that it looks at, and adds what it

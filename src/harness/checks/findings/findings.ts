@@ -1,5 +1,6 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
+import type { WrongOutput } from "../aggregate.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { countOffsets, OffsetSet } from "../evidence/offset-set.ts";
@@ -12,7 +13,6 @@ import {
   type FindingKind,
   type OffsetRange,
 } from "../types.ts";
-import type { WrongOutput } from "../aggregate.ts";
 
 /** Records of one partition and one client that met the same fate for the same reason. */
 export interface CodedFinding {

@@ -1,4 +1,5 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
+import type { Send } from "../evidence/sends.ts";
 import type { FindingKind, LastSeen } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -25,7 +26,6 @@ import {
 } from "./missing-cause.ts";
 import { faultNear, isInterruption } from "./nearby-fault.ts";
 import { tallyOfStall } from "./stalled.ts";
-import type { Send } from "../evidence/sends.ts";
 
 /** The number of arrived ids that are looked up to learn whether the ids can be found in records. */
 const SAMPLE_COUNT = 20;

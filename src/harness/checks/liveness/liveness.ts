@@ -1,14 +1,14 @@
 import { must } from "../../../base/assert.ts";
 import type { GroupMembersEvent, RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
+import type { Aggregate } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { Blocks } from "./blocks.ts";
+import { CheckWait } from "./check-wait.ts";
 import { Completion } from "./completion.ts";
 import { FailoverWait } from "./failover-wait.ts";
 import type { Block, LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
 import { type AfterFault, DrainWait, exitWait, RecoveryWait } from "./waits.ts";
 import { Work } from "./work.ts";
-import type { Aggregate } from "../aggregate.ts";
-import { CheckWait } from "./check-wait.ts";
 
 /** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
 export interface LivenessResult {

@@ -1,9 +1,9 @@
 import { must } from "../../../base/assert.ts";
 import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
+import { Aggregate } from "../aggregate.ts";
 import { Deliveries } from "../deliveries.ts";
 import { Traffic } from "../traffic.ts";
 import { Starts } from "./starts.ts";
-import { Aggregate } from "../aggregate.ts";
 
 /** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
 const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };

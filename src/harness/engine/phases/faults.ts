@@ -301,10 +301,12 @@ export class FaultPhase {
 
   /** Resolves with whether the next fault may follow. */
   async #waitForRecovery(signal: AbortSignal): Promise<boolean> {
-    const [{ catchUp, isService }, startMs] = [this.#config, clock.nowMs()];
+    const [{ catchUp, isService, situation }, startMs] = [this.#config, clock.nowMs()];
     const { recovery, waitForCheck } = this.#dependencies;
     if (!(await recovery.waitAfterFault(catchUp && isService, signal))) return false;
-    if (catchUp && (await waitForCheck?.(signal)) === false) return false;
+    // A fatal exit excuses the piped input since the last pass, which must not hide the harm of earlier faults.
+    const mustPass = catchUp || !situation.survivesKill;
+    if (mustPass && (await waitForCheck?.(signal)) === false) return false;
     // A client that backs off further after each fault would otherwise get ever less done.
     if ((this.#rounds?.count ?? 0) > 0)
       await sleep(Math.min(clock.nowMs() - startMs, MAX_EXTRA_PAUSE_MS), signal);

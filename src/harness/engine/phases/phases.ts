@@ -7,10 +7,10 @@ import type { RunConfig } from "../config.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import { waitForBaseline } from "./baseline.ts";
+import { waitForCheck } from "./check.ts";
 import type { FaultPhase } from "./faults.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
-import { waitForCheck } from "./check.ts";
 
 /** How long a command may run on after the last fault before a warning says why the run is waiting. */
 const WARNING_DELAY_MS = 5_000;

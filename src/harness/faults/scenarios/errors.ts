@@ -1,6 +1,6 @@
 // Scenarios with an error that the client library does not retry, so that the application's own error path runs.
 import { isKillable, partitionOf, WRITES } from "../steps.ts";
-import type { Scenario } from "../types.ts";
+import type { Scenario, Situation } from "../types.ts";
 
 /** The size of a transaction marker. The topic must go on accepting those, or a transaction could never end. */
 const MARKER_BYTES = 78;
@@ -29,9 +29,9 @@ export const RECORD_TOO_LARGE: Scenario = {
   estimatedMs: 3_000,
   apis: WRITES,
   needs: ["admin", "application"],
-  isDefault: isKillable,
-  isExplored: isKillable,
-  appliesTo: isKillable,
+  isDefault: mayDropRecords,
+  isExplored: mayDropRecords,
+  appliesTo: mayDropRecords,
   async play(run, write) {
     const { topic } = write;
     if (topic === run.feed?.topic) {
@@ -49,3 +49,8 @@ export const RECORD_TOO_LARGE: Scenario = {
     });
   },
 };
+
+/** Rule `too-large-may-be-dropped` excuses the ids of one write. Which inputs that leaves out of an aggregate is not known. */
+function mayDropRecords(situation: Situation): boolean {
+  return isKillable(situation) && !situation.hasCheck;
+}

@@ -49,7 +49,7 @@ export class Feeder {
   /** They wait for an input in flight to be accepted or to fail, or for the stop. */
   readonly #waiters: (() => void)[] = [];
   #timer: Timer | null = null;
-  /** The arrivals of the last THROUGHPUT_WINDOW_MS, oldest first. Empty if the run has no sink. */
+  /** The arrivals of the last THROUGHPUT_WINDOW_MS, oldest first. Empty if nothing shows them. */
   readonly #samples: { readonly timeMs: number; readonly arrived: number }[] = [];
   #lastArrivedIndex = -1;
 

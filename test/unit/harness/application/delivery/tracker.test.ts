@@ -298,3 +298,26 @@ describe("line feeds", () => {
     expect([ids.map((id) => `n=${id}\n`), partitions]).toEqual([lines, [0, 1]]);
   });
 });
+
+test("without a sink, the feed keeps pace with the commits", async () => {
+  const { tracker, clock, pollLater } = await prepare({ feed: "stdin" }, () =>
+    Promise.resolve(true),
+  );
+  // The lines stand in for the records of a topic.
+  const { deliveries } = tracker;
+  deliveries.source = { name: "topic:orders", topic: "orders", isFed: true, hasDriver: false };
+  deliveries.offsets.push(...Array.from({ length: 1_000 }, (_, offset) => offset));
+  const sentAfterCommit = async (offset: number): Promise<number> => {
+    const offsets = [{ topic: "orders", partition: 0, offset }];
+    const lag = { group: "counter", startMs: 0, pending: 0, committed: offset, offsets };
+    deliveries.read({ kind: "group-lag", timeMs: clock.wallMs(), ...lag });
+    await tracker.poll();
+    const { length } = deliveries.ids;
+    return (await pollLater()).ids.length - length;
+  };
+  tracker.startFeed();
+  expect((await pollLater()).ids.length).toBeGreaterThanOrEqual(20);
+  expect(await sentAfterCommit(1)).toBeLessThanOrEqual(2);
+  expect(await sentAfterCommit(deliveries.ids.length)).toBeGreaterThanOrEqual(10);
+  await tracker.finish();
+});
