@@ -46,12 +46,12 @@ case $application in
   faststream) install_postgres; bash install.sh "$target" ;;
   celery) install_redis; install_python_packages ;;
   relays) install_postgres; install_redis; install_python_packages; install_jars; compile_java ;;
-  notifier | schemas) install_python_packages ;;
+  avro | bytewax | notifier | schemas) install_python_packages ;;
   mutants) install_postgres; install_python_packages; install_node_packages ;;
   dependencies) install_postgres ;;
   watermill) bash "$sources/../support/build-go.sh" . "$target/router" ;;
   # Kafka Streams and Kafka Connect are among the jars of test/bench/kafka/setup.sh.
-  streams) ln -s "$LIBS" "$target/libs" && compile_java ;;
+  streams*) ln -s "$LIBS" "$target/libs" && compile_java ;;
   connect-*) ln -s "$LIBS" "$target/libs" ;;
 esac
 echo "$wanted" >"$target/.done"

@@ -161,10 +161,13 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   ),
   only(suite("ecosystem", { needs: ["kafka"] })),
   ...[
+    "avro",
+    "blocked",
     "camel",
     "celery",
     "changes",
     "connect",
+    "counts",
     "faststream",
     "notifier",
     "outcomes",

@@ -31,8 +31,11 @@ export interface Observer {
   readonly flags?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** Returns the ids of the inputs and outputs, with repetitions. It is called after the run. */
-  readonly read: (idsInTopic: (topic: string) => Promise<string[]>) => Promise<Ids>;
+  readonly read: (idsInTopic: TopicReader) => Promise<Ids>;
 }
+
+/** Returns the ids in the values of a topic's committed records. By default, `idsOf` reads the feed's JSON. */
+export type TopicReader = (topic: string, idsOf?: (value: Buffer) => string[]) => Promise<string[]>;
 
 export interface Ids {
   readonly accepted: readonly string[];

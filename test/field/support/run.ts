@@ -118,30 +118,21 @@ async function truthOf(observer: Observer, folder: string): Promise<Truth> {
   const dataDir = join(folder, "cluster");
   const cluster = await startCluster({ dataDir, ledger: false, timeoutMs: START_TIMEOUT_MS });
   try {
-    const kcat = [
-      "-b",
-      cluster.bootstrapServers,
-      "-C",
-      "-e",
-      "-X",
-      "isolation.level=read_committed",
-    ];
     const partitions = new Map<readonly string[], readonly string[]>();
     const records = new Map<readonly string[], readonly FedRecord[]>();
     const initialCounts = new Map<readonly string[], number | undefined>();
-    const ids = await observer.read(async (topic) => {
-      const output = await outputOf("kcat", [...kcat, "-f", String.raw`%p %s\n`, "-t", topic]);
-      const lines = output.split("\n");
-      const found = idsInText(output);
+    const ids = await observer.read(async (topic, idsOf = (value) => idsInText(String(value))) => {
+      const stored = (await recordsIn(cluster.bootstrapServers, topic)).map(
+        ({ partition, value }) => ({ partition, ids: value === null ? [] : idsOf(value) }),
+      );
+      const found = stored.flatMap((record) => record.ids);
       partitions.set(
         found,
-        lines.flatMap((line) => idsInText(line).map(() => line.split(" ")[0]!)),
+        stored.flatMap((record) => record.ids.map(() => record.partition)),
       );
       records.set(
         found,
-        lines
-          .filter((line) => line !== "")
-          .map((line) => ({ partition: line.split(" ")[0]!, id: idsInText(line)[0] ?? null })),
+        stored.map(({ partition, ids: [id = null] }) => ({ partition, id })),
       );
       initialCounts.set(found, topics[topic]?.partitions);
       return found;
@@ -167,6 +158,22 @@ async function truthOf(observer: Observer, folder: string): Promise<Truth> {
   } finally {
     await cluster.close();
   }
+}
+
+/** Returns the committed records of a topic. */
+async function recordsIn(brokers: string, topic: string) {
+  const flags = ["-b", brokers, "-C", "-e", "-t", topic, "-X", "isolation.level=read_committed"];
+  const output = await outputOf("kcat", [...flags, "-f", "%p %S %s"], "", "latin1");
+  const records: { partition: string; value: Buffer | null }[] = [];
+  // A value may have any bytes, so its size comes first. That of a tombstone is -1.
+  const header = /(\d+) (-?\d+) /y;
+  for (let match = header.exec(output); match !== null; match = header.exec(output)) {
+    const [start, size] = [header.lastIndex, Number(match[2])];
+    header.lastIndex += Math.max(size, 0);
+    const value = size < 0 ? null : Buffer.from(output.slice(start, start + size), "latin1");
+    records.push({ partition: match[1]!, value });
+  }
+  return records;
 }
 
 /**

@@ -1,0 +1,1 @@
+../streams-count/check.py
