@@ -56,6 +56,9 @@ function set(name: string, value: string, text = ""): Recipe {
 
 const RETRY_OR_STOP =
   "When a call fails, retry it until it succeeds, or stop the process. Commit or acknowledge the input only after the call has succeeded.";
+const SKIPS_EVERY_ERROR =
+  "That covers every error of the deserializer, so retry a transient one, such as an outage of the schema registry. " +
+  "If your own code parses the record, catch the error there.";
 const SPRING_WAITS =
   "Finish the work before the @KafkaListener method returns, because the container then commits: wait for the future of each KafkaTemplate.send(), and hand nothing to another thread.";
 const CAMEL_MANUAL_COMMIT = {
@@ -302,6 +305,27 @@ export const CLIENT_CHANGES = {
     },
   },
 
+  /** For a consumer that stops at a record that it cannot parse. */
+  "set-aside-invalid": {
+    scope: "consumer",
+    unknown: {
+      text:
+        "Unless the application is meant to stop here, catch the error for each record, keep the record in a dead letter " +
+        "topic (--or-expect) or log it, and go on. Do that only for errors that a retry cannot cure.",
+    },
+    spring: set(
+      "value.deserializer",
+      "org.springframework.kafka.support.serializer.ErrorHandlingDeserializer",
+      "Name your present deserializer in spring.deserializer.value.delegate.class. The error handler then logs the record " +
+        `and goes on, or keeps it with a DeadLetterPublishingRecoverer (--or-expect). ${SKIPS_EVERY_ERROR}`,
+    ),
+    streams: set(
+      "deserialization.exception.handler",
+      "org.apache.kafka.streams.errors.LogAndContinueExceptionHandler",
+      `Before Kafka 4.0, the name begins with "default.". ${SKIPS_EVERY_ERROR}`,
+    ),
+  },
+
   // The workarounds of known-bugs.ts, each for one library.
   "exit-at-coordinator-error": {
     scope: "consumer",
@@ -390,9 +414,6 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "start and rebalance. Then each input counts exactly once, also if it is delivered again.",
   "compare-with-check":
     "Compare the output with the inputs to see whether the application or the command of --check is wrong.",
-  "set-aside-invalid":
-    "Unless the application is meant to stop here, catch the error for each record, keep the record in a dead letter " +
-    "topic (--or-expect) or log it, and go on. Do that only for errors that a retry cannot cure.",
   "handle-tombstones":
     "Check for a null value before you parse a record, and treat it as the deletion of its key.",
   "spare-neighbours":

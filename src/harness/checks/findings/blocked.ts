@@ -1,6 +1,7 @@
 // The findings about invalid and unusual inputs.
 import type { OutputLine } from "../../timeline/run-events.ts";
-import { isInvalid } from "../../timeline/variants.ts";
+import { type IrregularVariant, isInvalid } from "../../timeline/variants.ts";
+import type { Fix } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -9,7 +10,7 @@ import type { LogIndex } from "../evidence/log-index.ts";
 import type { RunEvidence } from "./check.ts";
 import { errorLineIn } from "./error-line.ts";
 import type { Explanation, Findings } from "./findings.ts";
-import { generalFix } from "./fix.ts";
+import { clientFix, generalFix } from "./fix.ts";
 import { Sightings } from "./last-seen.ts";
 
 /** The input is recorded when the feed has its response, and the application may have got it before that. */
@@ -38,12 +39,19 @@ export function findBlocked(
       explanation: {
         fault: null,
         cause: { code: "blocked", variant, sign, isSkipped, isCompacted, line },
-        fix: generalFix(isCompacted ? "handle-tombstones" : "set-aside-invalid"),
+        fix: fixOf(evidence, log, variant),
       },
     });
     if (log === null || offset === undefined) tally.addId(deliveries.ids[input], null, startMs);
     else tally.addStored([{ first: offset, last: offset }], startMs, endMs);
   }
+}
+
+/** A deserializer passes a tombstone on as null, so no handler of its errors helps there. */
+function fixOf(evidence: Evidence, log: LogIndex | null, variant: IrregularVariant): Fix {
+  if (variant === "tombstone") return generalFix("handle-tombstones");
+  const [reader] = log !== null && isInvalid(variant) ? evidence.consumers.readersOf(log) : [];
+  return clientFix(evidence, reader?.clientId ?? null, ["set-aside-invalid"]);
 }
 
 /** Rule `unusual-is-not-owed`: warns of each valid, unusual input that the application has passed over in silence. */

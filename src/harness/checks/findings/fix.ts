@@ -19,11 +19,12 @@ const EAGER_COMMITTERS: ReadonlySet<Library> = new Set([
 ] as const);
 
 /** The changes that a framework has its own words for. */
-const COMMIT_CHANGES: ReadonlySet<ClientChange> = new Set([
+const FRAMEWORK_CHANGES: ReadonlySet<ClientChange> = new Set([
   "commit-after-processing",
   "no-auto-commit",
   "retry-or-stop",
   "retry-schema-lookup",
+  "set-aside-invalid",
 ] as const);
 
 /** Returns a fix that is the same for every client. */
@@ -44,7 +45,7 @@ export function clientFix(
     (change) => !isMade(evidence, clientId, change),
   );
   const fix = { changes: [...open, ...general], library: open.length > 0 ? library : null };
-  if (clientId === null || !open.some((change) => COMMIT_CHANGES.has(change))) return fix;
+  if (clientId === null || !open.some((change) => FRAMEWORK_CHANGES.has(change))) return fix;
   const framework = evidence.frameworks.of(clientId, library);
   return framework === undefined ? fix : { ...fix, framework };
 }
