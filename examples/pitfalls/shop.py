@@ -33,7 +33,7 @@ def confirm(order):
 
 def ship(message):
     """Processes the order in a consumed message."""
-    if message.error():
+    if message.error() or message.value() is None:
         return
     time.sleep(0.01)
     with open("shipped.log", "ab") as log:
