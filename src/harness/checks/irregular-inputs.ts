@@ -12,6 +12,7 @@ interface Deliveries {
   readonly offsets: readonly number[];
   readonly justArrived: readonly number[];
   partitionOf(input: number): number;
+  isOwed(input: number): boolean;
   isPending(input: number): boolean;
 }
 
@@ -37,6 +38,7 @@ export class IrregularInputs {
   readonly #offsets = new Map<string, readonly CommittedOffset[]>();
   #step = { first: 0, end: Infinity };
   #inputCountAtWait = 0;
+  #hasCheck = false;
 
   constructor(deliveries: Deliveries) {
     this.#deliveries = deliveries;
@@ -67,21 +69,27 @@ export class IrregularInputs {
 
   /** Call it after `Deliveries` has read the event. */
   read(event: RunEvent): void {
-    const deliveries = this.#deliveries;
-    const inputCount = deliveries.ids.length;
+    const inputCount = this.#deliveries.ids.length;
     if (event.kind === "input" && isIrregular(event.variant)) {
-      const [variant, step, firstUnsettled] = [
-        event.variant,
-        this.#step,
-        this.#inputCountAtWait,
-      ] as const;
-      this.all.push({ input: inputCount - 1, variant, step, firstUnsettled, isOvertaken: false });
+      this.all.push({
+        input: inputCount - 1,
+        variant: event.variant,
+        step: this.#step,
+        firstUnsettled: this.#inputCountAtWait,
+        isOvertaken: false,
+      });
     } else if (event.kind === "step-begin") {
       this.#step.end = inputCount;
       this.#step = { first: inputCount, end: Infinity };
     } else if (event.kind === "wait-begin") this.#inputCountAtWait = inputCount;
+    else if (event.kind === "description") this.#hasCheck = event.hasCheck === true;
     else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
     else if (event.kind === "given-up") this.givenUpAt ??= this.find(event.input) ?? null;
+    this.#noteOvertaken();
+  }
+
+  #noteOvertaken(): void {
+    const deliveries = this.#deliveries;
     for (const each of this.all) {
       const partition = deliveries.partitionOf(each.input);
       each.isOvertaken ||= deliveries.justArrived.some(
@@ -117,11 +125,14 @@ export class IrregularInputs {
   /** Whether a group can be moved past an input without skipping an earlier one that is still to be processed. */
   canSkip(input: number): boolean {
     const deliveries = this.#deliveries;
+    // An input that has arrived may still be missing from an aggregate, which is saved with the commit.
+    const isOpen = (each: number): boolean =>
+      this.#hasCheck ? deliveries.isOwed(each) : deliveries.isPending(each);
     return deliveries.partitions.every(
       (partition, earlier) =>
         earlier >= input ||
         partition !== deliveries.partitions[input] ||
-        !deliveries.isPending(earlier) ||
+        !isOpen(earlier) ||
         this.isCommitted(earlier) === true,
     );
   }

@@ -1,4 +1,4 @@
-import { commitOffset } from "../../client/commit-offset.ts";
+import { advanceOffset } from "../../client/advance-offset.ts";
 import type { CommittedOffset } from "../../client/group-lag.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { Application } from "../application/processes/application.ts";
@@ -30,8 +30,9 @@ export function operatorOf(
     tracker.pauseFeed(true);
     try {
       return await application.whileStopped(async () => {
+        // A group that was only slow to commit has got further at its shutdown, and must not read that again.
         for (const group of groups)
-          if (!(await commitOffset(client, group, position))) return false;
+          if (!(await advanceOffset(client, group, position))) return false;
         state.append({ kind: "group-moved", input, groups });
         return true;
       });

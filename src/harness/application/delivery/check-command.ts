@@ -67,7 +67,9 @@ export class CheckCommand {
     const { deliveries } = this.#options;
     if (input === undefined) return { id, status: "uncertain", key, value };
     const [variant, offset] = [deliveries.variants.get(input), deliveries.offsets[input]];
-    const isExcused = this.#fatalExits.mayHaveTaken(deliveries.acceptedMs[input] ?? Infinity);
+    const isExcused =
+      deliveries.irregular.isHeldUp(input) ||
+      this.#fatalExits.mayHaveTaken(deliveries.acceptedMs[input] ?? Infinity);
     const owed = deliveries.isOwed(input) && !isExcused ? "accepted" : "uncertain";
     const position = offset !== undefined && { partition: deliveries.partitions[input], offset };
     return { id, status: variant === "aborted" ? variant : owed, key, value, ...position, variant };

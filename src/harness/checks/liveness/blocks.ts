@@ -21,6 +21,9 @@ export class Blocks {
   #lastStartOrExitMs = -Infinity;
   /** When each group was left, unless it has had a member since. */
   readonly #leftMs = new Map<string, number>();
+  /** The longest time after which a process has returned to its group, as one does that consumes in turns. */
+  #maxAbsenceMs = 0;
+  #stepBeginMs = -Infinity;
 
   /** `inputs` must read each event before this does. */
   constructor(inputs: IrregularInputs) {
@@ -29,15 +32,16 @@ export class Blocks {
 
   read(event: RunEvent): void {
     const suspect = this.#inputs.unpassed;
-    // A scenario may have restarted the application before it begins to wait.
+    // An application may have exited at earlier inputs of the step, and got past them.
     if (suspect !== this.#suspect || (event.kind === "wait-begin" && event.goal === "input"))
       this.#exitCount = 0;
     this.#suspect = suspect;
     if (event.kind === "process-start" || event.kind === "process-exit") {
-      this.#exitCount += Number(event.kind === "process-exit");
+      if (event.ownCode !== undefined) this.#exitCount += 1;
       this.#lastStartOrExitMs = event.timeMs;
       this.#leftMs.clear();
     } else if (event.kind === "request") this.#readRequest(event);
+    else if (event.kind === "step-begin") this.#stepBeginMs = event.timeMs;
     else if (event.kind === "group-moved") {
       const block = this.found.get(event.input);
       if (block !== undefined) this.found.set(event.input, { ...block, isSkipped: true });
@@ -57,18 +61,26 @@ export class Blocks {
 
   #readRequest({ request: { api, groups, timestampMs } }: RequestEvent): void {
     for (const group of timestampMs > this.#lastStartOrExitMs ? groups : []) {
+      const absenceMs = timestampMs - (this.#leftMs.get(group) ?? Infinity);
       if (api === "LeaveGroup") this.#leftMs.set(group, timestampMs);
-      else if (MEMBER_APIS.has(api) && timestampMs >= (this.#leftMs.get(group) ?? 0))
+      else if (MEMBER_APIS.has(api) && absenceMs >= 0) {
+        this.#maxAbsenceMs = Math.max(this.#maxAbsenceMs, absenceMs);
         this.#leftMs.delete(group);
+      }
     }
+  }
+
+  /** A group that was left before the step, such as one that a process needs only at its start, shows nothing. */
+  #hasLeftGroup(nowMs: number): boolean {
+    const limitMs = nowMs - ABSENCE_MS - 2 * this.#maxAbsenceMs;
+    return [...this.#leftMs.values()].some((each) => this.#stepBeginMs <= each && each < limitMs);
   }
 
   #signOf(status: WaitStatus, nowMs: number): Block["sign"] | null {
     if (this.#exitCount >= MAX_EXIT_COUNT) return "exits";
     // A later stage may have stopped at an input that the first has passed on.
     if (this.#inputs.unpassed === undefined && !this.#inputs.hasLaterStage) return null;
-    if (status.state === "waiting")
-      return Math.min(...this.#leftMs.values()) < nowMs - ABSENCE_MS ? "left-group" : null;
+    if (status.state === "waiting") return this.#hasLeftGroup(nowMs) ? "left-group" : null;
     const isSilent = status.state === "unknown" && SILENCES.has(status.doubt.code);
     const isLagging = status.state === "overdue" && status.isLagging === true;
     return status.state === "stalled" || isLagging || isSilent ? "no-progress" : null;

@@ -189,7 +189,7 @@ export class FaultPhase {
     this.#endMs ??= clock.wallMs() + this.#config.durationMs;
     if (this.#config.catchUp && this.#config.isService) await this.#warmUp(signal);
     while (!signal.aborted) {
-      const playing = this.#armed ?? this.#playNext();
+      const playing = this.#armed ?? this.#playNext(signal);
       this.#armed = null;
       await this.#releaseFirstWrite();
       if (playing === null) {
@@ -241,12 +241,25 @@ export class FaultPhase {
   }
 
   /** Begins the next points. Returns null if there are none for now. */
-  #playNext(): Promise<void> | null {
+  #playNext(signal: AbortSignal): Promise<void> | null {
     const points = this.#isOverdue() ? [] : this.#nextPoints();
     if (points.length === 0) return null;
-    const playing = this.#begin(points, ignore);
+    const playing = points.some(({ steps }) => steps.some((step) => this.#mayBlock(step)))
+      ? this.#beginIfRight(points, signal)
+      : this.#begin(points, ignore);
     playing.catch(ignore);
     return playing;
+  }
+
+  #mayBlock(step: PlanStep): boolean {
+    const scenario = "scenario" in step ? this.#config.scenarios.get(step.scenario) : undefined;
+    return scenario?.isOnInput === true && scenario.isLast === true;
+  }
+
+  /** A block makes inputs uncertain for the option `check`, which must not hide the harm of earlier faults. */
+  async #beginIfRight(points: readonly Point[], signal: AbortSignal): Promise<void> {
+    if ((await this.#dependencies.waitForCheck?.(signal)) !== false)
+      await this.#begin(points, ignore);
   }
 
   #nextPoints(): readonly Point[] {

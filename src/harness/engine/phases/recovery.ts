@@ -69,12 +69,19 @@ export class Recovery {
 
   /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */
   async unblock(signal: AbortSignal): Promise<("skipped" | "given-up")[]> {
-    const status = await this.#wait({ goal: "input" }, signal);
-    if (status.state !== "blocked") return [];
-    if (!signal.aborted && (await this.#skip(status.block)))
-      return ["skipped", ...(await this.unblock(signal))];
-    this.#giveUp(status.block);
-    return ["given-up"];
+    const skipped: number[] = [];
+    for (;;) {
+      const status = await this.#wait({ goal: "input" }, signal);
+      const outcomes = skipped.map(() => "skipped" as const);
+      if (status.state !== "blocked") return outcomes;
+      const { block } = status;
+      // An application that keeps its own offsets returns to the input, however often its group is moved.
+      if (signal.aborted || skipped.includes(block.input) || !(await this.#skip(block))) {
+        this.#giveUp(block);
+        return [...outcomes, "given-up"];
+      }
+      skipped.push(block.input);
+    }
   }
 
   /**

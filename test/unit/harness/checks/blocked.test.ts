@@ -53,8 +53,13 @@ class IrregularRun extends PipelineRun {
     this.waitForInput(() => {
       const output = { process: "application", stream: "stderr" } as const;
       this.append({ kind: "output", ...output, text: "JSONDecodeError: Expecting value" });
-      this.restart();
+      this.crash();
     });
+  }
+
+  crash(): void {
+    this.append({ kind: "process-exit", process: "application", ownCode: 1 });
+    this.append({ kind: "process-start", process: "application" });
   }
 
   giveUp(): void {
@@ -65,12 +70,17 @@ class IrregularRun extends PipelineRun {
 describe("blocked", () => {
   test("four exits at a record are a block, and three are not", () => {
     const looping = new IrregularRun();
-    expect(looping.waitForInput(() => looping.restart())).toMatchObject({
+    expect(looping.waitForInput(() => looping.crash())).toMatchObject({
       block: { input: looping.irregular, sign: "exits" },
     });
     expect(looping.waitedMs).toBe(4_000);
     const run = new IrregularRun();
-    expect(run.waitForInput((second) => second <= 3 && run.restart(), 5).state).toBe("recovered");
+    expect(run.waitForInput((second) => second <= 3 && run.crash(), 5).state).toBe("recovered");
+  });
+
+  test("the exits that the run has requested are no crash loop", () => {
+    const run = new IrregularRun();
+    expect(run.waitForInput(() => run.restart(), 5).state).toBe("recovered");
   });
 
   test("no progress is a block only after the recovery timeout", () => {
@@ -88,6 +98,25 @@ describe("blocked", () => {
     run.tick(11);
     run.write([run.before]);
     expect(run.liveness.statusAt(run.nowMs).state).toBe(state);
+  });
+
+  test.for([
+    ["a group that was left before the step", ["LeaveGroup"], []],
+    ["the usual absence of a consumer", ["LeaveGroup", "JoinGroup"], ["LeaveGroup"]],
+  ] as const)("%s is no block", ([, before, after]) => {
+    const run = new PipelineRun();
+    run.write(run.feed(0));
+    run.endBaseline();
+    for (const api of before) {
+      run.send(api, { group: "billing" });
+      run.tick(15);
+    }
+    run.append({ kind: "step-begin", names: ["invalid-input"] });
+    for (const api of after) run.send(api, { group: "billing" });
+    run.tick(15);
+    run.feedVariant("empty", 0);
+    run.append({ kind: "wait-begin", goal: "input" });
+    expect(run.liveness.statusAt(run.nowMs).state).toBe("waiting");
   });
 
   test("a stall after the application has got past the record is still a stall", () => {
@@ -149,6 +178,16 @@ describe("blocked-is-not-missing", () => {
     const run = new IrregularRun();
     expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(false);
     run.write([run.before]);
+    expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(true);
+  });
+
+  test("with a check, the earlier input must be committed too", () => {
+    const run = new IrregularRun();
+    const source = run.deliveries.source!;
+    run.append({ kind: "description", source, sinks: [], hasCheck: true });
+    run.write([run.before]);
+    expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(false);
+    run.commitUpTo([run.before]);
     expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(true);
   });
 

@@ -45,3 +45,27 @@ test.for<[string, string[], boolean, string[]]>([
 ])("the plan for a replay %s", async ([, topics, isPlanned, saved]) => {
   expect(await savedTopicsAfter(topics, isPlanned)).toEqual(saved);
 });
+
+test.for([
+  [true, ["invalid-input"]],
+  [false, []],
+] as const)("invalid input follows only a check that passes: %s", async ([passes, names]) => {
+  const config = configOf({ command: ["app"], feed: "topic:orders", check: "true" });
+  const begun: string[] = [];
+  const points: Point[] = [{ id: "invalid-input", steps: [{ scenario: "invalid-input" }] }];
+  const dependencies = {
+    strategy: Object.assign(new Rounds([], 1, config), { next: () => points.splice(0) }),
+    target: new FakeTarget([]),
+    application: null,
+    timeline: { append: ignore },
+    state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
+    recovery: { waitAfterFault: () => Promise.resolve(true) },
+    waitForCheck: () => Promise.resolve(passes),
+    onNext: (next: readonly string[]) => begun.push(...next),
+    onResult: ignore,
+  } as unknown as FaultPhaseDependencies;
+  await new FaultPhase(dependencies, { ...config, durationMs: 0 }).play(
+    new AbortController().signal,
+  );
+  expect(begun).toEqual(names);
+});

@@ -5,16 +5,28 @@ import type { EventReader } from "../../../../../src/harness/timeline/writer.ts"
 import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 
-test("the waits that a scenario begins together take turns", async () => {
+function recoveryOf(skip?: () => Promise<boolean>) {
   const [state, run] = [new ScriptedState(), new ScriptedRun()];
   const follow = <Reader extends EventReader>(reader: Reader): Reader => {
     for (const event of run.events) reader.read(event);
     state.append = (fact) => reader.read({ ...fact, timeMs: state.nowMs });
     return reader;
   };
-  const recovery = new Recovery(state, { follow });
+  return { state, recovery: new Recovery(state, { follow }, skip) };
+}
+
+test("the waits that a scenario begins together take turns", async () => {
+  const { state, recovery } = recoveryOf();
   state.onTick = () => state.send("Produce");
   const held = { api: "Produce", topic: "orders", partition: 0, groups: [] as readonly string[] };
   const wait = () => recovery.waitUntilServed(held as HeldRequest, new AbortController().signal);
   expect(await Promise.all([wait(), wait()])).toEqual([true, true]);
+});
+
+test("a group is moved only once past an input to which the application returns", async () => {
+  let moveCount = 0;
+  const { state, recovery } = recoveryOf(() => Promise.resolve((moveCount += 1) < 5));
+  state.append({ kind: "input", id: "1", partition: 0, variant: "empty" });
+  state.onTick = () => state.append({ kind: "process-exit", process: "application", ownCode: 1 });
+  expect(await recovery.unblock(new AbortController().signal)).toEqual(["skipped", "given-up"]);
 });
