@@ -15,31 +15,34 @@ export interface Spellings {
 /** Parses a schema. `referenced` has the texts of all that it refers to, directly or not. Throws an Error if it is invalid. */
 export type Format = (schema: string, referenced: readonly string[]) => Spellings;
 
-const AVRO_PRIMITIVE = /^(?:null|boolean|int|long|float|double|bytes|string)$/;
-
 export async function formatOf(type: SchemaType): Promise<Format> {
   if (type === "PROTOBUF") return (await import("./protobuf.ts")).parseProtobuf;
   return (text) => {
     const json: unknown = JSON.parse(text);
-    const canonical = JSON.stringify(type === "AVRO" ? qualified(json, "") : json, sortKeys);
+    const canonical = JSON.stringify(type === "AVRO" ? shortened(json, "") : json, sortKeys);
     return { text, serialized: text, canonical };
   };
 }
 
-/** Gives an Avro schema full names and short primitives. Java's serializer sends other spellings than the user's file has. */
-function qualified(schema: unknown, enclosing: string): unknown {
-  if (typeof schema === "string")
-    return AVRO_PRIMITIVE.test(schema) ? schema : fullNameOf(schema, enclosing);
-  if (Array.isArray(schema)) return schema.map((branch) => qualified(branch, enclosing));
+/**
+ * Gives an Avro schema the shortest spelling of each name and type. Java's serializer sends other spellings than the
+ * user's file has. Full names would repeat a namespace, and so could make the result far larger than the schema.
+ */
+function shortened(schema: unknown, enclosing: string): unknown {
+  if (typeof schema === "string") return relativeNameOf(schema, enclosing);
+  if (Array.isArray(schema)) return schema.map((branch) => shortened(branch, enclosing));
   if (!isObject(schema) || schema["type"] === undefined) throw new Error("A type is missing");
-  const { name, namespace = enclosing, fields, items, values, ...rest } = schema;
-  if (Object.keys(schema).length === 1) return qualified(rest["type"], enclosing);
-  const fullName = typeof name === "string" ? fullNameOf(name, namespace) : undefined;
-  const inner = (type: unknown): unknown =>
-    qualified(type, fullName?.replace(/\.?[^.]*$/, "") ?? enclosing);
+  const { name: written, namespace: declared, fields, items, values, ...rest } = schema;
+  if (Object.keys(schema).length === 1) return shortened(rest["type"], enclosing);
+  const [namespace, name] =
+    typeof written === "string"
+      ? partsOf(written, typeof declared === "string" ? declared : enclosing)
+      : [enclosing];
+  const inner = (type: unknown): unknown => shortened(type, namespace);
   return {
     ...rest,
-    name: fullName,
+    name,
+    ...(namespace !== enclosing && { namespace }),
     ...(Array.isArray(fields) && {
       fields: fields.filter(isObject).map((field) => ({ ...field, type: inner(field["type"]) })),
     }),
@@ -48,9 +51,15 @@ function qualified(schema: unknown, enclosing: string): unknown {
   };
 }
 
-function fullNameOf(name: string, namespace: unknown): string {
-  const isRelative = !name.includes(".") && typeof namespace === "string" && namespace !== "";
-  return isRelative ? `${namespace}.${name}` : name;
+function relativeNameOf(written: string, enclosing: string): string {
+  const [namespace, name] = partsOf(written, enclosing);
+  return namespace === enclosing ? name : written;
+}
+
+/** Splits a name into its namespace and the rest. */
+function partsOf(name: string, defaultNamespace: string): [string, string] {
+  const dot = name.lastIndexOf(".");
+  return [dot === -1 ? defaultNamespace : name.slice(0, dot), name.slice(dot + 1)];
 }
 
 /** A replacer for `JSON.stringify`. */

@@ -32,6 +32,10 @@ interface Field {
   readonly proto3Optional?: boolean | undefined;
 }
 
+/** Each field repeats the full name of its type, so that needs a limit besides the request's. */
+const MAX_NAME_LENGTH = 512;
+/** The time to parse or print a message grows with the square of its declarations. */
+const MAX_DECLARATIONS = 10_000;
 const BASE64 = /^[\w+/]+=*$/;
 /** The options from which Java's deserializer derives the class of a message. */
 const JAVA_OPTIONS = {
@@ -60,6 +64,7 @@ function canonicalOf(file: File): string {
 }
 
 function fileOf(text: string, referenced: readonly string[]): File {
+  checkDeclarations(text.match(/[={]/g)?.length ?? 0);
   const { root, package: name, imports = [] } = protobuf.parse(text, { keepCase: true });
   const scope = root.define(name?.split(".") ?? []);
   // The references come second, because they may add to the same package.
@@ -97,7 +102,7 @@ function messageOf(type: protobuf.Type): Message {
     if (field instanceof protobuf.MapField) {
       const entry = entryOf(field, type);
       nestedType.push(entry);
-      const typeName = `${type.fullName}.${entry.name}`;
+      const typeName = `${fullNameOf(type)}.${entry.name}`;
       return { ...common, label: "LABEL_REPEATED", type: "TYPE_MESSAGE", typeName };
     }
     const { rule = "optional" } = field.toJSON();
@@ -144,8 +149,17 @@ function typeOf(name: string, scope: protobuf.Type): Pick<Field, "type" | "typeN
   return {
     type: found instanceof protobuf.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE",
     // Clients bring the types of Google and Confluent themselves, so those need no reference.
-    typeName: found?.fullName ?? name.replace(/^\.?/, "."),
+    typeName: found === null ? name.replace(/^\.?/, ".") : fullNameOf(found),
   };
+}
+
+function fullNameOf({ fullName }: protobuf.ReflectionObject): string {
+  if (fullName.length <= MAX_NAME_LENGTH) return fullName;
+  throw new Error(`The full name of a type exceeds ${MAX_NAME_LENGTH} characters`);
+}
+
+function checkDeclarations(count: number): void {
+  if (count > MAX_DECLARATIONS) throw new Error(`It has over ${MAX_DECLARATIONS} declarations`);
 }
 
 function textOf(file: File): string {
@@ -166,6 +180,7 @@ function textOf(file: File): string {
 }
 
 function messageLinesOf(message: Message, isProto2: boolean): string[] {
+  checkDeclarations(message.field.length + message.nestedType.length);
   const entries = message.nestedType.filter(({ options }) => options?.mapEntry === true);
   const oneofOf = ({ oneofIndex = -1, proto3Optional }: Field) =>
     proto3Optional === true ? undefined : message.oneofDecl[oneofIndex];

@@ -93,8 +93,8 @@ export class SchemaStore {
     const versions = this.#subjects.get(subject) ?? [];
     const known = versions.find((each) => each.schema === schema);
     if (known !== undefined) return known;
-    const texts = this.#schemas.has(schema.guid) ? [] : [schema.text, schema.serialized];
-    this.#save({ subject, definition }, texts);
+    // The texts count for each version, because a list of the versions repeats them.
+    this.#save({ subject, definition }, [schema.text, schema.serialized]);
     const added = { subject, version: versions.length + 1, schema };
     this.#schemas.set(schema.guid, schema);
     this.#subjects.set(subject, [...versions, added]);

@@ -173,3 +173,27 @@ describe("access", () => {
     expect(callWith(`Basic ${btoa("app:se:cret")}`)).not.toThrow();
   });
 });
+
+describe("a small request cannot take much memory or time", () => {
+  const LONG_NAME = "a".repeat(500_000);
+
+  test("with an Avro namespace that many names are relative to", async () => {
+    const fields = [{ name: "f", type: Array.from({ length: 100_000 }, () => "R") }];
+    const schema = JSON.stringify({ type: "record", name: `${LONG_NAME}.R`, fields });
+    expect((await new SchemaStore().register("a", { schema })).version).toBe(1);
+  });
+
+  test.for([
+    ["exceeds 512 characters", `package ${LONG_NAME}; message M { M m = 1; }`],
+    ["over 10000 declarations", `message M { ${"bool b = 1;".repeat(10_000)} }`],
+  ])("with a Protobuf schema: %s", async ([problem, text]) => {
+    const definition = { schemaType: "PROTOBUF", schema: `syntax = "proto3"; ${text}` } as const;
+    await expect(new SchemaStore().register("a", definition)).rejects.toThrow(problem);
+  });
+
+  test("with a short spelling of a long schema", async () => {
+    const store = new SchemaStore(400_000);
+    await store.register("a", { schema: STRING.schema.padEnd(100_000) });
+    await expect(store.register("b", STRING)).rejects.toThrow("is full");
+  });
+});
