@@ -15,7 +15,7 @@ const DOUBLE_HIGH_BYTE = 0x42;
 /** Returns the fed ids that a text or bytes may hold. */
 export function fedIdsIn(field: string | Buffer): string[] {
   if (typeof field === "string") return idsInText(field);
-  return [...idsInText(field.toString("latin1")), ...numbersIn(field).map(String)];
+  return [...idsInText(field.toString("latin1")), ...idsInBytes(field)];
 }
 
 function idsInText(text: string): string[] {
@@ -31,40 +31,36 @@ function idsInText(text: string): string[] {
 }
 
 /** Reads varints, plain and zigzag, and 64-bit integers and doubles in both byte orders. */
-function numbersIn(bytes: Buffer): number[] {
-  const numbers: number[] = [];
+function idsInBytes(bytes: Buffer): string[] {
+  const ids: string[] = [];
+  const consider = (number: number): void => {
+    if (number >= MIN_ID && number < MAX_ID) ids.push(String(number));
+  };
   let continuedCount = 0;
   for (let at = 0; at < bytes.length; at += 1) {
     const byte = bytes[at] ?? 0;
     if (byte < 0x80 && continuedCount >= VARINT_BYTES - 1) {
       const varint = varintEndingAt(bytes, at);
-      numbers.push(varint, varint / 2);
+      consider(varint);
+      consider(varint / 2);
     }
     continuedCount = byte < 0x80 ? 0 : continuedCount + 1;
     // A zero is next to the id in a 64-bit integer and in a `{uuid}`. A decimal has its length there, or twice that in Avro.
     if (byte === 0 || byte === INTEGER_BYTES || byte === 2 * INTEGER_BYTES)
-      numbers.push(...integersBeside(bytes, at).filter(mayBeId));
-    else if (byte === DOUBLE_HIGH_BYTE) numbers.push(...doublesAt(bytes, at));
+      readIntegersBeside(bytes, at, consider);
+    else if (byte === DOUBLE_HIGH_BYTE) readDoublesAt(bytes, at, consider);
   }
-  return numbers.filter(mayBeId);
+  return ids;
 }
 
-function mayBeId(number: number): boolean {
-  return number >= MIN_ID && number < MAX_ID;
+function readIntegersBeside(bytes: Buffer, at: number, visit: (number: number) => void): void {
+  if (at + INTEGER_BYTES < bytes.length) visit(bytes.readUIntBE(at + 1, INTEGER_BYTES));
+  if (at >= INTEGER_BYTES) visit(bytes.readUIntLE(at - INTEGER_BYTES, INTEGER_BYTES));
 }
 
-function integersBeside(bytes: Buffer, at: number): number[] {
-  return [
-    at + INTEGER_BYTES < bytes.length ? bytes.readUIntBE(at + 1, INTEGER_BYTES) : 0,
-    at >= INTEGER_BYTES ? bytes.readUIntLE(at - INTEGER_BYTES, INTEGER_BYTES) : 0,
-  ];
-}
-
-function doublesAt(bytes: Buffer, highByte: number): number[] {
-  return [
-    highByte + 8 <= bytes.length ? bytes.readDoubleBE(highByte) : 0,
-    highByte >= 7 ? bytes.readDoubleLE(highByte - 7) : 0,
-  ];
+function readDoublesAt(bytes: Buffer, highByte: number, visit: (number: number) => void): void {
+  if (highByte + 8 <= bytes.length) visit(bytes.readDoubleBE(highByte));
+  if (highByte >= 7) visit(bytes.readDoubleLE(highByte - 7));
 }
 
 function varintEndingAt(bytes: Buffer, last: number): number {
