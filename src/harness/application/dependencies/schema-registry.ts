@@ -7,9 +7,10 @@ import { type ActiveRule, type CallRule, SCHEMA_REGISTRY } from "../../faults/de
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import { DependencyRelays } from "../../wire/dependency/relays.ts";
+import { type DeliveryOptions, feedSpecOf } from "../delivery/spec.ts";
 import { longFormOf } from "../dependency-option.ts";
 import type { ApplicationOptions } from "../options.ts";
-import type { Environment, Program, Routes } from "../processes/spec.ts";
+import { type Environment, processesOf, type Program, type Routes } from "../processes/spec.ts";
 import { checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
 import { type Location, parseLocation } from "./location.ts";
 
@@ -31,6 +32,11 @@ const URL_VARIABLE = /SCHEMA.?REGISTRY.?URL/i;
 /** The number of connections whose owners are looked up. A client without a cache may open one for each record. */
 const MAX_LOOKUPS = 32;
 
+type Options = ApplicationOptions &
+  Pick<DeliveryOptions, "schema" | "keySchema" | "wireFormat"> & {
+    readonly schemaRegistryPort?: number | undefined;
+  };
+
 export interface SchemaRegistrySpec {
   /** The user's registry. Default: the cluster's. */
   readonly url: string | undefined;
@@ -41,22 +47,40 @@ export interface SchemaRegistrySpec {
 }
 
 /** `isShared` tells whether others use the cluster too. Throws INVALID_ARGUMENT. */
-export function schemaRegistrySpecOf(
-  options: ApplicationOptions & { readonly schemaRegistryPort?: number | undefined },
-  isShared: boolean,
-): SchemaRegistrySpec {
+export function schemaRegistrySpecOf(options: Options, isShared: boolean): SchemaRegistrySpec {
   const { schemaRegistry: url, schemaRegistryPort: port = 0, dependencies = [] } = options;
   if (url !== undefined && !(/^https?:\/\/[^,]+$/.test(url) && URL.canParse(url))) {
     const message = "--schema-registry needs one HTTP URL, such as http://localhost:8081.";
     throw new ClusterError("INVALID_ARGUMENT", message);
   }
   const isDependency = dependencies.some((each) => URL_VARIABLE.test(longFormOf(each).name));
-  return {
-    url,
-    listen: url?.startsWith("https:") === true ? null : { host: LOOPBACK, port },
-    // The other readers of a shared cluster could not resolve the ids of a registry that ends with the run.
-    setsVariables: url !== undefined || !(isShared || isDependency),
-  };
+  // The other readers of a shared cluster could not resolve the ids of a registry that ends with the run.
+  const setsVariables = url !== undefined || !(isShared || isDependency);
+  if (url === undefined) checkFeedIsReadable(options, setsVariables);
+  const listen = url?.startsWith("https:") === true ? null : { host: LOOPBACK, port };
+  return { url, listen, setsVariables };
+}
+
+function checkFeedIsReadable(options: Options, setsVariables: boolean): void {
+  if (!feedsSchemaIds(options) || learnsOfRegistry(options, setsVariables)) return;
+  const message = `The feed's schema would be in the run's registry, but the application uses another. Name that with --schema-registry, or give the application {${PLACEHOLDER}}.`;
+  throw new ClusterError("INVALID_ARGUMENT", message);
+}
+
+function feedsSchemaIds(options: Options): boolean {
+  const { schema, keySchema, wireFormat } = options;
+  if ((schema ?? keySchema) === undefined || wireFormat === "plain") return false;
+  return feedSpecOf(options)?.topic !== undefined;
+}
+
+/** Whether a process gets the URL of the run's registry, in its command or its variables. */
+function learnsOfRegistry(options: Options, setsVariables: boolean): boolean {
+  const url = `{${PLACEHOLDER}}`;
+  return processesOf(options).some(([, { command, env }]) => {
+    const program = { command, env: { ...options.env, ...env } };
+    const given = withSchemaRegistry(program, url, setsVariables);
+    return [...given.command, ...Object.values(given.env)].some((text) => text?.includes(url));
+  });
 }
 
 /** Replaces the placeholder. Adds the usual variables, unless the program's own name another registry. */

@@ -57,3 +57,19 @@ test("the user's registry must be a reachable URL, and its password stays secret
   expect(redactorOf(options, {})("user.info=app:swordfish")).toBe("user.info=app:[hidden]");
   expect(() => schemaRegistrySpecOf({ schemaRegistry: "localhost:1" }, false)).toThrow("HTTP URL");
 });
+
+test("a feed does not register its schema where the application would not look for it", () => {
+  const fed = { command: ["app"], feed: "topic:orders", schema: "order.avsc" };
+  const own = { ...fed, env: { APP_SCHEMA_REGISTRY_URL: "http://own" } };
+  const dependency = { ...fed, dependencies: ["SCHEMA_REGISTRY_URL"] };
+  expect(() => schemaRegistrySpecOf(fed, true)).toThrow("the application uses another");
+  for (const options of [own, dependency])
+    expect(() => schemaRegistrySpecOf(options, false)).toThrow("the application uses another");
+  expect(() => schemaRegistrySpecOf(fed, false)).not.toThrow();
+  for (const remedy of [
+    { schemaRegistry: "http://own" },
+    { command: PROGRAM.command },
+    { wireFormat: "plain" as const },
+  ])
+    expect(() => schemaRegistrySpecOf({ ...own, ...remedy }, true)).not.toThrow();
+});
