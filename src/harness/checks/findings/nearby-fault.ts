@@ -63,12 +63,16 @@ export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | nul
 export function mainFaultOf({ cluster }: Evidence, fault: LedgerFault | null): LedgerFault | null {
   if (fault === null || fault.scenario === null) return fault;
   const { scenario, startMs, endMs } = fault;
+  // A busy machine can delay a kill for any time, but no other fault comes in between.
+  const next = cluster.faults.find((each) => each.startMs > startMs);
+  const isNextOnApplication = (later: LedgerFault): boolean =>
+    later === next && isOnApplication(later) && !isOnApplication(fault);
   const isPrepared = (later: LedgerFault): boolean =>
     later.scenario === scenario &&
     later.kind !== fault.kind &&
     (isOnApplication(later) || !isOnApplication(fault)) &&
     startMs < later.startMs &&
-    later.startMs <= (endMs ?? Infinity) + PREPARATION_MS;
+    (later.startMs <= (endMs ?? Infinity) + PREPARATION_MS || isNextOnApplication(later));
   const isCompleted = (outer: LedgerFault): boolean =>
     outer.scenario === scenario &&
     isOnApplication(outer) &&
