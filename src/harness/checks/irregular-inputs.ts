@@ -36,6 +36,8 @@ export class IrregularInputs {
   readonly #deliveries: Deliveries;
   /** The committed offsets of each group. */
   readonly #offsets = new Map<string, readonly CommittedOffset[]>();
+  /** The inputs past which the run has moved a group. */
+  readonly #skipped = new Set<number>();
   #step = { first: 0, end: Infinity };
   #inputCountAtWait = 0;
   #hasCheck = false;
@@ -84,6 +86,7 @@ export class IrregularInputs {
     } else if (event.kind === "wait-begin") this.#inputCountAtWait = inputCount;
     else if (event.kind === "description") this.#hasCheck = event.hasCheck === true;
     else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
+    else if (event.kind === "group-moved") this.#skipped.add(event.input);
     else if (event.kind === "given-up") this.givenUpAt ??= this.find(event.input) ?? null;
     this.#noteOvertaken();
   }
@@ -117,8 +120,10 @@ export class IrregularInputs {
     const groups = [...this.#offsets.values()]
       .map((committed) => committed.filter(({ topic }) => topic === source?.topic))
       .filter((committed) => committed.length > 0);
+    // The run's own commit shows nothing, because the application may keep its offsets elsewhere.
+    const lastOffset = (offsets[input] ?? Infinity) + Number(this.#skipped.has(input));
     const isPast = ({ partition, offset }: CommittedOffset): boolean =>
-      partition === partitions[input] && offset > (offsets[input] ?? Infinity);
+      partition === partitions[input] && offset > lastOffset;
     return groups.length === 0 ? null : groups.every((committed) => committed.some(isPast));
   }
 

@@ -143,6 +143,16 @@ describe("blocked", () => {
     expect(going.wait("input", () => going.commitUpTo([going.after])).state).toBe("recovered");
   });
 
+  test("the run's own commit does not show that", () => {
+    const [stuck, going] = [new IrregularRun("empty", []), new IrregularRun("empty", [])];
+    for (const run of [stuck, going]) {
+      run.append({ kind: "group-moved", input: run.irregular, groups: ["billing"] });
+      run.commitUpTo([run.irregular]);
+    }
+    expect(stuck.wait("input").state).toBe("blocked");
+    expect(going.wait("input", () => going.commitUpTo([going.after])).state).toBe("recovered");
+  });
+
   test("is a warning that quotes the application, and an error with skips-invalid", async () => {
     const audit = (guarantee: "skips-invalid"[]) => {
       const run = new IrregularRun();
