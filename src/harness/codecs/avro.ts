@@ -60,14 +60,41 @@ class Uuid extends avro.types.LogicalType {
   }
 }
 
+/** The methods of avsc's reader that an array needs. */
+interface Tap {
+  readLong(): number;
+  skipLong(): void;
+  isValid(): boolean;
+}
+
+/** avsc's own type allocates the length that the bytes claim, and fills it without a read if the items take no bytes. */
+class LimitedArray extends avro.types.ArrayType {
+  _read(tap: Tap): unknown[] {
+    // Every type of avsc has this method, which its declarations leave out.
+    const itemsType = this.itemsType as Type & { _read(tap: Tap): unknown };
+    const items: unknown[] = [];
+    for (let count = tap.readLong(); count !== 0; count = tap.readLong()) {
+      // A negative count is followed by the size of its block.
+      if (count < 0) tap.skipLong();
+      // The check for the end of the bytes counts as a read.
+      for (let left = Math.abs(count); left > 0 && tap.isValid(); left -= 1)
+        items.push(itemsType._read(tap));
+    }
+    return items;
+  }
+}
+
 /** Any other logical type has the values of its underlying type, such as milliseconds. */
 export function parse(schema: Schema): ParsedSchema {
   const options = {
     registry: {},
     wrapUnions: true,
     logicalTypes: { decimal: Decimal, "fixed-uuid": Uuid },
-    typeHook: (each: unknown) =>
-      (isObject(each) ? each["type"] : each) === "long" ? LONG : undefined,
+    typeHook(each: avro.Schema, inherited: unknown) {
+      const json: unknown = each;
+      if (isObject(json) && json["type"] === "array") return new LimitedArray(each, inherited);
+      return (isObject(json) ? json["type"] : json) === "long" ? LONG : undefined;
+    },
   };
   const typeOf = ({ text }: Schema): Type =>
     // avsc validates the schema.

@@ -95,6 +95,23 @@ describe("decoding", () => {
       expect(decoder.valuesOf(bytes)).toEqual([bytes]);
   });
 
+  test.for(['"null"', '{"type":"record","name":"Empty","fields":[]}'])(
+    "does not trust the length of an Avro array of %s, whose items take no bytes",
+    async (items) => {
+      const text = `{"type":"array","items":${items}}`;
+      const decoder = await decoderOf({ format: "avro", text, references: [] });
+      const million = Buffer.concat([headerOf(1), Buffer.from("80897a00", "hex")]);
+      expect(decoder.valuesOf(million)).toEqual([million]);
+    },
+  );
+
+  test("reads an Avro array in blocks, with and without their sizes", async () => {
+    const text = '{"type":"array","items":"int"}';
+    const decoder = await decoderOf({ format: "avro", text, references: [] });
+    const bytes = Buffer.concat([headerOf(1), Buffer.from("03040204020600", "hex")]);
+    expect(decoder.valuesOf(bytes)).toEqual(["1", "2", "3"]);
+  });
+
   test("does not trust the length of an Avro map", async () => {
     const decoder = await decoderOf({
       format: "avro",
