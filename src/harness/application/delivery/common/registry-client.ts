@@ -3,6 +3,8 @@ import { HttpError, httpRequest } from "./http-request.ts";
 import { reasonOf } from "./text.ts";
 
 const TIMEOUT_MS = 10_000;
+/** A schema counts each time that it is referred to, so this bounds a cycle too. */
+const MAX_REFERENCES = 1_000;
 const SCHEMA_TYPES = { avro: "AVRO", protobuf: "PROTOBUF", "json-schema": "JSON" } as const;
 const FORMATS = { AVRO: "avro", PROTOBUF: "protobuf", JSON: "json-schema" } as const;
 
@@ -41,19 +43,23 @@ export class RegistryClient {
   /** Resolves with null if no schema has the id. */
   async schemaOf(id: number): Promise<Schema | null> {
     const found = await this.#request(`/schemas/ids/${id}`).catch(nullIfNotFound);
-    return found && this.#resolve(found);
+    let count = 0;
+    const resolve = async (registered: Registered): Promise<Schema> => {
+      const { schema: text, schemaType = "AVRO", references = [] } = registered;
+      count += references.length;
+      if (count > MAX_REFERENCES)
+        throw new Error(`schema ${id} has a cycle of references, or more than ${MAX_REFERENCES}`);
+      const resolved = references.map(async ({ name, subject, version }) => ({
+        name,
+        schema: await resolve(await this.#request(`${pathOf(subject)}/versions/${version}`)),
+      }));
+      return { format: FORMATS[schemaType], text, references: await Promise.all(resolved) };
+    };
+    return found && resolve(found);
   }
 
   async latestIdOf(subject: string): Promise<number> {
     return (await this.#request(`${pathOf(subject)}/versions/latest`)).id;
-  }
-
-  async #resolve({ schema, schemaType = "AVRO", references = [] }: Registered): Promise<Schema> {
-    const resolved = references.map(async ({ name, subject, version }) => ({
-      name,
-      schema: await this.#resolve(await this.#request(`${pathOf(subject)}/versions/${version}`)),
-    }));
-    return { format: FORMATS[schemaType], text: schema, references: await Promise.all(resolved) };
   }
 
   async #request(path: string, body?: object): Promise<Registered> {

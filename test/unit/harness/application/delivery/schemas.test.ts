@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -104,6 +107,17 @@ test("the audit finds a reported id with the schemas that the run has fetched", 
   expect(events).toHaveLength(1);
   for (const decoder of [live, await Decoder.of(events)])
     expect(IdMatcher.of(["4711"], decoder).find(record)).toEqual([0]);
+});
+
+test("a cycle in the references of the user's registry is an error", async () => {
+  const references = [{ name: "A", subject: "a", version: 1 }];
+  const server = createServer((_, response) => {
+    response.end(JSON.stringify({ schema: '"A"', references }));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const registry = new RegistryClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await expect(registry.schemaOf(7)).rejects.toThrow("schema 7 has a cycle of references");
 });
 
 test("an unreachable registry is an error that does not quote its password", async () => {
