@@ -46,15 +46,21 @@ export class IrregularInputs {
     this.#deliveries = deliveries;
   }
 
-  /** The first one that the application has not got past. The commits lag, so the sinks decide first. */
+  /**
+   * The first one that the application has not got past. The commits lag, so the sinks decide first. A skipped one comes
+   * last, because the next may block the application before anything shows that it has gone on.
+   */
   get unpassed(): IrregularInput | undefined {
+    const firstOf = (inputs: readonly IrregularInput[]): IrregularInput | undefined =>
+      inputs.find(({ input }) => !this.#skipped.has(input)) ?? inputs[0];
+    const hasSink = this.#deliveries.sinks.length > 0;
     return (
-      this.all.find(({ isOvertaken }) => this.#deliveries.sinks.length > 0 && !isOvertaken) ??
-      this.all.find(({ input }) => this.isCommitted(input) === false)
+      firstOf(this.all.filter(({ isOvertaken }) => hasSink && !isOvertaken)) ??
+      firstOf(this.all.filter(({ input }) => this.isCommitted(input) === false))
     );
   }
 
-  /** Of those of the current step, the last that was sent before any of its inputs was left pending. */
+  /** The last one of the current step that was sent before any input of that step was left pending. */
   get latest(): IrregularInput | undefined {
     const own = this.all.filter(({ step }) => step === this.#step);
     let pending = own[0]?.input ?? Infinity;

@@ -15,7 +15,7 @@ export class Blocks {
   /** The blocks at which a wait has ended, by input. */
   readonly found = new Map<number, Block>();
   readonly #inputs: IrregularInputs;
-  /** The input that the application has not got past. Its exits are counted anew for each. */
+  /** The input that the application has not got past. The exits are counted separately for each. */
   #suspect: IrregularInput | undefined;
   #exitCount = 0;
   #lastStartOrExitMs = -Infinity;
@@ -46,6 +46,13 @@ export class Blocks {
       const block = this.found.get(event.input);
       if (block !== undefined) this.found.set(event.input, { ...block, isSkipped: true });
     }
+  }
+
+  /** Records the block at which a wait has ended. An application that returns to a skipped input has not reached later ones. */
+  add(block: Block): void {
+    if (this.found.get(block.input)?.isSkipped === true)
+      for (const input of this.found.keys()) if (input > block.input) this.found.delete(input);
+    this.found.set(block.input, block);
   }
 
   /** Returns the status of a wait, which is `blocked` if an irregular input keeps the application from going on. */

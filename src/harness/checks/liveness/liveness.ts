@@ -174,7 +174,7 @@ export class Liveness {
   #endWait(timeMs: number): void {
     const wait = must(this.#current, "a wait has begun");
     const status = this.statusAt(timeMs);
-    if (status.state === "blocked") this.#blocks.found.set(status.block.input, status.block);
+    if (status.state === "blocked") this.#blocks.add(status.block);
     this.#current = null;
     this.lastStatus = status;
     // `Aggregate` decides what follows from it.

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { IrregularVariant } from "../../../../src/harness/timeline/variants.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
+import { Script } from "./support/script.ts";
 
 /** A run that has had a fault and a recovery, and whose scenario has then sent an irregular input to partition 0. */
 class IrregularRun extends PipelineRun {
@@ -49,10 +50,10 @@ class IrregularRun extends PipelineRun {
     });
   }
 
-  crashLoop(): void {
+  crashLoop(text = "JSONDecodeError: Expecting value"): void {
     this.waitForInput(() => {
       const output = { process: "application", stream: "stderr" } as const;
-      this.append({ kind: "output", ...output, text: "JSONDecodeError: Expecting value" });
+      this.append({ kind: "output", ...output, text });
       this.crash();
     });
   }
@@ -62,8 +63,12 @@ class IrregularRun extends PipelineRun {
     this.append({ kind: "process-start", process: "application" });
   }
 
-  giveUp(): void {
-    this.append({ kind: "given-up", input: this.irregular });
+  skip(input: number): void {
+    this.append({ kind: "group-moved", input, groups: ["billing"] });
+  }
+
+  giveUp(input = this.irregular): void {
+    this.append({ kind: "given-up", input });
   }
 }
 
@@ -146,7 +151,7 @@ describe("blocked", () => {
   test("the run's own commit does not show that", () => {
     const [stuck, going] = [new IrregularRun("empty", []), new IrregularRun("empty", [])];
     for (const run of [stuck, going]) {
-      run.append({ kind: "group-moved", input: run.irregular, groups: ["billing"] });
+      run.skip(run.irregular);
       run.commitUpTo([run.irregular]);
     }
     expect(stuck.wait("input").state).toBe("blocked");
@@ -168,6 +173,52 @@ describe("blocked", () => {
     expect(report.findings).toMatchObject([{ kind: "blocked", severity: "warning" }]);
     expect(report.findings[0]?.cause).toContain("JSONDecodeError: Expecting value");
     expect((await audit(["skips-invalid"])).verdict).toBe("failed");
+  });
+
+  test.for([
+    ["tombstone", true, "error"],
+    ["tombstone", false, "warning"],
+    ["empty", true, "warning"],
+  ] as const)("at %s, where compaction is %s, has the severity %s", async (row) => {
+    const [variant, isCompacted, severity] = row;
+    const run = new IrregularRun(variant);
+    run.write([run.earlier]);
+    run.crashLoop();
+    run.giveUp();
+    const { findings } = await run.audit({}, new Script({ isCompacted }));
+    expect(findings).toMatchObject([{ kind: "blocked", severity }]);
+  });
+});
+
+describe("of two records that were sent together", () => {
+  function blockedTwice() {
+    const run = new IrregularRun("snappy");
+    const second = run.feedVariant("lz4", 1);
+    run.write([run.earlier, run.before]);
+    run.crashLoop("CodecError: no library for the first");
+    run.skip(run.irregular);
+    run.crashLoop("CodecError: no library for the second");
+    const blocks = async () =>
+      (await run.audit()).findings.filter(({ kind }) => kind === "blocked");
+    return { run, second, blocks };
+  }
+
+  test("each has its own finding, with its own error", async () => {
+    const { run, second, blocks } = blockedTwice();
+    expect(run.liveness.lastStatus).toMatchObject({ block: { input: second } });
+    run.giveUp(second);
+    const [first, next] = await blocks();
+    expect([first?.partition, next?.partition]).toEqual([0, 1]);
+    expect(first?.cause).toContain("for the first");
+    expect(next?.cause).toContain("for the second");
+  });
+
+  test("only the first is blamed if the application returns to it", async () => {
+    const { run, second, blocks } = blockedTwice();
+    run.skip(second);
+    run.crashLoop();
+    run.giveUp();
+    expect(await blocks()).toMatchObject([{ partition: 0 }]);
   });
 });
 
