@@ -1,7 +1,11 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
 import { parseAddress } from "../../../base/address.ts";
 import { type Location, parseLocation, requiresTls } from "../dependencies/location.ts";
-import { withSchemaRegistry } from "../dependencies/schema-registry.ts";
+import {
+  checkFeedIsReadable,
+  type SchemaRegistryOptions,
+  withSchemaRegistry,
+} from "../dependencies/schema-registry.ts";
 import type { Environment, Program } from "../processes/spec.ts";
 import {
   commandLineOf,
@@ -120,11 +124,8 @@ export function withSchemaRegistryAt(
     typeof words === "string" ? routed([words]).command[0] : words && [...routed(words).command];
   const services = Object.entries(project.services).map(([name, service]): [string, Service] => {
     if (roles.get(name) !== "application") return [name, service];
-    const { command, entrypoint, environment = {} } = service;
-    const variables = Object.entries(environment).map(
-      ([key, value]) => [key, value ?? undefined] as const,
-    );
-    const { env } = routed([], Object.fromEntries(variables));
+    const { command, entrypoint } = service;
+    const { env } = routed([], environmentOf(service));
     return [
       name,
       {
@@ -138,6 +139,23 @@ export function withSchemaRegistryAt(
     ];
   });
   return { ...project, services: Object.fromEntries(services) };
+}
+
+/** Throws INVALID_ARGUMENT if the application's containers would look for the feed's schema in another registry. */
+export function checkRegistryOf(
+  { project, roles }: ComposePlan,
+  options: SchemaRegistryOptions,
+): void {
+  const programs = Object.entries(project.services)
+    .filter(([name]) => roles.get(name) === "application")
+    .map(([, each]) => ({ command: [commandLineOf(each)], env: environmentOf(each) }));
+  checkFeedIsReadable(options, programs, !hasSchemaRegistry(project));
+}
+
+function environmentOf({ environment = {} }: Service): Environment {
+  return Object.fromEntries(
+    Object.entries(environment).map(([key, value]) => [key, value ?? undefined]),
+  );
 }
 
 /** Finds URLs, `HOST:PORT`, and pairs of variables such as `PGHOST` and `PGPORT`. */

@@ -14,7 +14,7 @@ import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
-import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
+import type { SchemaRegistryOptions, SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
 import type { ApplicationOptions } from "../options.ts";
 import {
@@ -30,7 +30,7 @@ import { fixedPortsOf, type Project, projectSchema, replicasOf, repositoryOf } f
 import { KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
 import { Relay } from "./relay.ts";
-import { serversOf, withDetour, withSchemaRegistryAt } from "./servers.ts";
+import { checkRegistryOf, serversOf, withDetour, withSchemaRegistryAt } from "./servers.ts";
 import { Startup } from "./startup.ts";
 
 const MAX_REPLICATION_FACTOR = 3;
@@ -38,7 +38,7 @@ const PORT_REMEDY = 'If your own stack has it, stop that with "docker compose st
 
 /** The part of a run's configuration that a Compose project reads and extends. */
 interface StackConfig {
-  readonly options: ApplicationOptions;
+  readonly options: SchemaRegistryOptions;
   readonly spec: ClusterSpec;
   readonly situation: Situation;
   readonly dependencies: readonly DependencySpec[];
@@ -101,6 +101,7 @@ export class ComposeStack implements Deployment {
       instances,
       replicationFactor,
     });
+    checkRegistryOf(plan, config.options);
     await explaining(
       docker(["version"], { signal }),
       (reason) => `Cannot reach the Docker engine (${reason}). Start Docker.`,

@@ -32,7 +32,7 @@ const URL_VARIABLE = /SCHEMA.?REGISTRY.?URL/i;
 /** The number of connections whose owners are looked up. A client without a cache may open one for each record. */
 const MAX_LOOKUPS = 32;
 
-type Options = ApplicationOptions &
+export type SchemaRegistryOptions = ApplicationOptions &
   Pick<DeliveryOptions, "schema" | "keySchema" | "wireFormat"> & {
     readonly schemaRegistryPort?: number | undefined;
   };
@@ -47,7 +47,10 @@ export interface SchemaRegistrySpec {
 }
 
 /** `isShared` tells whether others use the cluster too. Throws INVALID_ARGUMENT. */
-export function schemaRegistrySpecOf(options: Options, isShared: boolean): SchemaRegistrySpec {
+export function schemaRegistrySpecOf(
+  options: SchemaRegistryOptions,
+  isShared: boolean,
+): SchemaRegistrySpec {
   const { schemaRegistry: url, schemaRegistryPort: port = 0, dependencies = [] } = options;
   if (url !== undefined && !(/^https?:\/\/[^,]+$/.test(url) && URL.canParse(url))) {
     const message = "--schema-registry needs one HTTP URL, such as http://localhost:8081.";
@@ -56,31 +59,43 @@ export function schemaRegistrySpecOf(options: Options, isShared: boolean): Schem
   const isDependency = dependencies.some((each) => URL_VARIABLE.test(longFormOf(each).name));
   // The other readers of a shared cluster could not resolve the ids of a registry that ends with the run.
   const setsVariables = url !== undefined || !(isShared || isDependency);
-  if (url === undefined) checkFeedIsReadable(options, setsVariables);
+  // The programs of a Compose project are checked when it has been read.
+  if (options.compose === undefined)
+    checkFeedIsReadable(options, programsOf(options), setsVariables);
   const listen = url?.startsWith("https:") === true ? null : { host: LOOPBACK, port };
   return { url, listen, setsVariables };
 }
 
-function checkFeedIsReadable(options: Options, setsVariables: boolean): void {
-  if (!feedsSchemaIds(options) || learnsOfRegistry(options, setsVariables)) return;
+/** Throws INVALID_ARGUMENT if none of the application's programs could resolve the schema ids of the feed. */
+export function checkFeedIsReadable(
+  options: SchemaRegistryOptions,
+  programs: readonly Program[],
+  setsVariables: boolean,
+): void {
+  if (options.schemaRegistry !== undefined || !feedsSchemaIds(options)) return;
+  if (programs.some((each) => learnsOfRegistry(each, setsVariables))) return;
   const message = `The feed's schema would be in the run's registry, but the application uses another. Name that with --schema-registry, or give the application {${PLACEHOLDER}}.`;
   throw new ClusterError("INVALID_ARGUMENT", message);
 }
 
-function feedsSchemaIds(options: Options): boolean {
+function feedsSchemaIds(options: SchemaRegistryOptions): boolean {
   const { schema, keySchema, wireFormat } = options;
   if ((schema ?? keySchema) === undefined || wireFormat === "plain") return false;
   return feedSpecOf(options)?.topic !== undefined;
 }
 
-/** Whether a process gets the URL of the run's registry, in its command or its variables. */
-function learnsOfRegistry(options: Options, setsVariables: boolean): boolean {
+function programsOf(options: ApplicationOptions): Program[] {
+  return processesOf(options).map(([, { command, env }]) => ({
+    command,
+    env: { ...options.env, ...env },
+  }));
+}
+
+/** Whether a program gets the URL of the run's registry, in its command or its variables. */
+function learnsOfRegistry(program: Program, setsVariables: boolean): boolean {
   const url = `{${PLACEHOLDER}}`;
-  return processesOf(options).some(([, { command, env }]) => {
-    const program = { command, env: { ...options.env, ...env } };
-    const given = withSchemaRegistry(program, url, setsVariables);
-    return [...given.command, ...Object.values(given.env)].some((text) => text?.includes(url));
-  });
+  const { command, env } = withSchemaRegistry(program, url, setsVariables);
+  return [...command, ...Object.values(env)].some((text) => text?.includes(url));
 }
 
 /** Replaces the placeholder. Adds the usual variables, unless the program's own name another registry. */

@@ -67,3 +67,23 @@ test("a relay leads to the container that the reset command has put in the place
   expect(upstreams).toEqual([{ host: "127.0.0.4", port }]);
   expect(stack.warnings.at(-1)).toMatch(/reaches db .* another port is refused: .*"expose"/);
 });
+
+test("a feed does not register its schema where the containers would not look for it", async () => {
+  const registry = { image: "confluentinc/cp-schema-registry:8.0.0" };
+  const load = (changes: object, others: object, schemaRegistry?: string) => {
+    const app = {
+      image: "shop",
+      depends_on: { kafka: { condition: "service_started" } },
+      ...changes,
+    };
+    engine.services = { kafka: { image: "apache/kafka:4.1.0" }, app, ...others };
+    const fed = { feed: "topic:orders", schema: "test/unit/harness/codecs/schemas/order.avsc" };
+    return ComposeStack.load(configOf({ compose: [import.meta.dirname], ...fed, schemaRegistry }));
+  };
+  const environment = { SCHEMA_REGISTRY_URL: "http://own" };
+  await expect(load({}, { registry })).rejects.toThrow("the application uses another");
+  await expect(load({ environment }, {})).rejects.toThrow("the application uses another");
+  await load({}, {});
+  await load({}, { registry }, "http://localhost:8081");
+  await load({ command: ["shop", "{schema-registry}"] }, { registry });
+});
