@@ -56,7 +56,8 @@ export const ABORTED_INPUT: Scenario = {
   play: withFeed(async (run, feed) => {
     if (!(await sendTransactions(run, feed, ["committed", ...spread("aborted")]))) return;
     await feed.whileDrained(async () => {
-      await feed.send(spread("aborted"));
+      const inputs = await feed.send(spread("aborted"));
+      run.log(`The feed aborted ${inputs.filter((input) => input !== null).length} more.`);
       await run.wait(QUIET_MS);
       run.log("For a moment, the marker of an abort was the last entry of a partition.");
     });

@@ -15,6 +15,7 @@ interface Changes {
   readonly jobMs?: number;
   readonly feed?: Partial<FeedControl>;
   readonly timeouts?: Partial<ApplicationTimeouts>;
+  readonly onLog?: (sentence: string) => void;
 }
 
 /** Returns the size of each group of inputs that a scenario sends, and its restarts and skips between them. */
@@ -40,6 +41,7 @@ async function play(name: ScenarioName, { jobMs = 1, ...changes }: Changes) {
   const target = new FakeTarget(["Fetch"]);
   const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
   const log = (sentence: string, isSkipped?: boolean): void => {
+    changes.onLog?.(sentence);
     if (isSkipped === true) steps.push("skip");
     if (sentence.includes("SIGTERM")) steps.push("stop");
   };
@@ -82,4 +84,13 @@ test.for([0, 2])("the bursts end when the application accepts only %i inputs", a
 test("aborted-input has nothing to test if the cluster denies the transactions", async () => {
   const send: FeedControl["send"] = (variants) => Promise.resolve(variants.map(() => null));
   expect(await play("aborted-input", { feed: { send } })).toEqual(["skip"]);
+});
+
+test("aborted-input accounts for each input that it aborts", async () => {
+  const sentences: string[] = [];
+  await play("aborted-input", {
+    feed: { whileDrained: (action) => action() },
+    onLog: (sentence) => void sentences.push(sentence),
+  });
+  expect(sentences.join(" ")).toMatch(/wrote 3 inputs .* aborted 3 more/);
 });
