@@ -3,7 +3,7 @@ import type { RunEvent } from "../../timeline/run-events.ts";
 import { type Call, endOf, hasFailed } from "../calls.ts";
 import { getOrCreate } from "./collections.ts";
 
-/** Of equal calls, the timeline has only the first few of each second. */
+/** The timeline has only the first few equal calls of each second. */
 const SAMPLING_MS = 1_000;
 
 /** The calls to dependencies that have failed, by the inputs whose ids they carry. */

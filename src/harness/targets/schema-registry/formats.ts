@@ -4,9 +4,9 @@ export const SCHEMA_TYPES = ["AVRO", "JSON", "PROTOBUF"] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
 
 export interface Spellings {
-  /** What a client gets by default. */
+  /** The form that a client gets by default. */
   readonly text: string;
-  /** What a client gets with `?format=serialized`. */
+  /** The form that a client gets with `?format=serialized`. */
   readonly serialized: string;
   /** The same for all equal schemas. */
   readonly canonical: string;

@@ -32,7 +32,7 @@ export interface Schema extends Omit<Spellings, "canonical"> {
   readonly id: number;
   /** A hash of the schema's canonical form. */
   readonly guid: string;
-  /** What responses say of it besides its text. */
+  /** The fields that responses have besides its text. */
   readonly attributes: Omit<Definition, "schema">;
   readonly referenced: readonly Schema[];
 }

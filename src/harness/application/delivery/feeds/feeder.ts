@@ -28,7 +28,7 @@ const MAX_CATCH_UP_MS = 50;
 const INPUTS_PER_TICK = 256;
 /** How long `stop` waits for the inputs in flight. */
 const STOP_TIMEOUT_MS = 5_000;
-/** How long `sendNow` goes on. A pipe that nobody reads would hold it up for ever. */
+/** How long `sendNow` goes on. A pipe without a reader would hold it up for ever. */
 const SEND_TIMEOUT_MS = 30_000;
 
 /** Sends consecutive ids through a feed at a limited rate, and reports those that are accepted. */
