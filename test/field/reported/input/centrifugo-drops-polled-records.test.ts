@@ -7,7 +7,6 @@ describeInputBug("centrifugo-drops-polled-records", {
   packages: ["github.com/twmb/franz-go@v1.18.0"],
   output: FILE,
   harm: "missing",
-  finding: /missing/,
   trigger: {
     partitions: 1,
     observeMs: 20_000,

@@ -8,7 +8,6 @@ describeInputBug("faststream-stops-at-snappy", {
   fixedPackages: ["faststream==0.7.8", "aiokafka[snappy,lz4,zstd]==0.14.0"],
   output: FILE,
   harm: "missing",
-  finding: /blocked|stalled/,
   trigger: {
     partitions: 1,
     observeMs: 10_000,

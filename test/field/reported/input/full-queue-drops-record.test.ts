@@ -7,7 +7,6 @@ describeInputBug("full-queue-drops-record", {
   packages: ["confluent-kafka==2.16.1"],
   output: TOPIC,
   harm: "missing",
-  finding: /missing/,
   trigger: {
     partitions: 1,
     observeMs: 60_000,

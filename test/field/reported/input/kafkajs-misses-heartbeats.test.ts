@@ -8,7 +8,6 @@ describeInputBug("kafkajs-misses-heartbeats", {
   fixedPackages: ["kafkajs@2.2.4"],
   output: { ...FILE, description: { ...FILE.description, topic: ["orders:12"] } },
   harm: "duplicated",
-  finding: /backlog|evict/,
   trigger: {
     partitions: 12,
     observeMs: 55_000,

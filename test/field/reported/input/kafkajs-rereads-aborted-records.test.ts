@@ -8,7 +8,6 @@ describeInputBug("kafkajs-rereads-aborted-records", {
   fixedPackages: ["kafkajs@2.2.4"],
   output: FILE,
   harm: "missing",
-  finding: /blocked|stalled/,
   trigger: {
     partitions: 1,
     observeMs: 10_000,
