@@ -107,6 +107,13 @@ export class IrregularInputs {
     }
   }
 
+  /** Whether the last event has brought an input from the partition of this one. */
+  hasPartitionAdvanced({ input }: IrregularInput): boolean {
+    const deliveries = this.#deliveries;
+    const partition = deliveries.partitionOf(input);
+    return deliveries.justArrived.some((each) => deliveries.partitionOf(each) === partition);
+  }
+
   find(input: number): IrregularInput | undefined {
     return this.all.find((each) => each.input === input);
   }

@@ -31,11 +31,7 @@ export class Blocks {
   }
 
   read(event: RunEvent): void {
-    const suspect = this.#inputs.unpassed;
-    // An application may have exited at earlier inputs of the step, and got past them.
-    if (suspect !== this.#suspect || (event.kind === "wait-begin" && event.goal === "input"))
-      this.#exitCount = 0;
-    this.#suspect = suspect;
+    this.#maybeResetExitCount(event);
     if (event.kind === "process-start" || event.kind === "process-exit") {
       if (event.ownCode !== undefined) this.#exitCount += 1;
       this.#lastStartOrExitMs = event.timeMs;
@@ -64,6 +60,17 @@ export class Blocks {
     if (suspect === undefined || sign === null) return status;
     const { input, variant } = suspect;
     return { state: "blocked", block: { input, variant, sign, endMs: nowMs, isSkipped: false } };
+  }
+
+  #maybeResetExitCount(event: RunEvent): void {
+    const suspect = this.#inputs.unpassed;
+    // An application may have exited at earlier inputs of the step, and got past them.
+    const isNew =
+      suspect !== this.#suspect || (event.kind === "wait-begin" && event.goal === "input");
+    // One that exits for another reason, such as a backlog, still gets closer to the input with each start.
+    if (isNew || (suspect !== undefined && this.#inputs.hasPartitionAdvanced(suspect)))
+      this.#exitCount = 0;
+    this.#suspect = suspect;
   }
 
   #readRequest({ request: { api, groups, timestampMs } }: RequestEvent): void {

@@ -83,6 +83,15 @@ describe("blocked", () => {
     expect(run.waitForInput((second) => second <= 3 && run.crash(), 5).state).toBe("recovered");
   });
 
+  test("exits between which the partition advances are no crash loop", () => {
+    const run = new IrregularRun();
+    const crashAndAdvance = (second: number) => {
+      if (second <= 5) run.crash();
+      if (second === 3) run.write([run.before]);
+    };
+    expect(run.waitForInput(crashAndAdvance, 7).state).toBe("recovered");
+  });
+
   test("the exits that the run has requested are no crash loop", () => {
     const run = new IrregularRun();
     expect(run.waitForInput(() => run.restart(), 5).state).toBe("recovered");
