@@ -2,5 +2,4 @@ command: [software/bin/python, sink.py, "{brokers}", subscriber.json]
 reset: psql -c "drop table if exists orders" -c "create table orders (id bigint)"
 topic: [orders:3]
 feed: topic:orders
-rate: 5
 expect: ['exec:psql -Atc "select id from orders"']
