@@ -39,6 +39,8 @@ test("a running cluster gets only the scenarios that leave its brokers and group
     "repeated-input-restart",
     "backlog",
     "long-backlog",
+    "unusual-input",
+    "invalid-input",
   ]);
 });
 
