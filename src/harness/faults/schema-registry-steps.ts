@@ -6,10 +6,9 @@ import type { ActiveRule } from "./dependency.ts";
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
 import type { DependencyFault } from "./plan.ts";
 import type { StepContext } from "./step-context.ts";
+import { REGISTRY_FAULT_MS } from "./steps.ts";
 import { definitionOf } from "./table.ts";
 
-/** How long the fault lasts from the first call on. The three retries of Confluent's clients take up to 7 seconds. */
-export const REGISTRY_FAULT_MS = 8_000;
 /** How often the wait for a call checks whether the run is ending. */
 const POLL_MS = 100;
 

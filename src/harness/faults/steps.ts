@@ -12,6 +12,8 @@ export const COMMITS: readonly TriggerApi[] = ["OffsetCommit", "TxnOffsetCommit"
 export const RETRY_WAIT_MS = 3_000;
 /** How long to wait for a commit. Clients commit automatically every 5 seconds. */
 export const COMMIT_WAIT_MS = 6_000;
+/** How long the schema registry fails from the first call on. Confluent's clients retry for up to 7 seconds. */
+export const REGISTRY_FAULT_MS = 8_000;
 /** How long to wait for a write if a fetch would do as well. */
 export const WRITE_WAIT_MS = 1_000;
 /** Lets a request take effect, and withholds its response for long enough that a crash comes first. */

@@ -7,9 +7,8 @@ import {
   type DependencyStep,
   type HangFault,
 } from "../plan.ts";
-import { REGISTRY_FAULT_MS } from "../schema-registry-steps.ts";
 import type { DependencyScenario } from "../selection.ts";
-import { forServices, isKillable } from "../steps.ts";
+import { forServices, isKillable, REGISTRY_FAULT_MS } from "../steps.ts";
 import type { Situation } from "../types.ts";
 
 /**
