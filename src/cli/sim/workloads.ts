@@ -116,9 +116,11 @@ const AUDIT_WORKLOAD: Workload<AuditRunResult> = {
     );
   },
   countsOf: ({ storedCount }) => ({ "stored records": storedCount }),
-  // Only a command of the user's can find a wrong output.
+  // The simulation has no --check, no invalid input and no backlog, so it cannot cause these three.
   requiredCoverage: {
-    names: FINDING_KINDS.filter((kind) => kind !== "wrong-output"),
+    names: FINDING_KINDS.filter(
+      (kind) => !["wrong-output", "blocked", "overloaded"].includes(kind),
+    ),
     minSeeds: 50,
   },
 };
