@@ -146,7 +146,7 @@ async function unblockApplication({ session, application, log }: StepContext): P
     log(
       outcome === "skipped"
         ? "The application was blocked, so it was stopped, its group was moved past the record, and it was started again."
-        : "The application is blocked, and no move of its group would get it past that input alone, so the run ends.",
+        : "The application is blocked, and moving its group's offset cannot skip only that input, so the run ends.",
     );
   }
   return outcomes.length > 0;
