@@ -98,20 +98,19 @@ export class IrregularInputs {
   }
 
   #noteOvertaken(): void {
-    const deliveries = this.#deliveries;
-    for (const each of this.all) {
-      const partition = deliveries.partitionOf(each.input);
-      each.isOvertaken ||= deliveries.justArrived.some(
-        (input) => input > each.input && deliveries.partitionOf(input) === partition,
-      );
-    }
+    for (const each of this.all)
+      each.isOvertaken ||= this.#arrivalsBeside(each).some((input) => input > each.input);
   }
 
   /** Whether the last event has brought an input from the partition of this one. */
-  hasPartitionAdvanced({ input }: IrregularInput): boolean {
+  hasPartitionAdvanced(irregular: IrregularInput): boolean {
+    return this.#arrivalsBeside(irregular).length > 0;
+  }
+
+  #arrivalsBeside({ input }: IrregularInput): number[] {
     const deliveries = this.#deliveries;
     const partition = deliveries.partitionOf(input);
-    return deliveries.justArrived.some((each) => deliveries.partitionOf(each) === partition);
+    return deliveries.justArrived.filter((each) => deliveries.partitionOf(each) === partition);
   }
 
   find(input: number): IrregularInput | undefined {

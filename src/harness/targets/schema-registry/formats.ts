@@ -1,4 +1,5 @@
 // Decides which schemas are equal, and spells a schema as each client asks for it.
+import { isObject } from "../../codecs/codec.ts";
 
 export const SCHEMA_TYPES = ["AVRO", "JSON", "PROTOBUF"] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
@@ -66,8 +67,4 @@ function partsOf(name: string, defaultNamespace: string): [string, string] {
 export function sortKeys(_key: string, value: unknown): unknown {
   if (!isObject(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

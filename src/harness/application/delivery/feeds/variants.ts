@@ -1,6 +1,7 @@
 // Makes the invalid and unusual variants of an input.
 import { SystemClock } from "../../../../base/clock.ts";
 import type { ProducedRecord } from "../../../../client/producer.ts";
+import { HEADER_BYTES, headerOf } from "../../../codecs/wire-format.ts";
 import type { InputVariant } from "../../../timeline/run-events.ts";
 import { UNUSUAL_VARIANTS } from "../../../timeline/variants.ts";
 import type { Encoding, Inputs } from "./inputs.ts";
@@ -9,9 +10,8 @@ import type { Encoding, Inputs } from "./inputs.ts";
 const LARGE_BYTES = 512 * 1024;
 /** The age of an old record. Retention deletes a segment by its newest record, so this one is safe. */
 const OLD_MS = 3_600_000;
-/** The length of the prefix in Confluent's wire format, and one with an id that no registry has given out. */
-const PREFIX_BYTES = 5;
-const UNKNOWN_PREFIX = Buffer.from([0, 0x7f, 0xff, 0xff, 0xfe]);
+/** A schema id that no registry has given out. */
+const UNKNOWN_SCHEMA_ID = 0x7f_ff_ff_fe;
 const TEXT: Encoding = { format: "text", hasSchemaId: false };
 
 const clock = new SystemClock();
@@ -79,10 +79,10 @@ function varied(
   if (variant === "large") return Buffer.concat([value, Buffer.alloc(LARGE_BYTES, " ")]);
   if (variant === "truncated") return value.subarray(0, Math.ceil(value.length / 2));
   if (variant === "unknown-schema")
-    return Buffer.concat([UNKNOWN_PREFIX, value.subarray(PREFIX_BYTES)]);
+    return Buffer.concat([headerOf(UNKNOWN_SCHEMA_ID), value.subarray(HEADER_BYTES)]);
   if (variant !== "wrong-type") return value;
   // A binary format has no types of its own to get wrong. It gets JSON, as from a producer with another serializer.
-  const prefix = value.subarray(0, encoding.hasSchemaId && isText(encoding) ? PREFIX_BYTES : 0);
+  const prefix = value.subarray(0, encoding.hasSchemaId && isText(encoding) ? HEADER_BYTES : 0);
   return Buffer.concat([prefix, Buffer.from(withWrongTypes(textOf()))]);
 }
 
