@@ -8,6 +8,7 @@ import {
 } from "../../../protocol/records/batch.ts";
 import type { AuditSource, FinalBatch, FinalLog, OpenTransaction } from "../../timeline/source.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
+import type { Deliveries } from "../deliveries.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 import { identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
@@ -40,6 +41,13 @@ export class LogIndexes {
   /** Returns the log of a partition, or undefined if its topic was deleted or it could not be read. */
   of(ref: { readonly topicId: string | null; readonly partition: number }): LogIndex | undefined {
     return this.#byTopicId.get(ref.topicId)?.[ref.partition];
+  }
+
+  /** Returns the log to which the feed has sent an input, or null if there is none. */
+  ofInput({ source, partitions }: Deliveries, input: number): LogIndex | null {
+    const isOwn = ({ topic, partition }: LogIndex): boolean =>
+      topic === source?.topic && partition === partitions[input];
+    return this.all.find(isOwn) ?? null;
   }
 }
 

@@ -58,16 +58,9 @@ export function findAbortedOutputs(
 }
 
 /** The run has aborted these inputs itself, so they do not show that the application's real input has transactions. */
-function excuseAbortedInput(
-  { logs }: Evidence,
-  { source, variants, partitions, offsets }: Deliveries,
-  findings: Findings,
-): void {
-  for (const input of variants.keys()) {
-    const offset = offsets[input] ?? -1;
-    const log = logs.all.find(
-      ({ topic, partition }) => topic === source?.topic && partition === partitions[input],
-    );
-    if (log !== undefined) findings.tallyAt(log, "aborted-read", offset)?.replaced.add(offset);
+function excuseAbortedInput({ logs }: Evidence, deliveries: Deliveries, findings: Findings): void {
+  for (const input of deliveries.variants.keys()) {
+    const [log, offset = -1] = [logs.ofInput(deliveries, input), deliveries.offsets[input]];
+    if (log !== null) findings.tallyAt(log, "aborted-read", offset)?.replaced.add(offset);
   }
 }

@@ -25,7 +25,7 @@ export function findBlocked(
   findings: Findings,
 ): void {
   for (const { input, variant, sign, endMs, isSkipped } of blocks) {
-    const [log, offset] = [logOf(evidence, deliveries, input), deliveries.offsets[input]];
+    const [log, offset] = [evidence.logs.ofInput(deliveries, input), deliveries.offsets[input]];
     const startMs = deliveries.acceptedMs[input] ?? endMs;
     const isCompacted = variant === "tombstone" && log?.isCompacted === true;
     const line = errorLineIn(linesBetween(output, startMs, endMs));
@@ -75,7 +75,7 @@ export function findPassedOver(
       kind: "missing",
       severity: "warning",
       isEndToEnd: true,
-      log: logOf(evidence, deliveries, input),
+      log: evidence.logs.ofInput(deliveries, input),
       clientId: null,
       group: null,
       lastSeen: deliveries.irregular.isCommitted(input) === true ? "committed" : undefined,
@@ -126,10 +126,4 @@ function isRejected(
 
 function linesBetween(output: readonly OutputLine[], acceptedMs: number, endMs: number) {
   return output.filter(({ timeMs }) => acceptedMs - LEAD_MS <= timeMs && timeMs <= endMs);
-}
-
-function logOf({ logs }: Evidence, { source, partitions }: Deliveries, input: number) {
-  const isOwn = ({ topic, partition }: LogIndex): boolean =>
-    topic === source?.topic && partition === partitions[input];
-  return logs.all.find(isOwn) ?? null;
 }
