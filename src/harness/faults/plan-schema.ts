@@ -199,6 +199,7 @@ const scenarios = z.record(
     isDefault: condition.optional(),
     isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
     isOnInput: z.boolean().optional(),
+    mayBlock: z.boolean().optional(),
     isLast: z.boolean().optional(),
     appliesTo: predicate.optional(),
     play: functionOf<Scenario["play"]>(),

@@ -27,6 +27,8 @@ export interface Scenario {
   readonly isDefaultForTopic?: TopicFilter | undefined;
   /** Whether it supplies other input than usual. The scope of a pass names that. */
   readonly isOnInput?: boolean | undefined;
+  /** Whether its input can block the application. It then begins only after the option `check` has passed. */
+  readonly mayBlock?: boolean | undefined;
   /** Whether the scenario changes the cluster for good. As a member of a set, it is played once, after the last round. */
   readonly isLast?: boolean | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */

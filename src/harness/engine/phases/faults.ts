@@ -252,8 +252,7 @@ export class FaultPhase {
   }
 
   #mayBlock(step: PlanStep): boolean {
-    const scenario = "scenario" in step ? this.#config.scenarios.get(step.scenario) : undefined;
-    return scenario?.isOnInput === true && scenario.isLast === true;
+    return "scenario" in step && this.#config.scenarios.get(step.scenario)?.mayBlock === true;
   }
 
   /** A block makes inputs uncertain for the option `check`, which must not hide the harm of earlier faults. */

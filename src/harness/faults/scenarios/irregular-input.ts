@@ -69,6 +69,7 @@ function scenarioOf(
     apis: [...WRITES, ...FETCHES],
     needs: ["application"],
     isOnInput: true,
+    mayBlock: true,
     isLast: true,
     // The record would stay on a shared cluster, where it can block other consumers and the next run.
     appliesTo: (situation) => canFeed(situation) && !situation.isClusterShared,
