@@ -1,5 +1,5 @@
 import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
-import type { RunEvent } from "../../timeline/run-events.ts";
+import type { ProcessEvent, RunEvent } from "../../timeline/run-events.ts";
 import { type Call, endOf, hasFailed } from "../calls.ts";
 import { getOrCreate } from "./collections.ts";
 
@@ -8,8 +8,8 @@ const SAMPLING_MS = 1_000;
 
 /** The calls to dependencies that have failed, by the inputs whose ids they carry. */
 export class FailedCalls {
-  /** When processes of the application have exited, for any reason. An exit ends the calls in flight. */
-  readonly exitsMs: number[] = [];
+  /** The exits of the application's processes, for any reason. An exit ends the calls in flight. */
+  readonly exits: (ProcessEvent & { readonly timeMs: number })[] = [];
   /** For each input, the call of each operation that has ended last. */
   readonly #last = new Map<number, Map<string, Call>>();
   /** For each input, the first failed call that has taken effect, or may have. */
@@ -20,7 +20,7 @@ export class FailedCalls {
   constructor(events: Iterable<RunEvent>) {
     for (const event of events) {
       if (event.kind === "dependency-call") this.#add(event);
-      else if (event.kind === "process-exit") this.exitsMs.push(event.timeMs);
+      else if (event.kind === "process-exit") this.exits.push(event);
     }
   }
 

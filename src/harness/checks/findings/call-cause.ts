@@ -103,7 +103,7 @@ function mayHaveEndedWithProcess(evidence: Evidence, call: Call, commitMs = -Inf
   const hasCommittedBy = (endMs: number): boolean => abandonedMs <= commitMs && commitMs <= endMs;
   const isAtExit = (exitMs: number): boolean =>
     Math.abs(exitMs - abandonedMs) <= FAULT_TIME_SLACK_MS && !hasCommittedBy(exitMs);
-  if (evidence.failedCalls.exitsMs.some(isAtExit)) return true;
+  if (evidence.failedCalls.exits.some(({ timeMs }) => isAtExit(timeMs))) return true;
   return evidence.cluster.faults.some(({ kind, startMs, endMs }) => {
     const lastMs = endMs ?? Infinity;
     if (abandonedMs < startMs - FAULT_TIME_SLACK_MS || abandonedMs > lastMs) return false;

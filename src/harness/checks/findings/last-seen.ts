@@ -21,6 +21,8 @@ export interface StoredSighting extends Copy {
   readonly group: string | null;
   /** The commit that moved past it, even without a fetch. */
   readonly commit: Commit | undefined;
+  /** The commit that moved further than `commit`. */
+  readonly nextCommit: Commit | undefined;
 }
 
 /** Tells from an id's journey how far it came. */
@@ -117,6 +119,7 @@ export class Sightings {
       clientId: reader?.clientId ?? null,
       group: progress?.group ?? null,
       commit,
+      nextCommit: progress && commit && commitPast(progress, commit.offset),
     };
   }
 

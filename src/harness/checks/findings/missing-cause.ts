@@ -8,6 +8,7 @@ import type { Explanation } from "./findings.ts";
 import type { StoredSighting } from "./last-seen.ts";
 import {
   faultNear,
+  hasExitedBetween,
   interruptionAfter,
   isInterruption,
   mainFaultOf,
@@ -67,7 +68,7 @@ export function explainUnreadable(evidence: Evidence, send: Send): Explanation {
 
 export function explainUnconsumed(
   evidence: Evidence,
-  { lastSeen, commit, log, offset, group }: StoredSighting,
+  { lastSeen, commit, nextCommit, log, offset, group }: StoredSighting,
   acceptedMs: number,
 ): Explanation {
   const fault = faultNear(evidence, acceptedMs);
@@ -82,7 +83,9 @@ export function explainUnconsumed(
   }
   if (commit === undefined)
     return { fault, cause: { code: "fetched-without-result" }, fix: READ_TRACE };
-  const restart = restartBetween(evidence, acceptedMs, commit.timeMs);
+  // A process that has exited before its next commit may still have been working on the record, rather than skipping it.
+  const hasExited = hasExitedBetween(evidence, commit.timeMs, nextCommit?.timeMs ?? Infinity);
+  const restart = hasExited ? null : restartBetween(evidence, acceptedMs, commit.timeMs);
   if (restart !== null)
     return {
       fault: restart,
@@ -96,6 +99,6 @@ export function explainUnconsumed(
   return {
     fault,
     cause: { code: "committed-without-result" },
-    fix: fault === null ? READ_TRACE : fix,
+    fix: fault === null && !hasExited ? READ_TRACE : fix,
   };
 }

@@ -42,6 +42,13 @@ export function restartBetween(
   return cluster.faults.find(isBetween) ?? null;
 }
 
+/** Whether a process of the application has exited by itself between these times. */
+export function hasExitedBetween({ failedCalls }: Evidence, fromMs: number, toMs: number): boolean {
+  return failedCalls.exits.some(
+    ({ ownCode, timeMs }) => ownCode !== undefined && fromMs < timeMs && timeMs < toMs,
+  );
+}
+
 /** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */
 export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | null {
   let closest: LedgerFault | null = null;

@@ -235,6 +235,32 @@ describe("missing", () => {
     },
   );
 
+  test.for([
+    ["before", "committed-without-result", "Commit only after the output is acknowledged"],
+    ["after", "dropped-after-restart", "mark a record as seen only after"],
+  ] as const)(
+    "if a restarted process commits past a record, and exits by itself %s its next commit, the cause is %s",
+    async ([when, causeCode, fix]) => {
+      const script = new Script();
+      script.send(IDS, FED);
+      script.join();
+      script.fetch(0, 3);
+      script.wait(30_000);
+      script.fault("application-crash");
+      script.wait(1_000);
+      script.commit(2);
+      const beforeMs = script.wait(30_000);
+      script.wait(1_000);
+      script.commit(4);
+      const timeMs = when === "before" ? beforeMs : script.wait(1_000);
+      const exit = { kind: "process-exit", process: "app", ownCode: 1, timeMs } as const;
+      const runEvents = [...delivered([0, 2, 3]).runEvents, exit];
+      const { findings } = await script.audit({ runEvents });
+      expect(findings).toMatchObject([{ lastSeen: "committed", causeCode }]);
+      expect(JSON.stringify(findings[0]?.fix)).toContain(fix);
+    },
+  );
+
   test("finds a record that a request without a response has stored", async () => {
     const script = new Script();
     script.send(["104"], { result: "no-response", isStored: true });
