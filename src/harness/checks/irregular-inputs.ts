@@ -11,8 +11,10 @@ interface Deliveries {
   readonly partitions: readonly number[];
   readonly offsets: readonly number[];
   readonly justArrived: readonly number[];
+  readonly fetchedTopics: ReadonlySet<string>;
   partitionOf(input: number): number;
   isOwed(input: number): boolean;
+  hasArrived(input: number): boolean;
   isPending(input: number): boolean;
 }
 
@@ -38,6 +40,8 @@ export class IrregularInputs {
   readonly #offsets = new Map<string, readonly CommittedOffset[]>();
   /** The inputs past which the run has moved a group. */
   readonly #skipped = new Set<number>();
+  /** The inputs that the application had dropped when the run gave up on it. */
+  #dropped: ReadonlySet<number> = new Set();
   #step = { first: 0, end: Infinity };
   #inputCountAtWait = 0;
   #hasCheck = false;
@@ -93,8 +97,33 @@ export class IrregularInputs {
     else if (event.kind === "description") this.#hasCheck = event.hasCheck === true;
     else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
     else if (event.kind === "group-moved") this.#skipped.add(event.input);
-    else if (event.kind === "given-up") this.givenUpAt ??= this.find(event.input) ?? null;
+    else if (event.kind === "given-up") this.#giveUp(this.find(event.input));
     this.#noteOvertaken();
+  }
+
+  #giveUp(block: IrregularInput | undefined): void {
+    if (this.givenUpAt !== null || block === undefined) return;
+    this.#dropped = this.#findDropped(block);
+    this.givenUpAt = block;
+  }
+
+  /**
+   * Returns the pending inputs from before the last wait that are committed, and that a later input of their partition
+   * has overtaken. A commit alone shows nothing, because the input may wait in an outbox.
+   */
+  #findDropped(block: IrregularInput): Set<number> {
+    const [deliveries, dropped] = [this.#deliveries, new Set<number>()];
+    // A later stage, even one without commits or outside Kafka, may hold up some inputs of a partition and deliver others.
+    const isSingleStage = !this.hasLaterStage && deliveries.fetchedTopics.size <= 1;
+    if (!isSingleStage || this.isCommitted(block.input) !== false) return dropped;
+    const advanced = new Set<number>();
+    for (let input = deliveries.ids.length - 1; input >= block.firstUnsettled; input -= 1) {
+      const partition = deliveries.partitionOf(input);
+      const isPassed = advanced.has(partition) && this.isCommitted(input) === true;
+      if (deliveries.hasArrived(input)) advanced.add(partition);
+      else if (isPassed && input < this.#inputCountAtWait) dropped.add(input);
+    }
+    return dropped;
   }
 
   #noteOvertaken(): void {
@@ -160,7 +189,7 @@ export class IrregularInputs {
    */
   isHeldUp(input: number): boolean {
     const { givenUpAt } = this;
-    if (givenUpAt === null) return false;
+    if (givenUpAt === null || this.#dropped.has(input)) return false;
     // A later stage may have stopped at an earlier one on only some of its partitions.
     const first = this.all.find(({ step }) => this.hasLaterStage && step === givenUpAt.step);
     if (input >= (first ?? givenUpAt).firstUnsettled) return true;

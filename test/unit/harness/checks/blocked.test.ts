@@ -244,6 +244,53 @@ describe("blocked-is-not-missing", () => {
     expect(owed()).toEqual([false, false, false]);
   });
 
+  describe("when the run gives up, a neighbour in another partition", () => {
+    function blockedBeside({ isCommitted = true, isOvertaken = true, isBlockCommitted = false }) {
+      const run = new IrregularRun();
+      const [neighbour, next] = [run.feed(1)[0]!, run.feed(1)[0]!];
+      run.write([run.earlier, run.before, ...(isOvertaken ? [next] : [])]);
+      run.crashLoop();
+      const last = isBlockCommitted ? run.after : run.before;
+      run.commitUpTo([last, isCommitted ? next : run.earlier]);
+      return { run, neighbour };
+    }
+
+    test("is missing if it is committed and overtaken", async () => {
+      const { run, neighbour } = blockedBeside({});
+      run.giveUp();
+      expect((await run.audit()).findings).toMatchObject([
+        { kind: "missing", severity: "error", sampleIds: [run.deliveries.ids[neighbour]] },
+        { kind: "blocked" },
+      ]);
+    });
+
+    test.for([
+      ["it is not committed", { isCommitted: false }],
+      ["it may wait in an outbox", { isOvertaken: false }],
+      ["the block is behind the consumer", { isBlockCommitted: true }],
+    ] as const)("is not owed if %s", ([, options]) => {
+      const { run, neighbour } = blockedBeside(options);
+      run.giveUp();
+      expect(run.deliveries.isOwed(neighbour)).toBe(false);
+    });
+
+    test("is not owed if a later stage without commits may have it", () => {
+      const { run, neighbour } = blockedBeside({});
+      run.deliveries.fetchedTopics.add("orders").add("parsed");
+      run.giveUp();
+      expect(run.deliveries.isOwed(neighbour)).toBe(false);
+    });
+
+    test("is not owed if it was sent during the wait, and may be in flight", () => {
+      const { run } = blockedBeside({});
+      const [recent, next] = [run.feed(1)[0]!, run.feed(1)[0]!];
+      run.write([next]);
+      run.commitUpTo([run.before, next]);
+      run.giveUp();
+      expect(run.deliveries.isOwed(recent)).toBe(false);
+    });
+  });
+
   test("a group is moved only if that skips no other pending input", () => {
     const run = new IrregularRun();
     expect(run.deliveries.irregular.canSkip(run.irregular)).toBe(false);
