@@ -136,6 +136,19 @@ export class IrregularInputs {
     return this.#arrivalsBeside(irregular).length > 0;
   }
 
+  /** Whether the last event has brought an input whose partition has no earlier one of the step pending. */
+  get hasAdvancedInOrder(): boolean {
+    const deliveries = this.#deliveries;
+    const [arrived, stuck] = [new Set(deliveries.justArrived), new Set<number>()];
+    if (this.all.length === 0 || arrived.size === 0) return false;
+    for (let input = this.#step.first; input < deliveries.ids.length; input += 1) {
+      const partition = deliveries.partitionOf(input);
+      if (deliveries.isPending(input)) stuck.add(partition);
+      else if (arrived.has(input) && !stuck.has(partition)) return true;
+    }
+    return false;
+  }
+
   #arrivalsBeside({ input }: IrregularInput): number[] {
     const deliveries = this.#deliveries;
     const partition = deliveries.partitionOf(input);

@@ -67,9 +67,13 @@ export class Blocks {
     // An application may have exited at earlier inputs of the step, and got past them.
     const isNew =
       suspect !== this.#suspect || (event.kind === "wait-begin" && event.goal === "input");
-    // One that exits for another reason, such as a backlog, still gets closer to the input with each start.
-    if (isNew || (suspect !== undefined && this.#inputs.hasPartitionAdvanced(suspect)))
-      this.#exitCount = 0;
+    // One that exits for another reason, such as a backlog, still gets further with each start.
+    // Once it is past the input, only a later stage can be blocked, which leaves inputs behind.
+    const hasAdvanced =
+      suspect === undefined
+        ? this.#inputs.hasAdvancedInOrder
+        : this.#inputs.hasPartitionAdvanced(suspect);
+    if (isNew || hasAdvanced) this.#exitCount = 0;
     this.#suspect = suspect;
   }
 

@@ -92,6 +92,26 @@ describe("blocked", () => {
     expect(run.waitForInput(crashAndAdvance, 7).state).toBe("recovered");
   });
 
+  test.for([
+    ["are no crash loop while a partition delivers in order", 0, "recovered"],
+    ["are a crash loop if an input stays behind, as in a later stage", 1, "blocked"],
+  ] as const)("exits after the partition has got past the record %s", ([, stuckCount, state]) => {
+    const run = new IrregularRun();
+    run.write([run.before, run.after]);
+    // The application does not get to this partition, which shows nothing.
+    run.feed(2);
+    const backlog = run.feed(1, 1, 1, 1, 1, 1, 1).slice(stuckCount);
+    const crashAndAdvance = (second: number) => {
+      if (second <= 5) run.crash();
+      run.write(backlog.splice(0, 1));
+    };
+    const status = run.waitForInput((second) => {
+      crashAndAdvance(second);
+      if (second === 7) run.write(run.feed(2));
+    }, 7);
+    expect(status.state).toBe(state);
+  });
+
   test("the exits that the run has requested are no crash loop", () => {
     const run = new IrregularRun();
     expect(run.waitForInput(() => run.restart(), 5).state).toBe("recovered");
