@@ -3,7 +3,8 @@ from confluent_kafka import KafkaException
 
 import shop
 
-producer = shop.producer_of({"transactional.id": "shop"})
+# With the default strategy, send_offsets_to_transaction() can hang after an outage (librdkafka#5511).
+producer = shop.producer_of({"transactional.id": "shop", "metadata.recovery.strategy": "none"})
 producer.init_transactions()
 consumer = shop.consumer_of({"enable.auto.commit": False})
 
