@@ -65,6 +65,7 @@ export type {
   RunPhase,
   RunProgress,
 } from "./harness/report/reporter.ts";
+export type { LikelyFinding } from "./harness/checks/likely-findings.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
 export type { DependencyOptions } from "./harness/application/dependency-option.ts";
 export type { ApplicationOptions, ProcessOptions } from "./harness/application/options.ts";

@@ -37,6 +37,8 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly recoveryTimeoutMs?: number | undefined;
   /** How long a command that is not a service may run on after the recovery, in milliseconds. Default: 60,000. */
   readonly commandTimeoutMs?: number | undefined;
+  /** Whether to play no further fault once the sinks show a loss or a forbidden duplicate. The audit still decides. */
+  readonly bail?: boolean | undefined;
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
   /** The directory for the report files and the saved run, which replace an earlier run's. Default: nothing is written. */

@@ -11,6 +11,8 @@ import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { processesOf, type Routes, sharedEnvironmentOf } from "../application/processes/spec.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
+import { failingKindsOf } from "../checks/findings/doubts.ts";
+import { LikelyFindings } from "../checks/likely-findings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Reporter, RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
@@ -106,6 +108,7 @@ export function partsOf(
       state,
       recovery,
       strategy,
+      likely: likelyFindingsOf(cluster, outputs, recovery),
       waitForCheck: (signal) => waitForCheck({ state, tracker, recovery }, signal),
       target: aimedAt(application, owned.target),
       application: {
@@ -138,6 +141,18 @@ export function partsOf(
     config,
   );
   return { ...outputs, ...parts, monitor: state, faults, recovery, phases, shared };
+}
+
+function likelyFindingsOf(
+  { config }: TrialCluster,
+  { timeline, announcer }: TrialOutputs,
+  { sinks }: Recovery,
+): LikelyFindings {
+  return timeline.follow(
+    new LikelyFindings(sinks, failingKindsOf(config.options), (finding) =>
+      announcer.reporters.emit((each) => each.onLikelyFinding?.(finding)),
+    ),
+  );
 }
 
 /** Creates the application, and what surrounds it: its input, its output and its dependencies. */

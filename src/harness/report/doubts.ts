@@ -23,6 +23,10 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: describeLimit(target, limit),
     remedy: `${WITHOUT_UNSUPPORTED[origin]} --target holdfast, which can do all of them.`,
   }),
+  bailed: () => ({
+    reason: "No further fault followed the first likely finding (--bail).",
+    remedy: "Leave out --bail to play the whole plan.",
+  }),
   "steps-left-out": ({ count, total, error }) => ({
     reason: `The replay left out ${count} of the plan's ${total} steps: ${error}`,
     remedy: "To play the whole plan, use --target holdfast.",

@@ -1,11 +1,12 @@
 import type { TalliedFinding } from "../checks/findings/findings.ts";
+import type { LikelyFinding } from "../checks/likely-findings.ts";
 import type { FindingKind, LastSeen } from "../checks/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
 import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "./causes.ts";
 import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
-import { agree, list, partitionName, quote, records } from "./text.ts";
+import { agree, countOf, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
 
 interface KindWords {
@@ -172,4 +173,12 @@ function describeStall({ count, explanation: { cause } }: Facts): string {
     `${agree(stalls.length, "Process", "Processes")} ${names} made no progress for ${Math.round(durationMs / 1000)} s, with ` +
     `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.`
   );
+}
+
+/** For example "Likely finding: 3 accepted records missing after application-crash." Null is a finding taken back. */
+export function describeLikelyFinding(finding: LikelyFinding | null): string {
+  if (finding === null) return "The records that seemed to be missing have arrived.";
+  const [{ noun, fate }, { count, steps }] = [FINDING_WORDS[finding.kind], finding];
+  const time = steps.length === 0 ? "before any fault" : `after ${list(steps)}`;
+  return `Likely finding: ${countOf(count, noun)} ${fate} ${time}.`;
 }

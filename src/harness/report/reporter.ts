@@ -1,4 +1,5 @@
 // The report of a run, and the interface through which a run tells its progress.
+import type { LikelyFinding } from "../checks/likely-findings.ts";
 import type { FindingKind } from "../checks/types.ts";
 import type { AuditReport } from "./types.ts";
 import type { ScenarioResult } from "../faults/types.ts";
@@ -81,6 +82,8 @@ export interface Reporter {
   onNextSteps?(names: readonly string[]): void;
   /** A scenario or fault has ended. */
   onStepEnd?(result: ScenarioResult): void;
+  /** The sinks show harm that will probably fail the run. Null takes that back, because the inputs have arrived. */
+  onLikelyFinding?(finding: LikelyFinding | null): void;
   /** Called about twice a second. */
   onProgress?(progress: RunProgress): void;
   /** Something has happened that the report's `warnings` will list. */

@@ -1,4 +1,5 @@
 import { type Clock, SystemClock } from "../../base/clock.ts";
+import { describeLikelyFinding } from "./findings.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
@@ -78,6 +79,7 @@ export function terminalReporter(
       terminal.showStatus?.("");
       if (text !== "") isMidLine = !text.endsWith("\n");
     },
+    onLikelyFinding: (finding) => log(describeLikelyFinding(finding)),
     onWarning: log,
     onExit: ({ exitStatus }) => log(`The command ${exitStatus}.`),
     onEnd: (report) => printReport(terminal, report, htmlPath),

@@ -101,7 +101,7 @@ export interface PhaseEvent {
  */
 export type WaitBeginEvent = { readonly kind: "wait-begin" } & WaitGoal;
 export type WaitGoal =
-  | { readonly goal: "recovery" | "catch-up" | "input" | "check" | "end" }
+  | { readonly goal: "recovery" | "catch-up" | "left-behind" | "input" | "check" | "end" }
   | FailoverGoal;
 
 /** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
@@ -141,6 +141,7 @@ export interface EngineErrorEvent {
 /** A part of the run has not been carried out as described. The run goes on, but cannot pass. */
 export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
 export type Obstacle =
+  | { readonly code: "bailed" }
   | {
       readonly code: "steps-left-out";
       readonly count: number;

@@ -6,8 +6,9 @@ import { Blocks } from "./blocks.ts";
 import { CheckWait } from "./check-wait.ts";
 import { Completion } from "./completion.ts";
 import { FailoverWait } from "./failover-wait.ts";
+import type { LeftBehind } from "./left-behind.ts";
 import type { Block, LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
-import { type AfterFault, DrainWait, exitWait, RecoveryWait } from "./waits.ts";
+import { type AfterFault, DrainWait, exitWait, LeftBehindWait, RecoveryWait } from "./waits.ts";
 import { Work } from "./work.ts";
 
 /** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
@@ -76,6 +77,10 @@ export class Liveness {
     return this.#work.deliveries;
   }
 
+  get leftBehind(): LeftBehind {
+    return this.#work.leftBehind;
+  }
+
   get aggregate(): Aggregate {
     return this.#work.aggregate;
   }
@@ -97,7 +102,9 @@ export class Liveness {
   statusAt(nowMs: number): WaitStatus {
     const wait = must(this.#current, "a wait has begun");
     const status = wait.statusAt(nowMs);
-    const isAboutInput = !(wait instanceof FailoverWait || wait instanceof CheckWait);
+    const isAboutInput = ![FailoverWait, CheckWait, LeftBehindWait].some(
+      (type) => wait instanceof type,
+    );
     return isAboutInput ? this.#blocks.statusOf(status, nowMs) : status;
   }
 
@@ -162,6 +169,7 @@ export class Liveness {
     const work = this.#work;
     if (event.goal === "failover") return new FailoverWait(work, event, beginMs);
     if (event.goal === "check") return new CheckWait(work, beginMs);
+    if (event.goal === "left-behind") return new LeftBehindWait(work, beginMs);
     if (event.goal === "end")
       return work.run.isService
         ? new DrainWait(work, beginMs, this.#afterFault)
@@ -180,10 +188,20 @@ export class Liveness {
     // `Aggregate` decides what follows from it.
     if (wait instanceof CheckWait) return;
     this.#pauses.push(...wait.pauses);
-    if (wait === this.#afterFault?.wait) this.#afterFault.status = status;
-    else if (!(wait instanceof FailoverWait)) this.#endDrain(status, timeMs);
+    if (wait === this.#afterFault?.wait) this.#endRecovery(this.#afterFault, status, timeMs);
+    else if (wait instanceof LeftBehindWait) {
+      if (status.state === "overdue") this.leftBehind.onOverdue();
+    } else if (!(wait instanceof FailoverWait)) this.#endDrain(status, timeMs);
     else if (status.state !== "recovered" && status.state !== "waiting")
       this.#failovers.push(status);
+  }
+
+  /** A command, or a service without new input, has not shown that it has gone past the old. */
+  #endRecovery(afterFault: AfterFault, status: WaitStatus, endMs: number): void {
+    afterFault.status = status;
+    if (status.state !== "recovered" || status.isIdle === true) return;
+    if (this.#work.run.isService && this.#work.hasSink)
+      this.leftBehind.onRecovery(afterFault.wait.firstNewInput, endMs);
   }
 
   /** A stall that has ended before the application is stopped was a pause (rule `slow-is-not-stalled`). */

@@ -15,8 +15,8 @@ export class Progress {
   readonly work: Work;
   readonly beginMs: number;
   readonly deadline: Deadline;
+  readonly firstNewInput: number;
   readonly #awaitsCommits: boolean;
-  readonly #firstNewInput: number;
   readonly #firstOutputCount: number;
   readonly #oldPartitions: ReadonlySet<number>;
   /** The partitions that have got new input, and whether any of it has arrived. */
@@ -31,7 +31,7 @@ export class Progress {
     this.beginMs = beginMs;
     this.deadline = new Deadline(work, beginMs);
     this.#awaitsCommits = awaitsCommits;
-    this.#firstNewInput = work.inputCount;
+    this.firstNewInput = work.inputCount;
     this.#firstOutputCount = work.deliveries.arrivalCount;
     this.#oldPartitions = new Set(work.partitions);
     this.#counters.add(this.#readCounters());
@@ -42,7 +42,7 @@ export class Progress {
   }
 
   get isOldInputPending(): boolean {
-    return this.work.oldestPending < this.#firstNewInput;
+    return this.work.oldestPending < this.firstNewInput;
   }
 
   get hasNewInput(): boolean {
@@ -122,9 +122,9 @@ export class Progress {
     for (const input of deliveries.justArrived) {
       const partition = deliveries.partitionOf(input);
       hasProgressed ||=
-        input < this.#firstNewInput ||
+        input < this.firstNewInput ||
         (this.#oldPartitions.has(partition) && this.#hasDelivered.get(partition) === false);
-      if (input >= this.#firstNewInput) this.#hasDelivered.set(partition, true);
+      if (input >= this.firstNewInput) this.#hasDelivered.set(partition, true);
     }
     return hasProgressed;
   }
@@ -145,7 +145,7 @@ export class Progress {
   /** A replay is progress until new input arrives. So are the awaited commits, and the work on a backlog. */
   #readCounters(): string {
     const { deliveries, traffic } = this.work;
-    const maxCount = this.#firstOutputCount + MAX_REPLAY_COUNT * this.#firstNewInput;
+    const maxCount = this.#firstOutputCount + MAX_REPLAY_COUNT * this.firstNewInput;
     const hasNewArrival = [...this.#hasDelivered.values()].includes(true);
     const outputCount = hasNewArrival ? -1 : Math.min(deliveries.arrivalCount, maxCount);
     const lagging = this.#awaitsCommits ? this.laggingGroups : [];

@@ -59,6 +59,16 @@ export class RecoveryWait extends Progress {
   }
 }
 
+/** The wait between two faults for the inputs that earlier ones have left behind. The feed goes on meanwhile. */
+export class LeftBehindWait extends Progress {
+  statusAt(nowMs: number): WaitStatus {
+    const { leftBehind, timeoutMs } = this.work;
+    if (leftBehind.awaited.length === 0) return RECOVERED;
+    const endMs = Math.min(this.deadline.timeMs, leftBehind.deadlineOf(timeoutMs));
+    return nowMs <= endMs ? WAITING : OVERDUE;
+  }
+}
+
 /** The wait after the last fault, and the status with which it has ended. */
 export interface AfterFault {
   readonly wait: RecoveryWait;
@@ -77,8 +87,7 @@ export class DrainWait extends Progress {
   statusAt(nowMs: number): WaitStatus {
     const { work, deadline } = this;
     if (!this.isOldInputPending && this.laggingGroups.length === 0) return RECOVERED;
-    const endMs = this.#hasHadItsTime ? deadline.lastProgressMs + QUIET_MS : deadline.timeMs;
-    if (nowMs <= endMs) return WAITING;
+    if (nowMs <= this.#endMs) return WAITING;
     const waitedMs = nowMs - deadline.lastProgressMs;
     return (
       findBlindSpot(this, nowMs) ??
@@ -88,6 +97,14 @@ export class DrainWait extends Progress {
         ? this.#overdue
         : unknown({ code: "no-progress", waitedMs, hasSink: false }))
     );
+  }
+
+  get #endMs(): number {
+    const [{ leftBehind, timeoutMs }, { deadline }] = [this.work, this];
+    const quietMs = deadline.lastProgressMs + QUIET_MS;
+    if (this.#hasHadItsTime) return quietMs;
+    if (!leftBehind.areOnlyOnesPending || this.laggingGroups.length > 0) return deadline.timeMs;
+    return Math.min(deadline.timeMs, Math.max(quietMs, leftBehind.deadlineOf(timeoutMs)));
   }
 
   get #overdue(): WaitStatus {

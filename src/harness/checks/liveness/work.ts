@@ -3,6 +3,7 @@ import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
 import { Aggregate } from "../aggregate.ts";
 import { Deliveries } from "../deliveries.ts";
 import { Traffic } from "../traffic.ts";
+import { LeftBehind } from "./left-behind.ts";
 import { Starts } from "./starts.ts";
 
 /** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
@@ -19,6 +20,7 @@ export class Work {
   readonly deliveries = new Deliveries();
   readonly aggregate = new Aggregate();
   readonly starts = new Starts();
+  readonly leftBehind = new LeftBehind(this.deliveries, this.starts);
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
   #run: RunBeginEvent | undefined;
@@ -80,13 +82,13 @@ export class Work {
   }
 
   read(event: RunEvent): void {
-    for (const reader of [this.traffic, this.deliveries, this.aggregate, this.starts])
-      reader.read(event);
+    const { traffic, deliveries, aggregate, starts, leftBehind } = this;
+    for (const reader of [traffic, deliveries, aggregate, starts, leftBehind]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
     else if (event.kind === "input")
       this.partitions.add(this.deliveries.partitionOf(this.inputCount - 1));
-    const { justArrived, acceptedMs } = this.deliveries;
+    const { justArrived, acceptedMs } = deliveries;
     for (const input of this.#hasHadFault ? [] : justArrived) {
       const latencyMs = event.timeMs - (acceptedMs[input] ?? Infinity);
       this.#maxLatencyMs = Math.max(this.#maxLatencyMs, latencyMs);

@@ -218,6 +218,12 @@ export const PLAN_OPTIONS = {
     defaultHelp: "one round",
     save: save.asIs,
   },
+  bail: {
+    type: values.boolean,
+    flag: "--bail",
+    help: "Play no further fault after the first failure",
+    save: save.never,
+  },
 };
 
 export const FAULT_OPTIONS = {

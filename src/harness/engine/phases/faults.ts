@@ -2,6 +2,7 @@
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
+import type { LikelyFindings } from "../../checks/likely-findings.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import { isFatalStep } from "../../faults/outcomes/catalogue.ts";
 import { isFaultStep, type PlanStep, withoutSteps } from "../../faults/plan.ts";
@@ -35,6 +36,7 @@ export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenar
   readonly state: LiveState;
   readonly recovery: Recovery;
   readonly strategy: Strategy;
+  readonly likely: Pick<LikelyFindings, "current">;
   /** Resolves with whether the option `check` passes, if there is one. */
   readonly waitForCheck?: (signal: AbortSignal) => Promise<boolean>;
 }
@@ -198,7 +200,7 @@ export class FaultPhase {
         return;
       }
       await playing;
-      if (!(await this.#waitForRecovery(signal))) return;
+      if (!(await this.#waitForRecovery(signal)) || (await this.#bails(signal))) return;
     }
   }
 
@@ -255,10 +257,22 @@ export class FaultPhase {
     return "scenario" in step && this.#config.scenarios.get(step.scenario)?.mayBlock === true;
   }
 
-  /** A block makes inputs uncertain for the option `check`, which must not hide the harm of earlier faults. */
+  /** A block may end the run at once, and makes inputs uncertain, so the harm of earlier faults must be known first. */
   async #beginIfRight(points: readonly Point[], signal: AbortSignal): Promise<void> {
-    if ((await this.#dependencies.waitForCheck?.(signal)) !== false)
-      await this.#begin(points, ignore);
+    const { recovery, waitForCheck } = this.#dependencies;
+    await recovery.waitForLeftBehind(signal);
+    if ((await waitForCheck?.(signal)) !== false) await this.#begin(points, ignore);
+  }
+
+  /** The option `bail`: waits for the inputs that were left behind, and resolves with whether the faults end here. */
+  async #bails(signal: AbortSignal): Promise<boolean> {
+    const { recovery, likely, timeline } = this.#dependencies;
+    if (this.#config.options.bail !== true) return false;
+    if (recovery.sinks.leftBehind.awaited.some(({ mayBeExcused }) => !mayBeExcused))
+      await recovery.waitForLeftBehind(signal);
+    if (likely.current === null) return false;
+    timeline.append({ kind: "obstacle", code: "bailed" });
+    return true;
   }
 
   #nextPoints(): readonly Point[] {

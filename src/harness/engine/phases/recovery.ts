@@ -34,6 +34,11 @@ export class Recovery {
     return this.#liveness.timeoutMs;
   }
 
+  /** What the sinks show so far. It is current for each reader that follows the timeline after this. */
+  get sinks(): Pick<Liveness, "deliveries" | "leftBehind"> {
+    return this.#liveness;
+  }
+
   /** Whether the application has stalled after the last fault. */
   get isStalled(): boolean {
     return this.#liveness.isStalled;
@@ -65,6 +70,12 @@ export class Recovery {
   async waitAfterFault(catchUp: boolean, signal: AbortSignal): Promise<boolean> {
     await this.#wait({ goal: catchUp ? "catch-up" : "recovery" }, signal);
     return this.hasRecovered;
+  }
+
+  /** Waits until the inputs that faults have left behind have arrived, or have had their time. */
+  async waitForLeftBehind(signal: AbortSignal): Promise<void> {
+    if (this.#liveness.leftBehind.awaited.length > 0)
+      await this.#wait({ goal: "left-behind" }, signal);
   }
 
   /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */

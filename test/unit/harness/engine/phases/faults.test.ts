@@ -59,7 +59,7 @@ test.for([
     application: null,
     timeline: { append: ignore },
     state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
-    recovery: { waitAfterFault: () => Promise.resolve(true) },
+    recovery: { waitAfterFault: () => Promise.resolve(true), waitForLeftBehind: ignore },
     waitForCheck: () => Promise.resolve(passes),
     onNext: (next: readonly string[]) => begun.push(...next),
     onResult: ignore,
@@ -69,3 +69,39 @@ test.for([
   );
   expect(begun).toEqual(names);
 });
+
+test.for([
+  [true, false, ["lost-ack"]],
+  [true, true, ["lost-ack", "leader-move"]],
+  [false, false, ["lost-ack", "leader-move"]],
+] as const)(
+  "bail: %s, and the input that was left behind arrives: %s",
+  async ([bail, arrives, names]) => {
+    const config = configOf({ command: ["app"], service: true, bail });
+    const begun: string[] = [];
+    const points = ["lost-ack", "leader-move"].map((id): Point => ({
+      id,
+      steps: [{ scenario: id }],
+    }));
+    const likely: { current: object | null } = { current: {} };
+    const dependencies = {
+      strategy: Object.assign(new Rounds([], 1, config), { next: () => points.splice(0, 1) }),
+      target: new FakeTarget([]),
+      application: null,
+      timeline: { append: ignore },
+      state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
+      likely,
+      recovery: {
+        waitAfterFault: () => Promise.resolve(true),
+        sinks: { leftBehind: { awaited: [{ mayBeExcused: false }] } },
+        waitForLeftBehind: () => arrives && (likely.current = null),
+      },
+      onNext: (next: readonly string[]) => begun.push(...next),
+      onResult: ignore,
+    } as unknown as FaultPhaseDependencies;
+    await new FaultPhase(dependencies, { ...config, durationMs: 0 }).play(
+      new AbortController().signal,
+    );
+    expect(begun).toEqual(names);
+  },
+);
