@@ -7,6 +7,8 @@ import type { Traffic } from "./traffic.ts";
 const VISIBILITY_MS = 500;
 /** The number of recent pauses between commits from which their interval is estimated. */
 const GAP_COUNT = 15;
+/** A first commit that comes sooner after the first fetch shows no interval. Kafka Streams commits at once, and then rarely. */
+const MIN_FIRST_GAP_MS = 3_000;
 
 /** The inputs of one partition that a commit has passed, and whose output has not arrived. */
 interface Passed {
@@ -48,9 +50,18 @@ export class EarlyCommits implements OutputView {
     );
   }
 
-  /** It is the median, because faults delay some commits. */
+  /** It is the median, because faults delay some commits. Before the second commit, it is the wait for the first. */
   get commitIntervalMs(): number {
-    return this.#gapsMs.toSorted((a, b) => a - b)[this.#gapsMs.length >> 1] ?? 0;
+    const medianMs = this.#gapsMs.toSorted((a, b) => a - b)[this.#gapsMs.length >> 1];
+    const firstMs = this.#firstCommitMs - Math.min(...this.#traffic.firstFetchesMs.values());
+    return medianMs ?? (firstMs >= MIN_FIRST_GAP_MS && firstMs < Infinity ? firstMs : 0);
+  }
+
+  get isLearningInterval(): boolean {
+    const { uncommittedGroups, committingGroups } = this.#traffic;
+    const hasGroup = uncommittedGroups.length + committingGroups.length > 0;
+    const hasTopicFeed = (this.#deliveries.source?.topic ?? null) !== null;
+    return hasGroup && hasTopicFeed && this.#gapsMs.length === 0 && this.commitIntervalMs === 0;
   }
 
   get watchedMs(): number {

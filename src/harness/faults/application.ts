@@ -96,6 +96,8 @@ export interface OutputView {
   readonly watchedMs: number;
   /** The typical time between two commits of a client, or 0 if it is not known. */
   readonly commitIntervalMs: number;
+  /** Whether a group may read the input, and its commits have not shown their interval yet. */
+  readonly isLearningInterval: boolean;
   carriesCommits(clientPort: number): boolean;
 }
 

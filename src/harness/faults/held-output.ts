@@ -60,6 +60,13 @@ export async function waitForEarlyCommit(
   return null;
 }
 
+/** Lets all requests proceed until the interval of the commits is known, or for `timeoutMs`. A hold must outlast it. */
+export async function learnCommitInterval(run: ScenarioRun, timeoutMs: number): Promise<void> {
+  const endMs = run.elapsedMs() + timeoutMs;
+  while (run.output?.isLearningInterval && run.elapsedMs() < endMs && !(await run.isCancelled()))
+    await run.allowTraffic(POLL_MS);
+}
+
 /**
  * Gives a sink topic a second leader, if earlier faults have left it only one. A broker serves the requests of a
  * connection in order, so a held write would otherwise hold those to all partitions.
@@ -80,7 +87,8 @@ export async function spreadLeaders(run: ScenarioRun): Promise<void> {
  */
 export async function periodicCommit(run: ScenarioRun): Promise<HeldRequest | null> {
   const { watchedMs = 0, commitIntervalMs = 0 } = run.output ?? {};
-  if (!canHoldOutput(run) || watchedMs === 0 || commitIntervalMs > COMMIT_WAIT_MS) return null;
+  const hasCommitted = watchedMs > 0 || commitIntervalMs > 0;
+  if (!canHoldOutput(run) || !hasCommitted || commitIntervalMs > COMMIT_WAIT_MS) return null;
   const endMs = run.elapsedMs() + COMMIT_WAIT_MS;
   while (run.elapsedMs() < endMs) {
     // Waiting for writes too keeps the one that follows the commit from slipping through.

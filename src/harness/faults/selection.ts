@@ -15,6 +15,28 @@ export const SCENARIO_SETS: ReadonlyMap<
   ["none", () => false],
 ]);
 
+/**
+ * The scenarios with which a set begins for a service. They can all end its process, and the wait for a missing id
+ * starts again with each process, so that wait overlaps with the scenarios after these. Those that expose the most
+ * mistakes in a second come first (docs/reference/scenario-matrix.md).
+ */
+const FIRST_FOR_SERVICES: readonly string[] = [
+  "application-crash",
+  "dependency-error",
+  "dependency-error-once",
+  "dependency-down",
+  "dependency-lost-response",
+  "application-crash-before-commit",
+  "revocation",
+  "application-restart",
+  "record-too-large",
+  "aborted-transaction",
+  "schema-registry-error",
+  "application-freeze",
+  "application-scale",
+  "backlog",
+];
+
 /** The shortest wait for a request. Clients commit offsets automatically every 5 seconds. */
 const MIN_REQUEST_TIMEOUT_MS = 12_000;
 
@@ -62,6 +84,12 @@ export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situa
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
 }
 
+/** Returns a number that is lower for a scenario that a service gets earlier. It is the same for all that come late. */
+export function priorityOf(name: string): number {
+  const index = FIRST_FOR_SERVICES.indexOf(name);
+  return index === -1 ? FIRST_FOR_SERVICES.length : index;
+}
+
 /** Returns how long to wait for the application's next request of these APIs, in whole milliseconds. */
 export function requestTimeoutOf(traffic: TrafficView, apis: readonly string[]): number {
   return timeoutOf(traffic.intervalOf(apis));
@@ -81,9 +109,10 @@ export function selectScenarios(
   const selected = names.flatMap((name) => {
     const isMember = SCENARIO_SETS.get(name);
     if (isMember !== undefined) {
-      return [...scenarios].flatMap(([each, scenario]) =>
+      const members = [...scenarios].flatMap(([each, scenario]) =>
         isMember(scenario, situation) && scenario.appliesTo?.(situation) !== false ? each : [],
       );
+      return situation.isService ? members.sort((a, b) => priorityOf(a) - priorityOf(b)) : members;
     }
     if (scenarios.has(name)) return name;
     const choices = [...SCENARIO_SETS.keys(), ...scenarios.keys()].join(", ");

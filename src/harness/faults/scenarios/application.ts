@@ -4,6 +4,7 @@ import {
   crashAndDiscard,
   crashSender,
   HOLD_MS,
+  learnCommitInterval,
   periodicCommit,
   spreadLeaders,
   waitForEarlyCommit,
@@ -71,6 +72,7 @@ export const APPLICATION_CRASH: Scenario = {
   async play(run, first) {
     if (!canHoldOutput(run)) return crashAtRequest(run, first);
     await spreadLeaders(run);
+    await learnCommitInterval(run, SLOW_COMMIT_WAIT_MS);
     if (await crashBehindLateOutput(run)) return;
     await withHeldOutput(run, OUTPUT_WAIT_MS, async (hold) => {
       if (hold !== null) return crashBehind(run, hold);

@@ -77,7 +77,7 @@ const DEFAULTS = [
   "dependency-down",
 ];
 
-/** The scenarios on dependencies, in the order of a plan's first round. docs/testing/scenarios.md says what each exposes. */
+/** The scenarios on dependencies. docs/testing/scenarios.md says what each exposes. */
 export const DEPENDENCY_SCENARIOS = new Map<string, DependencyScenario>([
   ...Object.entries(TABLE).map(
     ([name, scenario]) => [name, { ...scenario, isDefault: DEFAULTS.includes(name) }] as const,

@@ -20,7 +20,6 @@ export const EXPIRED_PRODUCER_ID: Scenario = {
   estimatedMs: 500,
   apis: WRITES,
   needs: ["internals"],
-  isDefault: forServices,
   async play(run, first) {
     const { topic, partition } = first;
     // The first writes may be retries after an earlier fault. A real expiry is far too slow to meet those.

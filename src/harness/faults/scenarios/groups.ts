@@ -12,7 +12,6 @@ import {
   COMMITS,
   crashCoordinator,
   describeCommit,
-  forServices,
   HEARTBEATS,
   isKillablePipeline,
   isPipeline,
@@ -81,7 +80,6 @@ export const COORDINATOR_LOADING: Scenario = {
   estimatedMs: LOADING_MS + 1_000,
   apis: ["OffsetCommit", "TxnOffsetCommit"],
   needs: ["admin", "disks"],
-  isDefault: forServices,
   play: moveToLoadingCoordinator,
 };
 

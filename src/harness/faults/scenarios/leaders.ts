@@ -2,7 +2,6 @@
 import {
   canMove,
   FETCHES,
-  forServices,
   killLeader,
   partitionOf,
   RETRY_WAIT_MS,
@@ -56,7 +55,6 @@ export const LEADERS_MOVE_TOGETHER: Scenario = {
   estimatedMs: 1_500,
   apis: [...WRITES, ...FETCHES],
   needs: ["admin"],
-  isDefault: forServices,
   async play(run, first) {
     const request = await writeOrFetch(run, first);
     if (request !== null) await moveLeadersTogether(run, request);
@@ -78,7 +76,6 @@ export const STALE_METADATA: Scenario = {
   estimatedMs: 2 * LAG_MS + 500,
   apis: [...WRITES, ...FETCHES],
   needs: ["admin", "requests"],
-  isDefault: forServices,
   async play(run, request) {
     if (!canMove(run, request)) return;
     const { topic, partition, leader } = request;

@@ -11,7 +11,10 @@ import * as leaders from "./leaders.ts";
 import * as outages from "./outages.ts";
 import * as writes from "./writes.ts";
 
-/** The built-in scenarios, in the order of a plan's first round. docs/testing/scenarios.md says what each exposes. */
+/**
+ * The built-in scenarios, in the order of a plan's first round, except for `FIRST_FOR_SERVICES`.
+ * docs/testing/scenarios.md says what each exposes.
+ */
 export const SCENARIOS = {
   "lost-ack": writes.LOST_ACK,
   "retriable-errors": writes.RETRIABLE_ERRORS,

@@ -2,7 +2,6 @@
 import {
   failDisk,
   FETCHES,
-  forServices,
   partitionOf,
   RETRY_WAIT_MS,
   spareNextWrite,
@@ -124,7 +123,6 @@ export const THROTTLING: Scenario = {
   estimatedMs: THROTTLING_MS + THROTTLE.delayMs,
   apis: [...WRITES, ...FETCHES],
   needs: ["requests"],
-  isDefault: forServices,
   async play(run) {
     run.log(
       `For ${THROTTLING_MS} ms, each write and fetch was throttled by ${THROTTLE.delayMs} ms.`,

@@ -106,3 +106,19 @@ test("a fault that delays one commit does not change their interval", () => {
   }
   expect(run.view.commitIntervalMs).toBe(5_000);
 });
+
+test.for([
+  { name: "comes late shows the interval", waitSeconds: 5, isLearningInterval: false },
+  { name: "comes at once shows no interval", waitSeconds: 1, isLearningInterval: true },
+])("a first commit that $name", ({ waitSeconds, isLearningInterval }) => {
+  const run = new Pipeline();
+  run.send("Heartbeat", { group: "billing" });
+  run.send("Fetch", { topic: "orders" });
+  expect(run.view).toMatchObject({ commitIntervalMs: 0, isLearningInterval: true });
+  run.readSink(waitSeconds, []);
+  run.commit(10);
+  expect(run.view).toMatchObject({ isLearningInterval });
+  run.readSink(1, []);
+  run.commit(10);
+  expect(run.view).toMatchObject({ commitIntervalMs: 1_000, isLearningInterval: false });
+});

@@ -13,7 +13,8 @@ const VIEW: OutputView = {
   earlyCommit: null,
   hasCommittedEarly: false,
   watchedMs: 0,
-  commitIntervalMs: 1_000,
+  commitIntervalMs: 0,
+  isLearningInterval: false,
   carriesCommits: () => false,
 };
 
@@ -56,6 +57,7 @@ test.for<[string, Partial<OutputView>, number]>([
   ["as soon as a commit has passed it", EARLY, 0],
   ["after eight seconds", {}, 8],
   ["after two commit intervals", { commitIntervalMs: 30_000 }, 60],
+  ["after it has waited for that interval in vain", { isLearningInterval: true }, 35 + 8],
 ])("application-crash discards the held output and kills %s", async ([, view, seconds]) => {
   const result = await play("application-crash", new FakeTarget(["Fetch", "Produce"]), view);
   expect(result.calls).toContain(`hold 1 | SIGSTOP | discard held 1 | ${KILL}`);

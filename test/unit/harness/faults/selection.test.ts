@@ -15,12 +15,20 @@ describe("selectScenarios", () => {
     [{ isService: true }, ["restart"]],
     [
       { isService: true, survivesKill: true, instanceCount: 2 },
-      ["restart", "crash", "crash-before-commit", "freeze", "scale"],
+      ["crash", "crash-before-commit", "restart", "freeze", "scale"],
     ],
   ])("chooses the application faults for %o", ([situation, expected]) => {
     expect(namesOf(situation, "default").filter((name) => name.startsWith("application-"))).toEqual(
       expected.map((name) => `application-${name}`),
     );
+  });
+
+  test("begins with the scenarios that end a service's process, but keeps the order of named ones", () => {
+    const pipeline = { isService: true, survivesKill: true, hasFeed: true, sink: "topic" } as const;
+    const names = namesOf(pipeline, "default");
+    expect(names[0]).toBe("application-crash");
+    expect(names.indexOf("backlog") + 1).toBe(names.indexOf("lost-ack"));
+    expect(namesOf(pipeline, "lost-ack", "backlog")).toEqual(["lost-ack", "backlog"]);
   });
 
   test("leaves the power loss of all nodes out under the kafka profile, unless it is named", () => {

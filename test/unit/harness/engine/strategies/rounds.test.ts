@@ -173,7 +173,7 @@ test.for<[string, { sinks: string[]; input: number; writes: number }, boolean]>(
     send("Produce", { count: 6 });
     send("Fetch");
     append({ kind: "input", id: "a", partition: 0 });
-    expect(next()).toMatchObject([{ scenario: "lost-ack" }]);
+    while (next()[0]!.scenario !== "lost-ack");
     append({ kind: "step-begin", names: ["lost-ack"] });
     append({ kind: "input", id: "b", partition: 0 });
     send("Produce", { topic: "other", count: writes });
@@ -225,7 +225,7 @@ describe("a dependency", () => {
   test("gets the default scenarios without any Kafka request, and must meet them", () => {
     const { append, rounds, finishRound } = setUp("default", options);
     for (const input of [0, 1]) append(callTo("db", [input]));
-    const names = ["error", "error-once", "lost-response", "down"].map(
+    const names = ["error", "error-once", "down", "lost-response"].map(
       (name) => `dependency-${name}`,
     );
     expect(rounds.planned().map(({ id }) => id)).toEqual(names.map((name) => `${name} at db`));
