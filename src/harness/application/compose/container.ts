@@ -72,6 +72,12 @@ export class ContainerExecution implements Execution {
     return Promise.resolve(ports);
   }
 
+  /** A container's sockets are in a network of its own. */
+  async sockets(): Promise<readonly []> {
+    await this.localPorts();
+    return [];
+  }
+
   writeLine(): Promise<boolean> {
     return Promise.resolve(false);
   }

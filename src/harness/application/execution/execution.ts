@@ -21,8 +21,8 @@ export interface Execution {
   readonly seenPorts: Set<number>;
   /** Returns the client ports of its open connections, as the brokers see them. */
   localPorts(): Promise<readonly number[]>;
-  /** Returns its TCP sockets, if the operating system of this machine has them. */
-  sockets?(): Promise<readonly TcpSocket[]>;
+  /** Notes its client ports in `seenPorts`, and returns the TCP sockets that it has in this machine's operating system. */
+  sockets(): Promise<readonly TcpSocket[]>;
   /** Resolves with whether the line has been written to stdin. */
   writeLine(line: string): Promise<boolean>;
   /** Resolves when all processes are frozen. */

@@ -90,14 +90,13 @@ export class ProcessExecution implements Execution {
   }
 
   async localPorts(): Promise<readonly number[]> {
-    const sockets = await this.sockets();
-    const ports = sockets.flatMap(({ localPort, remote }) => (remote === null ? [] : localPort));
-    for (const port of ports) this.seenPorts.add(port);
-    return ports;
+    return clientPortsOf(await this.sockets());
   }
 
-  sockets(): Promise<readonly TcpSocket[]> {
-    return socketsOf(this.#tree.search().map(({ pid }) => pid));
+  async sockets(): Promise<readonly TcpSocket[]> {
+    const sockets = await socketsOf(this.#tree.search().map(({ pid }) => pid));
+    for (const port of clientPortsOf(sockets)) this.seenPorts.add(port);
+    return sockets;
   }
 
   #spawn(): Promise<Outcome> {
@@ -163,4 +162,8 @@ export class ProcessExecution implements Execution {
     }
     return true;
   }
+}
+
+function clientPortsOf(sockets: readonly TcpSocket[]): number[] {
+  return sockets.flatMap(({ localPort, remote }) => (remote === null ? [] : localPort));
 }

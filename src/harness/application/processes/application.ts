@@ -160,7 +160,10 @@ export class Application {
     return instance && { name: instance.spec.name, isDriver: instance.spec.isDriver };
   }
 
-  /** Resolves with the servers to which the instances are connected, other than the application's own. */
+  /**
+   * Resolves with the servers to which the instances are connected, other than the application's own. Call it
+   * regularly: it also notes the client ports of each process, which cannot be found out once that has exited.
+   */
   async servers(): Promise<Address[]> {
     const socketsOf = async (instances: readonly Instance[]) =>
       (await Promise.all(instances.map((each) => each.sockets()))).flat();

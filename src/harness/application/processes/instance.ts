@@ -14,8 +14,6 @@ const STOP_TIMEOUT_MS = 10_000;
 const RESTART_TIMEOUT_MS = 30_000;
 /** How long a process gets to read the rest of its input before a restart. The pipe is lost with it. */
 const STDIN_DRAIN_MS = 1_000;
-/** How often to note the connections of a service. They cannot be found out once it has exited. */
-const PORT_SAMPLE_MS = 1_000;
 const READY_POLL_MS = 100;
 const READY_COMMAND_TIMEOUT_MS = 10_000;
 
@@ -90,7 +88,7 @@ export class Instance {
   }
 
   sockets(): Promise<readonly TcpSocket[]> {
-    return this.#execution?.sockets?.() ?? Promise.resolve([]);
+    return this.#execution?.sockets() ?? Promise.resolve([]);
   }
 
   /** Notes a connection of the current process, which may close too soon for a sample to find it. */
@@ -147,7 +145,6 @@ export class Instance {
     const [{ timeline }, process] = [this.#dependencies, this.spec.name];
     timeline.append({ kind: "process-start", process });
     const execution = this.#spawn();
-    void this.#samplePorts(execution);
     const outcome = await execution.exited;
     this.exitCount += 1;
     const exit = exitOf(outcome, execution.stopSignal);
@@ -165,16 +162,6 @@ export class Instance {
     if (this.#fault !== null)
       await sleep(Infinity, AbortSignal.any([signal, this.#fault.ended.signal]));
     return null;
-  }
-
-  /** Keeps the execution's `seenPorts` up to date until the command has exited. */
-  async #samplePorts(execution: Execution): Promise<void> {
-    const exited = new AbortController();
-    void execution.exited.then(() => exited.abort());
-    while (this.#dependencies.expireClients !== null && !exited.signal.aborted) {
-      await execution.localPorts();
-      await sleep(PORT_SAMPLE_MS, exited.signal);
-    }
   }
 
   #spawn(): Execution {

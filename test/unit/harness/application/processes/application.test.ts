@@ -147,7 +147,7 @@ describe("a service", () => {
     await start();
     const [socket] = (await connected) as [Socket];
     const { remotePort } = socket;
-    await (await application.control.instanceAt(null))!.clientPorts();
+    await application.servers();
     socket.destroy();
     await until(() => expired.length > 0, "its clients have expired");
     expect(expired).toEqual([remotePort]);
