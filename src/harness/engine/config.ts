@@ -39,6 +39,14 @@ import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
 import type { RunOptions } from "./options.ts";
+import {
+  checkPortPlaceholder,
+  descriptionOf,
+  filled,
+  type Job,
+  sampleJob,
+} from "./placeholders.ts";
+import { type Jobs, jobsOf } from "./sharing.ts";
 import { instancesOf, isService, processesOf } from "../application/processes/spec.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
@@ -51,7 +59,11 @@ export type Schedule =
   | { readonly kind: "rounds"; readonly names: readonly string[]; readonly seed: number };
 
 export interface RunConfig {
+  /** With the values of `job` in place of `{job}` and `{port}`. */
   readonly options: RunOptions;
+  readonly jobs: Jobs;
+  /** A sample, until `configOfJob` has made this the configuration of a trial. */
+  readonly job: Job & { readonly isAlone: boolean };
   readonly spec: ClusterSpec;
   /** The target as the options name it. The cluster knows more once it has started, such as its version. */
   readonly target: TargetInfo;
@@ -106,15 +118,18 @@ export function checkOptions(subject: string, options: unknown): asserts options
 }
 
 /** Throws INVALID_ARGUMENT if an option, the plan or a scenario is invalid. */
-export function configOf(options: RunOptions): RunConfig {
-  checkOptions("run", options);
+export function configOf(given: RunOptions): RunConfig {
+  checkOptions("run", given);
+  checkPortPlaceholder(given);
+  const job = { ...sampleJob(), isAlone: true };
+  const options = { ...given, ...filled(descriptionOf(given), job) };
   // These are called for their errors, which must come before anything starts.
   if (traitsOf(targetOf(options)).isShared) bootstrapServersOf(options);
   checkComposeOptions(options);
   // The sinks may name the dependencies, whose errors therefore come first.
   const dependencies = dependencySpecsOf(options, process.env);
   deliverySpecOf(options);
-  instancesOf(options, "", {});
+  instancesOf(() => options, "", {});
   const { durationMs = 0, scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default } = options;
   const own = ownScenariosOf(options.scenarios ?? {});
   const scenarios = new Map<string, AnyScenario>([
@@ -140,6 +155,8 @@ export function configOf(options: RunOptions): RunConfig {
   const target = targetOf(options);
   return {
     options,
+    jobs: jobsOf(given),
+    job,
     spec: specOf(options),
     target,
     unsupportedScenarios: unsupportedScenariosOf(target.kind, scenarios),

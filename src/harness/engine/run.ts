@@ -7,6 +7,7 @@ import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts"
 import { unstartedReportOf } from "../report/audit.ts";
 import type { RunDetails, RunReport } from "../report/reporter.ts";
 import { configOf, requestedStepsOf, type RunConfig } from "./config.ts";
+import { configOfJob } from "./jobs.ts";
 import type { RunOptions } from "./options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
 import { RunDirectory } from "./saved-run.ts";
@@ -29,8 +30,8 @@ export async function replayRun(
   replay: Replay | undefined,
 ): Promise<RunReport> {
   checkPlatform();
-  const whole = configOf(options);
-  await checkSchemaFiles(options);
+  const whole = await configOfJob(configOf(options), 1);
+  await checkSchemaFiles(whole.options);
   const { config, obstacles } =
     replay?.skipsUnsupported === true
       ? withoutUnsupportedSteps(whole)

@@ -195,10 +195,10 @@ function readRunFile(directory: string) {
   return withRemedy(() => parse(path, body, value));
 }
 
-/** Picks what a replay needs. */
-function savedOptionsOf({ options }: RunConfig, project: Environment) {
+/** Picks what a replay needs. It keeps `{job}` and `{port}`. */
+function savedOptionsOf({ options, jobs }: RunConfig, project: Environment) {
   const table: Readonly<Record<string, RunOptionDefinition>> = RUN_OPTIONS;
-  const given = new Map<string, unknown>(Object.entries(options));
+  const given = new Map<string, unknown>(Object.entries({ ...options, ...jobs.description }));
   const omitted: string[] = [];
   const saved = Object.fromEntries(
     Object.entries(table)

@@ -18,6 +18,7 @@ import type { Reporter, RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
+import { optionsOfInstance } from "./jobs.ts";
 import { operatorOf } from "./operator.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
 import { aimedAt } from "./phases/aim.ts";
@@ -227,6 +228,7 @@ function applicationOf(
   return new Application({
     timeline,
     options: config.options,
+    optionsOfInstance: (index) => optionsOfInstance(config, index),
     bootstrapServers,
     deployment: stack,
     routes,

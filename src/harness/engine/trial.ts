@@ -12,6 +12,7 @@ import { timelineDirectoryOf } from "../timeline/files.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import { type EventReader, TimelineWriter } from "../timeline/writer.ts";
 import type { RunConfig } from "./config.ts";
+import { resetFor } from "./jobs.ts";
 import type { RunOptions } from "./options.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
 import { Reporters } from "./reporters.ts";
@@ -127,7 +128,7 @@ async function prepare(
   { faults, application, dependencies, schemaRegistry, shared, tracker, announcer }: TrialParts,
 ): Promise<void> {
   await faults.check();
-  await application.reset();
+  await resetFor(config, () => application.reset());
   // A reset may have started the dependencies, and recreated topics.
   await stack?.locateSupport();
   await dependencies.open();

@@ -38,11 +38,22 @@ export interface DeliveryTrackerDependencies extends EndpointContext {
  * Fed ids have 14 digits and start with 3 to 9. They differ from timestamps in any common unit, and stay exact
  * in JSON encoders that print only 14 significant digits of a double, as Lua's does.
  */
-const FIRST_FED_ID = { min: 3e13, max: 9e13 };
+const FED_IDS = { min: 3e13, max: 9e13 };
+/** The distance between the first ids of two trials. None feeds that many. */
+const IDS_PER_TRIAL = 1_000_000_007;
 /** How long `poll` waits for the sinks. A slower read goes on, and is recorded when it ends. */
 const POLL_TIMEOUT_MS = 1_000;
 /** With `catchUp`, the feed slows down while an id has been pending for this long. */
 const LATE_MS = 6_000;
+
+let lastFirstId = randomInt(FED_IDS.min, FED_IDS.max);
+
+/** Begins a range of ids that no other trial of this process has, so that a sink may hold the rows of them all. */
+function nextFirstId(): number {
+  lastFirstId += IDS_PER_TRIAL;
+  if (lastFirstId > FED_IDS.max) lastFirstId -= FED_IDS.max - FED_IDS.min;
+  return lastFirstId;
+}
 
 /** Supplies a run's input, and records on the timeline which ids the application has accepted and which are in a sink. */
 export class DeliveryTracker {
@@ -87,7 +98,7 @@ export class DeliveryTracker {
       new Feeder({
         feed: this.#feed,
         clock,
-        firstId: randomInt(FIRST_FED_ID.min, FIRST_FED_ID.max),
+        firstId: nextFirstId(),
         rate: spec.rate,
         onAccepted: (id, receipt) => this.#accept(id, receipt),
         onResult: (error) => this.#noteInputError(error),

@@ -64,7 +64,8 @@ export function requiresTls(env: Readonly<Record<string, string | null | undefin
 /** Returns the part of a URL or `HOST:PORT` that cannot hold a secret: its scheme, host and port. Of other text, that is nothing. */
 export function originOf(text: string): string {
   try {
-    parseLocation(text);
+    // A saved address keeps its placeholders.
+    parseLocation(text.replaceAll(/\{(job|port)\}/g, "1"));
   } catch {
     return "";
   }

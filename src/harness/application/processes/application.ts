@@ -37,6 +37,8 @@ const clock = new SystemClock();
 export interface ApplicationDependencies {
   readonly timeline: EventSink;
   readonly options: ApplicationOptions;
+  /** Returns the options for the instances with an index. Default: `options` for all. */
+  readonly optionsOfInstance?: ((index: number) => ApplicationOptions) | undefined;
   readonly bootstrapServers: string;
   /** The variables with which a client connects, and the run's own. */
   readonly env: Environment;
@@ -87,8 +89,9 @@ export class Application {
     const { options, bootstrapServers, env, deployment, routes } = dependencies;
     this.#dependencies = dependencies;
     this.#env = sharedEnvironmentOf(options, bootstrapServers, env);
+    const { optionsOfInstance = () => options } = dependencies;
     const specs =
-      deployment?.instances ?? instancesOf(options, bootstrapServers, this.#env, routes);
+      deployment?.instances ?? instancesOf(optionsOfInstance, bootstrapServers, env, routes);
     this.#instances = specs.map((spec) => this.#instanceOf(spec, specs.length === 1));
     this.#targets = this.#instances.filter(({ spec }) => !spec.isDriver);
     this.#drivers = this.#instances.filter(({ spec }) => spec.isDriver);

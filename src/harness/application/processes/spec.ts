@@ -1,4 +1,5 @@
 // Turns the options of a run into the list of instances to start.
+import { must } from "../../../base/assert.ts";
 import type { ApplicationOptions, ProcessOptions } from "../options.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
@@ -93,19 +94,28 @@ export function sharedEnvironmentOf(
   };
 }
 
-/** Throws INVALID_ARGUMENT if a readiness check is invalid. */
+/**
+ * `optionsOf` returns the options for the instances with an index, and `own` are the variables of the run. Throws
+ * INVALID_ARGUMENT if a readiness check is invalid.
+ */
 export function instancesOf(
-  options: ApplicationOptions,
+  optionsOf: (index: number) => ApplicationOptions,
   brokers: string,
-  shared: Environment,
+  own: Environment,
   routes?: Routes,
 ): InstanceSpec[] {
-  return processesOf(options).flatMap(([name, { command, env, instances = 1, ready, driver }]) =>
+  return processesOf(optionsOf(0)).flatMap(([name, { instances = 1, driver }]) =>
     Array.from({ length: instances }, (_, index): InstanceSpec => {
+      // A driver calls the first instance.
+      const options = optionsOf(driver === true ? 0 : index);
+      const { command, env, ready } = must(
+        new Map(processesOf(options)).get(name),
+        "all instances have the same processes",
+      );
       const program = {
         command: command.map((argument) => withBrokers(argument, brokers)),
         env: {
-          ...shared,
+          ...sharedEnvironmentOf(options, brokers, own),
           ...valuesWithBrokers(env, brokers),
           HOLDFAST_INSTANCE: String(index + 1),
         },

@@ -1,18 +1,15 @@
 // Turns the options of an exploration into its configuration.
 import { createHash } from "node:crypto";
 import { accessSync, constants, readFileSync, statSync } from "node:fs";
-import { availableParallelism, totalmem } from "node:os";
 import { resolve } from "node:path";
 import * as z from "zod";
 import type { CodedDoubt } from "../../checks/doubt.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { ExplorationReporter } from "../../report/exploration/types.ts";
-import type { TargetInfo } from "../../faults/target.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
-import { targetOf } from "../../targets/supervisor/target-options.ts";
 import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
@@ -24,9 +21,7 @@ import type { ExploreOptions } from "./options.ts";
 import { stepsOfOutcome } from "../../faults/outcomes/catalogue.ts";
 import { isRequestName } from "./selection.ts";
 import type { Fingerprint, Settings } from "./state.ts";
-import { traitsOf } from "../../timeline/target-traits.ts";
 
-const MAX_DEFAULT_JOBS = 4;
 /** A larger file is data rather than a program. */
 const MAX_HASHED_BYTES = 512 * 1024 ** 2;
 
@@ -37,7 +32,6 @@ export interface ExploreConfig {
   readonly fingerprint: Fingerprint;
   /** Why the target cannot do a fault that the option `faults` names, or null. */
   readonly unsupported: CodedDoubt | null;
-  readonly jobs: number;
   readonly budgetMs: number;
   readonly bail: boolean;
   readonly reporters: readonly ExplorationReporter[];
@@ -75,8 +69,12 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
     ...shared
   } = rest;
   // The schema of a run checks the reporters and the signal too.
-  checkOptions("explore", { ...shared, reporters, signal });
-  const run = configOf({ ...shared, plan: { version: PLAN_VERSION, catchUp: true, steps: [] } });
+  checkOptions("explore", { ...shared, jobs, reporters, signal });
+  const run = configOf({
+    ...shared,
+    jobs,
+    plan: { version: PLAN_VERSION, catchUp: true, steps: [] },
+  });
   checkNames(faults ?? [], run);
   return {
     run,
@@ -88,9 +86,8 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
       outageMs: shared.outageMs,
       skip: shared.skip,
     },
-    fingerprint: fingerprintOf(shared, seed),
+    fingerprint: fingerprintOf(shared, run, seed),
     unsupported: unsupportedDoubtOf(faults ?? [], run),
-    jobs: jobsOf(jobs, shared),
     budgetMs,
     bail,
     reporters,
@@ -122,63 +119,8 @@ function unsupportedDoubtOf(requested: readonly string[], run: RunConfig): Coded
   return { code: "unsupported-faults", target, limit: { names, missing }, origin: "option" };
 }
 
-/** Returns the number of jobs for which a machine has the cores and the memory. */
-export function defaultJobsOf(
-  target: Pick<TargetInfo, "kind">,
-  { cores, bytes }: { readonly cores: number; readonly bytes: number },
-): number {
-  const { footprint } = traitsOf(target);
-  const count = Math.floor(Math.min(cores / footprint.cores, bytes / footprint.bytes));
-  return Math.max(1, Math.min(count, MAX_DEFAULT_JOBS));
-}
-
-function jobsOf(requested: number | undefined, options: RunOptions): number {
-  const shared = sharedResourceOf(options);
-  // The limit of a container is 0 or undefined if there is none.
-  const bytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  if (shared === null)
-    return requested ?? defaultJobsOf(targetOf(options), { cores: availableParallelism(), bytes });
-  if ((requested ?? 1) === 1) return 1;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    `Cannot explore with ${requested} jobs, because the runs would share ${shared}. Pass --jobs 1${traitsOf(targetOf(options)).isShared ? "" : ", and split the work over several machines with --shard"}.`,
-  );
-}
-
-/** Names something that two runs at a time would compete for, or returns null. */
-function sharedResourceOf(options: RunOptions): string | null {
-  const target = targetOf(options);
-  if (traitsOf(target).isShared) return `the topics and groups of ${target.name}`;
-  const { feed, accepted, sinks } = deliverySpecOf(options);
-  const endpoints = [
-    ["the input", feed],
-    ["the accepted ids in", accepted],
-    ...sinks.map((sink) => ["the sink", sink] as const),
-  ] as const;
-  for (const [role, endpoint] of endpoints) {
-    if (endpoint?.isPerRun === false) return `${role} ${endpoint.name}`;
-  }
-  const ready = processesOf(options).find(
-    ([, each]) => each.ready?.startsWith("stdout:") === false,
-  )?.[1].ready;
-  if (ready !== undefined) return `the target of the readiness check ${ready}`;
-  const { basePort, advertise, control, dataDir, reset, compose } = options;
-  const others = {
-    "the ports and bind mounts of --compose": compose,
-    "the ports of --base-port": basePort,
-    "the addresses of --advertise": advertise,
-    "the port of the control API": control?.port,
-    "the port of --schema-registry-port": options.schemaRegistryPort,
-    "the directory of --data-dir": dataDir,
-    "the state that --reset clears": reset,
-    "the output that --check reads": options.check,
-    "the server of --dependency": options.dependencies?.[0],
-  };
-  return Object.entries(others).find(([, value]) => value !== undefined)?.[0] ?? null;
-}
-
-function fingerprintOf(options: RunOptions, seed: number): Fingerprint {
-  const { feed, accepted, sinks } = deliverySpecOf(options);
+function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Fingerprint {
+  const { feed, accepted, sinks } = deliverySpecOf(run.options);
   const outputs = [feed, accepted, ...sinks].flatMap((each) => each?.path ?? []);
   const paths = [
     ...processesOf(options).flatMap(([, { command }]) => command),

@@ -15,6 +15,7 @@ import type { Reporter, RunReport } from "../../report/reporter.ts";
 import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { RunConfig } from "../config.ts";
+import { configOfJob } from "../jobs.ts";
 import type { Reporters } from "../reporters.ts";
 import type { TrialContext, TrialResult } from "../trial.ts";
 import { FixedPlan } from "../strategies/fixed-plan.ts";
@@ -71,7 +72,7 @@ export class Exploration {
     this.#failures = new Failures(state, { ...dependencies, scenarios: config.run.scenarios });
     this.#startMs = dependencies.clock.nowMs();
     this.#earlierMs = state.elapsedMs;
-    this.#jobCount = config.jobs;
+    this.#jobCount = config.run.jobs.count;
   }
 
   get progress(): ExplorationProgress {
@@ -294,7 +295,7 @@ export class Exploration {
   /** Plays `plan`, unless `context` has another strategy. */
   async #trial(job: number, plan: Plan, context: Partial<TrialContext> = {}): Promise<TrialResult> {
     const { trial, directory } = this.#dependencies;
-    const { run } = this.#config;
+    const run = await configOfJob(this.#config.run, job);
     const reporters: Reporter[] = [];
     this.#dependencies.reporters.emit((each) => reporters.push(each.onRun?.(plan) ?? {}));
     this.#state.runCount += 1;

@@ -23,7 +23,7 @@ const clock = new SystemClock();
 export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
   checkPlatform();
   const config = exploreConfigOf(options);
-  await checkSchemaFiles(options);
+  await checkSchemaFiles(config.run.options);
   config.signal.throwIfAborted();
   const directory = new ExplorationDirectory(options.report);
   await directory.checkUnused();

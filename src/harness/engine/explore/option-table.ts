@@ -4,8 +4,6 @@ import type { OptionDefinition } from "../option-table/definition.ts";
 import * as values from "../option-table/values.ts";
 import type { ExploreOptions } from "./options.ts";
 
-const MAX_JOBS = 64;
-
 export const EXPLORE_OPTIONS = {
   budgetMs: {
     type: {
@@ -16,17 +14,6 @@ export const EXPLORE_OPTIONS = {
     flag: "--budget <time>",
     help: "Begin no fault after this time, such as 90s, 1h or unlimited",
     default: 600_000,
-  },
-  jobs: {
-    type: {
-      schema: ({ z }) => z.int().min(1).max(MAX_JOBS),
-      parse: (text) =>
-        /^[1-9]\d*$/.test(text) ? Number(text) : values.fail("Expected an integer above 0."),
-    },
-    flag: "--jobs <count>",
-    help: "Runs at a time, each with its own cluster",
-    defaultHelp:
-      "at most 4, as the cores and the memory allow, or 1 if they would share a port, file, sink or cluster",
   },
   depth: {
     type: {

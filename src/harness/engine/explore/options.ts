@@ -12,11 +12,6 @@ export interface ExploreOptions extends Omit<
   readonly faults?: readonly string[] | undefined;
   /** The time after which no further fault begins, in milliseconds. May be `Infinity`. Default: 600,000. */
   readonly budgetMs?: number | undefined;
-  /**
-   * The number of runs at a time, each with its own cluster and its own copy of the application. Default: two
-   * per core and at most 4, or 1 if the runs would share a port, a file or a sink.
-   */
-  readonly jobs?: number | undefined;
   /** 1 tries single faults only. 2 also adds a second fault during the recovery from the first. Default: 2. */
   readonly depth?: 1 | 2 | undefined;
   /** The part of the points to try. `mergeExplorations` combines the parts. Default: all points. */

@@ -14,6 +14,8 @@ import type { RunOptions } from "../options.ts";
 import type { SchemaKit } from "./schema-kit.ts";
 import * as values from "./values.ts";
 
+const MAX_JOBS = 64;
+
 export const APPLICATION_OPTIONS = {
   command: {
     type: values.command,
@@ -227,6 +229,18 @@ export const PLAN_OPTIONS = {
 };
 
 export const FAULT_OPTIONS = {
+  jobs: {
+    type: {
+      schema: ({ z }: SchemaKit) => z.int().min(1).max(MAX_JOBS),
+      parse: (text: string) =>
+        /^[1-9]\d*$/.test(text) ? Number(text) : values.fail("Expected an integer above 0."),
+    },
+    flag: "--jobs <count>",
+    help: "Clusters at a time, each with its own copy of the application, in which {job} and {port} are replaced",
+    defaultHelp:
+      "at most 4, as the cores and the memory allow, or 1 if they would share a port, file, database or cluster",
+    save: save.never,
+  },
   skip: {
     type: values.names,
     flag: "--skip <scenarios>",

@@ -98,7 +98,7 @@ export async function checkPortIsFree(host: string, port: number): Promise<void>
   }
 }
 
-async function isInUse(host: string, port: number): Promise<boolean> {
+export async function isInUse(host: string, port: number): Promise<boolean> {
   const server = await listen(host, port);
   if (server === null) return true;
   await once(server.close(), "close");

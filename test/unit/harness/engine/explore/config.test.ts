@@ -2,7 +2,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { exploreConfigOf } from "../../../../../src/harness/engine/explore/config.ts";
-import type { ExploreOptions } from "../../../../../src/harness/engine/explore/options.ts";
 import { temporaryFolder } from "../../../../e2e/run/support.ts";
 
 const PIPELINE = {
@@ -11,20 +10,6 @@ const PIPELINE = {
   expect: ["topic:invoices"],
   report: "out",
 };
-
-test.for<[Partial<ExploreOptions>, string]>([
-  [{ basePort: 9092 }, "the ports of --base-port"],
-  [{ expect: ["exec:psql"] }, "the sink exec:psql"],
-  [{ expect: ["topic:invoices", "file:out.txt"] }, "the sink file:out.txt"],
-  [{ feed: "http://localhost:8080/orders" }, "the input http://localhost:8080/orders"],
-  [{ target: "staging:9092" }, "the topics and groups of the cluster at staging:9092"],
-  [{ reset: "rm -r state" }, "the state that --reset clears"],
-])("with %o, there is one job, and more are rejected", ([options, reason]) => {
-  expect(exploreConfigOf({ ...PIPELINE, ...options }).jobs).toBe(1);
-  expect(() => exploreConfigOf({ ...PIPELINE, ...options, jobs: 2 })).toThrow(
-    `the runs would share ${reason}.`,
-  );
-});
 
 test.for<[object, string]>([
   [{ faults: ["Comit"] }, 'Unknown fault "Comit"'],

@@ -1,12 +1,8 @@
 import { expect, test } from "vitest";
-import {
-  defaultJobsOf,
-  exploreConfigOf,
-} from "../../../../../src/harness/engine/explore/config.ts";
+import { exploreConfigOf } from "../../../../../src/harness/engine/explore/config.ts";
 import { exploreModel } from "./support.ts";
 
 const OPTIONS = { command: ["app"], report: "out" };
-const GIB = 1024 ** 3;
 
 test("an exploration of a running cluster plays only faults on requests and on the application", async () => {
   const { report, runs } = await exploreModel({}, { target: "staging:9093" });
@@ -49,14 +45,4 @@ test("each target and each version of Apache Kafka has its own fingerprint", () 
   ].map((each) => exploreConfigOf({ ...OPTIONS, ...each }).fingerprint.options);
   expect(implicit).toBe(hashes[0]);
   expect(new Set(hashes).size).toBe(hashes.length);
-});
-
-test("jobs on Apache Kafka are limited by memory, and a running cluster gets only one", () => {
-  expect(defaultJobsOf({ kind: "holdfast" }, { cores: 8, bytes: 8 * GIB })).toBe(4);
-  expect(defaultJobsOf({ kind: "kafka" }, { cores: 8, bytes: 8 * GIB })).toBe(2);
-  expect(defaultJobsOf({ kind: "kafka" }, { cores: 1, bytes: 2 * GIB })).toBe(1);
-  expect(exploreConfigOf({ ...OPTIONS, target: "staging:9093" }).jobs).toBe(1);
-  expect(() => exploreConfigOf({ ...OPTIONS, target: "staging:9093", jobs: 2 })).toThrow(
-    "would share the topics and groups of the cluster at staging:9093",
-  );
 });

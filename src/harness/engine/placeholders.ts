@@ -1,0 +1,88 @@
+// `{job}` and `{port}`, with which a description gives each job's copy of the application what it cannot share.
+import { randomInt } from "node:crypto";
+import { ClusterError } from "../../client/errors.ts";
+import { longFormOf, withPlaceholder } from "../application/dependency-option.ts";
+import { processesOf } from "../application/processes/spec.ts";
+import { isInUse, LOOPBACK } from "../targets/nodes/ports.ts";
+import type { RunOptions } from "./options.ts";
+
+/** The range of `{port}`: above the ports of the clusters, and below the ephemeral ones. */
+const [FIRST_PORT, END_PORT] = [20_000, 32_000];
+
+/** The options in which the placeholders are replaced. */
+const DESCRIPTION = [
+  "command",
+  "env",
+  "processes",
+  "feed",
+  "accepted",
+  "expect",
+  "orExpect",
+  "check",
+  "reset",
+  "dependencies",
+  "dataDir",
+] as const;
+
+export type Description = Pick<RunOptions, (typeof DESCRIPTION)[number]>;
+
+/** The values of the placeholders. */
+export interface Job {
+  /** Counted from 1. */
+  readonly number: number;
+  readonly port: number;
+}
+
+/** Ports are handed out in turn, because that of another job looks free while its application is down. */
+let nextPort = randomInt(FIRST_PORT, END_PORT);
+
+/** Returns a job with which the options can be validated and compared. Its port need not be free. */
+export function sampleJob(number = 1): Job {
+  return { number, port: FIRST_PORT + number };
+}
+
+/** Resolves with a job that has a free port for each instance, the first of which is its `port`. */
+export async function newJob(number: number, options: RunOptions): Promise<Job> {
+  const count = Math.max(...processesOf(options).map(([, { instances = 1 }]) => instances));
+  for (let tried = 0; tried < END_PORT - FIRST_PORT; tried += count) {
+    const port = nextPort + count > END_PORT ? FIRST_PORT : nextPort;
+    nextPort = port + count;
+    const checks = Array.from({ length: count }, (_, index) => isInUse(LOOPBACK, port + index));
+    if (!(await Promise.all(checks)).includes(true)) return { number, port };
+  }
+  throw new ClusterError("START_FAILED", `No free ports between ${FIRST_PORT} and ${END_PORT}.`);
+}
+
+/** Picks the options that may have placeholders. Those that are not set are `undefined`. */
+export function descriptionOf(options: RunOptions): Description {
+  return Object.fromEntries(DESCRIPTION.map((name) => [name, options[name]]));
+}
+
+/** Replaces the placeholders, also in the inherited variable of a dependency, and adds HOLDFAST_JOB. */
+export function filled(description: Description, { number, port }: Job): Description {
+  const fill = (text: string): string =>
+    withPlaceholder(withPlaceholder(text, "job", String(number)), "port", String(port));
+  const inherited = (description.dependencies ?? []).map(longFormOf).flatMap(({ name }) => {
+    const value = process.env[name] ?? "";
+    return fill(value) === value ? [] : [[name, value] as const];
+  });
+  const env = { ...Object.fromEntries(inherited), ...description.env, HOLDFAST_JOB: "{job}" };
+  const result: unknown = JSON.parse(JSON.stringify({ ...description, env }), (_, value: unknown) =>
+    typeof value === "string" ? fill(value) : value,
+  );
+  return new Object(result);
+}
+
+/** Throws INVALID_ARGUMENT if `{port}` may mean an instance's own port as well as that of another process. */
+export function checkPortPlaceholder(options: RunOptions): void {
+  const users = processesOf(options).filter(
+    ([, each]) =>
+      each.driver !== true && /(?<!\$)\{port\}/.test(JSON.stringify([each, options.env])),
+  );
+  const [name] = users.find(([, { instances = 1 }]) => instances > 1) ?? [];
+  if (name === undefined || users.length === 1) return;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `Each instance of the process "${name}" gets its own {port}, so no other process can use {port}. Derive the other port from {job}, as in 808{job}.`,
+  );
+}
