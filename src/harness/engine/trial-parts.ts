@@ -175,6 +175,12 @@ function applicationPartsOf(cluster: TrialCluster, outputs: TrialOutputs) {
   const application: Application = applicationOf(cluster, outputs, routes, (line) =>
     tracker.onOutput(line),
   );
+  timeline.follow({
+    read(event) {
+      // A fault has ended, or another input is tried. The baseline's check waits for a start, which keeps its backoff.
+      if (event.kind === "wait-begin" && event.goal !== "check") application.resetBackoff();
+    },
+  });
   const tracker = trackerOf(cluster, timeline, { application, dependencies, schemaRegistry });
   return { application, dependencies, schemaRegistry, tracker };
 }

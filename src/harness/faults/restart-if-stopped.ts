@@ -83,8 +83,9 @@ async function hasStopped(
   isSender: (clientId: string | null) => boolean,
   timeoutMs: number,
 ): Promise<boolean> {
-  const endMs = clock.nowMs() + REACTION_MS + timeoutMs;
-  await delay(clock, REACTION_MS);
+  const reactedMs = clock.nowMs() + REACTION_MS;
+  const endMs = reactedMs + timeoutMs;
+  while (!instance.hasExited() && clock.nowMs() < reactedMs) await delay(clock, POLL_MS);
   while (!instance.hasExited() && !(await session.isCancelled())) {
     if (clock.nowMs() > endMs) return true;
     const next = await session.next({ apis: [api], topic, timeoutMs: POLL_MS });

@@ -76,6 +76,8 @@ export class Application {
   readonly #stopped = new AbortController();
   /** The instances by the local ports of their connections. At most one entry per port bounds its size. */
   readonly #owners = new Map<number, Instance>();
+  /** By instance, the delay after its next exit. Each exit in a row doubles it. */
+  readonly #backoffsMs = new Map<InstanceSpec, number>();
   #onExited: (exit: ApplicationExit | Promise<ApplicationExit>) => void = ignore;
   /** The exit that has ended the application before it was stopped. */
   #failure: ApplicationExit | null = null;
@@ -198,6 +200,12 @@ export class Application {
     }
   }
 
+  /** Call it when the cause of the exits so far has passed. An instance that is backing off starts at once. */
+  resetBackoff(): void {
+    this.#backoffsMs.clear();
+    for (const instance of this.#targets) instance.endBackoff();
+  }
+
   /** Lets the current repetition be the last. */
   stopRepeating(): void {
     this.#isRepeating = false;
@@ -272,14 +280,16 @@ export class Application {
 
   #restartPolicyOf(spec: InstanceSpec) {
     const { options, onWarning, onCrash } = this.#dependencies;
-    let [exitCount, healthyExitCount] = [0, 0];
+    let healthyExitCount = 0;
     return (exit: ApplicationExit, uptimeMs: number): number | ApplicationExit => {
       if (!exit.hasStarted) return this.#fail(spec, exit);
       if (spec.isDriver) return this.#onDriverExit(spec, exit);
       if (!isService(options)) return this.#onCommandExit(exit);
       if (this.#isFinishedJob(spec, exit)) return exit;
-      if (uptimeMs >= STABLE_UPTIME_MS) [exitCount, healthyExitCount] = [0, 0];
-      exitCount += 1;
+      if (uptimeMs >= STABLE_UPTIME_MS) {
+        healthyExitCount = 0;
+        this.#backoffsMs.delete(spec);
+      }
       healthyExitCount = this.isUnderFaults ? 0 : healthyExitCount + 1;
       if (healthyExitCount >= MAX_EXIT_COUNT) {
         const status = `kept exiting on a healthy cluster, although it is described as a service; the last time, it ${exit.status}`;
@@ -287,8 +297,14 @@ export class Application {
       }
       onWarning(`The process "${spec.name}" ${exit.status}, and was restarted.`);
       if (exit.code !== 0) onCrash?.();
-      return Math.min(MIN_BACKOFF_MS * 2 ** (exitCount - 1), MAX_BACKOFF_MS);
+      return this.#takeBackoffMs(spec);
     };
+  }
+
+  #takeBackoffMs(spec: InstanceSpec): number {
+    const backoffMs = this.#backoffsMs.get(spec) ?? MIN_BACKOFF_MS;
+    this.#backoffsMs.set(spec, Math.min(2 * backoffMs, MAX_BACKOFF_MS));
+    return backoffMs;
   }
 
   #onCommandExit(exit: ApplicationExit): 0 | ApplicationExit {

@@ -39,6 +39,7 @@ export class Instance {
   #hasReadyLine = false;
   /** Set while a fault keeps the instance down or frozen. */
   #fault: { readonly ended: AbortController; isDown: boolean } | null = null;
+  #backoff = new AbortController();
   #hasEnded = false;
 
   constructor(spec: InstanceSpec, dependencies: InstanceDependencies) {
@@ -125,6 +126,11 @@ export class Instance {
     this.#fault = null;
   }
 
+  /** Ends the delay after an exit, if it is in one. */
+  endBackoff(): void {
+    this.#backoff.abort();
+  }
+
   /** Requests the processes to exit for good. Only the first call has an effect. */
   requestStop(signal: NodeJS.Signals): void {
     if (this.#stopped.signal.aborted) return;
@@ -154,10 +160,11 @@ export class Instance {
     if (!isDown) {
       const next = signal.aborted ? exit : this.#dependencies.onExit(exit, clock.nowMs() - startMs);
       if (typeof next !== "number") return next;
+      this.#backoff = new AbortController();
       // Children that the command has left behind may hold its ports and locks.
       await this.#close(execution, STOP_TIMEOUT_MS);
       await this.#dependencies.expireClients?.([...execution.seenPorts]);
-      await sleep(next, signal);
+      await sleep(next, AbortSignal.any([signal, this.#backoff.signal]));
     }
     if (this.#fault !== null)
       await sleep(Infinity, AbortSignal.any([signal, this.#fault.ended.signal]));

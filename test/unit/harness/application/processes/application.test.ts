@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { setImmediate } from "node:timers/promises";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import { Application } from "../../../../../src/harness/application/processes/application.ts";
 import { until } from "../../../../support/until.ts";
@@ -96,6 +97,21 @@ describe("a service", () => {
     expect(warnings).toEqual(
       Array(3).fill('The process "application" exited with code 0, and was restarted.'),
     );
+  });
+
+  test("starts again at resetBackoff, although no time has passed", async () => {
+    const { application, lines, start } = setUp({ command: sh("echo run"), service: true });
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    try {
+      await start(0);
+      while (lines.length < 2) {
+        application.resetBackoff();
+        await setImmediate();
+      }
+      expect(lines[1]).toBe("application: run");
+    } finally {
+      vi.useRealTimers();
+    }
   });
 
   test("is ready before its driver starts, and outlives the driver", async () => {
