@@ -13,7 +13,7 @@ import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";
 
 const TRAFFIC_POLL_MS = 50;
-const DELIVERY_POLL_MS = 200;
+const DELIVERY_POLL_MS = 100;
 const LAG_POLL_MS = 500;
 const TOPIC_POLL_MS = 250;
 const MEMBER_POLL_MS = 1_000;

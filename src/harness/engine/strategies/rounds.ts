@@ -18,8 +18,9 @@ import type { RunEvent } from "../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";
 import type { Point, Strategy } from "./strategy.ts";
 
-/** The range of the pause after a scenario, once the application works again. */
-const FIRST_ROUND_PAUSE = { minMs: 200, maxMs: 700 };
+/** The pause after a scenario of the first round, if no sink shows that the application has caught up. */
+const UNOBSERVED_PAUSE_MS = 400;
+/** The range of the pauses in later rounds, which fill a duration and vary the moments of the faults. */
 const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
 
 /** A point of a round, which is one scenario with its aim. */
@@ -117,7 +118,6 @@ export class Rounds implements Strategy {
       ({ steps: [{ scenario }] }) => !isHurried || this.#scenarioOf(scenario).isBrief !== true,
     );
     const points = end === -1 ? open : open.slice(0, end + 1);
-    const { minMs, maxMs } = this.count === 0 ? FIRST_ROUND_PAUSE : LATER_PAUSE;
     return points.map(({ id, steps: [aim] }, index) => {
       this.#begun.add(id);
       this.#latest.set(aim.scenario, { id, steps: [aim] });
@@ -127,9 +127,7 @@ export class Rounds implements Strategy {
         seed: this.#random.uint32(),
         timeoutMs: Math.ceil(Math.min(timeoutMs, recoveryTimeoutMs)),
         ...(options.outageMs !== undefined && { outageMs: options.outageMs }),
-        ...(index === points.length - 1 && {
-          pauseMs: minMs + randomBelow(this.#random, maxMs - minMs),
-        }),
+        ...(index === points.length - 1 && { pauseMs: this.#choosePauseMs() }),
       };
       return { id, steps: [step] };
     });
@@ -156,6 +154,13 @@ export class Rounds implements Strategy {
     this.#selected.push(...this.#order);
     this.isOver = true;
     return true;
+  }
+
+  /** Even a pause of 0 ends a point, after which the run waits until new input has come through each partition. */
+  #choosePauseMs(): number {
+    const [{ minMs, maxMs }, { hasFeed, sink }] = [LATER_PAUSE, this.#config.situation];
+    if (this.count > 0) return minMs + randomBelow(this.#random, maxMs - minMs);
+    return hasFeed && sink !== null ? 0 : UNOBSERVED_PAUSE_MS;
   }
 
   #recurs({ id, steps: [step] }: ScenarioPoint): boolean {

@@ -18,6 +18,8 @@ export interface WatcherOptions {
 
 /** The pause between two reads of a whole sink. It grows with the sink, to limit their share of the CPU. */
 const [MIN_RESCAN_MS, MAX_RESCAN_MS, RESCAN_MS_PER_TEXT] = [1_000, 10_000, 0.02];
+/** Each wait for the application ends with a query, so a quick one is repeated sooner: it may run for this share of the time. */
+const QUICK_QUERY = { minMs: 250, share: 0.15 };
 
 /** Searches one sink for the accepted ids: repeatedly during the run, and once more from the beginning at its end. */
 export class SinkWatcher {
@@ -26,6 +28,7 @@ export class SinkWatcher {
   #reading: Promise<void> | null = null;
   /** The reads since the last rewind: when they began, and what they have visited. */
   #scan = newScan(-Infinity);
+  #minRescanMs = MIN_RESCAN_MS;
   /** The max number of outputs that a scan has found, and by input that of its different outputs. */
   #arrivalCount = 0;
   readonly #outputCounts = new Map<number, number>();
@@ -87,7 +90,7 @@ export class SinkWatcher {
   }
 
   async #read(): Promise<void> {
-    const { timeline, name, sink, deliveries } = this.#options;
+    const { timeline, name, sink, deliveries, clock } = this.#options;
     const isQuery = sink.oldLines !== undefined;
     // The record of a pending id may have been read before the id was accepted, or lie where the log was
     // truncated. Reading the sink again takes no memory, unlike keeping all records for a later search.
@@ -114,6 +117,10 @@ export class SinkWatcher {
     } catch (cause) {
       error = this.#errorOf(cause);
     }
+    if (isQuery) {
+      const affordableMs = (clock.nowMs() - scan.startMs) / QUICK_QUERY.share;
+      this.#minRescanMs = Math.min(MIN_RESCAN_MS, Math.max(QUICK_QUERY.minMs, affordableMs));
+    }
     // To wait for an id that may be there would look like a stall. The final read raises the doubt.
     for (const input of ambiguous) note(input, 1);
     // The end of the run has cut this read short.
@@ -126,7 +133,7 @@ export class SinkWatcher {
     const { sink, clock } = this.#options;
     const pauseMs = Math.min(
       MAX_RESCAN_MS,
-      Math.max(MIN_RESCAN_MS, this.#scan.textCount * RESCAN_MS_PER_TEXT),
+      Math.max(this.#minRescanMs, this.#scan.textCount * RESCAN_MS_PER_TEXT),
     );
     if (clock.nowMs() - this.#scan.startMs < pauseMs) return false;
     sink.rewind?.();

@@ -168,7 +168,7 @@ describe("file sink", () => {
 });
 
 describe("exec sink", () => {
-  test("runs at most once a second", async () => {
+  test("does not run at every poll", async () => {
     const { tracker, pollLater } = await prepare({
       feed: "stdin",
       expect: [`exec:echo >> ${path}`],

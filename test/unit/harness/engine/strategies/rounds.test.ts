@@ -114,6 +114,12 @@ describe("a round", () => {
     ]);
   });
 
+  test("ends a point without a pause if a sink shows the recovery", () => {
+    const { send, next } = setUp("lost-ack", { feed: "topic:orders", expect: ["topic:out"] });
+    send("Produce");
+    expect(next()).toMatchObject([{ pauseMs: 0 }]);
+  });
+
   test("writes the length of an outage into its steps, for a replay", () => {
     const { send, next } = setUp("long-outage", { outageMs: 700 });
     send("Produce");
