@@ -8,6 +8,12 @@ import type { Scenario, ScenarioRun, Situation } from "../types.ts";
 /** Bursts grow by `factor` until one takes `workMs`, or until the next would exceed `maxCount`. */
 const BURST = { minCount: 4, maxCount: 1_000, factor: 4, workMs: 1_200 };
 
+/** The number of inputs that had arrived at a time. */
+interface Sample {
+  readonly timeMs: number;
+  readonly count: number;
+}
+
 /** The work in a pile, its max size, and the longest timeout of a group member that it outlasts. */
 interface Pile {
   readonly workMs: number;
@@ -148,23 +154,41 @@ async function playBacklog(
 
 /**
  * Resolves with the inputs that the application handles in a millisecond, or with null if it has not accepted and
- * delivered all of a burst. The time includes the latency of the output, so the result errs toward a smaller backlog.
+ * delivered all of a burst.
  */
 async function measureWithBursts(run: ScenarioRun, feed: FeedControl): Promise<number | null> {
+  const sample = (): Sample => ({ timeMs: run.elapsedMs(), count: feed.arrivedCount() });
   let count = countOf(feed.arrivalsPerMs() * 2 * BURST.workMs, BURST.maxCount);
   for (; ; count *= BURST.factor) {
-    const [startMs, arrivedCount] = [run.elapsedMs(), feed.arrivedCount()];
+    const start = sample();
     const inputs = await sendOrdinary(feed, count);
     // To refuse input, as with HTTP 429, is one way to handle a burst.
     const isRefused = inputs.length < count;
     run.log(
       `A burst of ${count} inputs came${isRefused ? `, with ${inputs.length} accepted` : ""}.`,
     );
-    if (!(await feed.waitForOutput(inputs, run.timeouts().recoveryMs)) || isRefused) return null;
-    const tookMs = Math.max(1, run.elapsedMs() - startMs);
-    if (tookMs >= BURST.workMs || count * BURST.factor > BURST.maxCount)
-      return (feed.arrivedCount() - arrivedCount) / tookMs;
+    const { recoveryMs } = run.timeouts();
+    if (!(await feed.waitForOutput(inputs.slice(0, 1), recoveryMs))) return null;
+    const first = sample();
+    if (!(await feed.waitForOutput(inputs.slice(1), recoveryMs)) || isRefused) return null;
+    const end = sample();
+    if (end.timeMs - start.timeMs >= BURST.workMs || count * BURST.factor > BURST.maxCount)
+      return speedOf(start, first, end);
   }
+}
+
+/**
+ * Leaves out the time until a burst's first output, which is latency. Output that comes all at once does not show when
+ * its work was done, so it counts with the whole time, which errs toward a smaller backlog.
+ */
+function speedOf(start: Sample, first: Sample, end: Sample): number {
+  const since = ({ count, timeMs }: Sample): number =>
+    (end.count - count) / Math.max(1, end.timeMs - timeMs);
+  const isGradual = end.timeMs - first.timeMs >= BURST.workMs / 2;
+  return Math.max(
+    since(start),
+    isGradual ? Math.min(since(first), BURST.factor * since(start)) : 0,
+  );
 }
 
 /** One poll may return only the partitions of one broker, so a pile needs the work of two poll intervals. */

@@ -13,24 +13,28 @@ afterEach(() => void vi.useRealTimers());
 interface Changes {
   /** How long the application takes for an input. */
   readonly jobMs?: number;
+  /** How long it takes to notice a burst. */
+  readonly latencyMs?: number;
   readonly feed?: Partial<FeedControl>;
   readonly timeouts?: Partial<ApplicationTimeouts>;
   readonly onLog?: (sentence: string) => void;
 }
 
 /** Returns the size of each group of inputs that a scenario sends, and its restarts and skips between them. */
-async function play(name: ScenarioName, { jobMs = 1, ...changes }: Changes) {
+async function play(name: ScenarioName, { jobMs = 1, latencyMs = 0, ...changes }: Changes) {
   const steps: (number | string)[] = [];
-  let arrivedCount = 0;
+  let [arrivedCount, idleMs] = [0, 0];
   const feed = {
     variants: ["aborted", "committed"],
     isStored: true,
     send(variants) {
       steps.push(variants.length);
+      idleMs = latencyMs;
       return Promise.resolve([...variants.keys()]);
     },
     async waitForOutput({ length }) {
-      await new Promise((resolve) => void setTimeout(resolve, length * jobMs));
+      await new Promise((resolve) => void setTimeout(resolve, idleMs + length * jobMs));
+      idleMs = 0;
       arrivedCount += length;
       return true;
     },
@@ -60,6 +64,7 @@ async function play(name: ScenarioName, { jobMs = 1, ...changes }: Changes) {
 
 test.for<[string, Changes, (number | string)[]]>([
   ["is capped for a fast application", {}, [48, 192, 768, "stop", 2_000]],
+  ["leaves out the latency", { jobMs: 25, latencyMs: 3_000 }, [48, "stop", 100]],
   ["is small for a slow one", { jobMs: 1_000 }, [4, "stop", 4]],
   [
     "outlasts a short poll interval",
