@@ -141,6 +141,8 @@ export interface TopicOverview {
   readonly replicas: readonly (readonly number[])[];
   readonly minInsyncReplicas: number;
   readonly isCompacted: boolean;
+  /** Whether each write is fsynced before its acknowledgement (`flush.messages=1`). */
+  readonly fsyncsEachWrite: boolean;
 }
 
 /** A partition and the node that is to be its leader. */

@@ -32,8 +32,14 @@ export const POWER_LOSS_ALL: Scenario = {
   isDefault: hasFsync,
   isExplored: hasFsync,
   async play(run, write) {
-    await alignFlushTimers(run);
-    await allowWrites(run, write);
+    const { topics } = await run.overview();
+    // Only without an fsync for each write does time leave more in the page cache.
+    if (topics.every(({ fsyncsEachWrite }) => fsyncsEachWrite)) {
+      await run.allowTrafficUntilServed(write);
+    } else {
+      await alignFlushTimers(run);
+      await allowWrites(run, write);
+    }
     await run.inject({ kind: "power-off", nodes: ["all"] });
     run.log(`All nodes lost power after writes to ${partitionOf(write)}.`);
   },

@@ -21,6 +21,7 @@ export async function overviewOf(
       replicas: partitions.filter(({ topic }) => topic === name).map(({ replicas }) => replicas),
       minInsyncReplicas: Number(valueOf("min.insync.replicas")),
       isCompacted: valueOf("cleanup.policy").includes("compact"),
+      fsyncsEachWrite: valueOf("flush.messages") === "1",
     };
   });
   return {

@@ -22,7 +22,15 @@ export class FakeTarget implements Target {
   injectError: Error | null = null;
   overview: ClusterOverview = {
     brokerIds: [1, 2, 3],
-    topics: [{ name: "orders", replicas: [[1, 2, 3]], minInsyncReplicas: 2, isCompacted: false }],
+    topics: [
+      {
+        name: "orders",
+        replicas: [[1, 2, 3]],
+        minInsyncReplicas: 2,
+        isCompacted: false,
+        fsyncsEachWrite: true,
+      },
+    ],
     groups: ["billing"],
   };
   partitions: readonly PartitionReplicas[] = [
