@@ -23,6 +23,7 @@ interface Passed {
  */
 export class EarlyCommits implements OutputView {
   hasCommittedEarly = false;
+  clearedMs = -Infinity;
   readonly #deliveries: Deliveries;
   readonly #traffic: Traffic;
   /** The inputs that no commit has passed yet. */
@@ -47,6 +48,12 @@ export class EarlyCommits implements OutputView {
   get topics(): string[] {
     return this.#deliveries.sinks.flatMap(({ topic, isAlternative }) =>
       topic === null || isAlternative ? [] : topic,
+    );
+  }
+
+  get hasCallsWithInput(): boolean {
+    return [...this.#traffic.calls.values()].some(({ operations }) =>
+      operations.some(({ carriesInput }) => carriesInput),
     );
   }
 
@@ -91,6 +98,9 @@ export class EarlyCommits implements OutputView {
     else if (event.kind === "group-lag") this.#readOffsets(event.timeMs);
     else if (event.kind === "sink-read" && event.error === null)
       this.#readSink(event.sink, event.timeMs);
+    const { lags } = this.#traffic;
+    if (lags.size > 0 && this.#passed.every(({ timeMs }) => timeMs < this.#stepBeginMs))
+      this.clearedMs = Math.min(...Array.from(lags.values(), ({ startMs }) => startMs));
   }
 
   #readRequest({ request: { api, errors, topics, sender, timestampMs } }: RequestEvent): void {

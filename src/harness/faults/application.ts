@@ -88,12 +88,16 @@ export interface FeedControl {
 export interface OutputView {
   /** The expected sinks that are topics. */
   readonly topics: readonly string[];
+  /** Whether the application's calls to a dependency carry the ids of its inputs. */
+  readonly hasCallsWithInput: boolean;
   /** A commit since the current step began that has passed an input whose output is still missing, or null. */
   readonly earlyCommit: EarlyCommit | null;
   /** Whether the output of an input has ever arrived clearly after its commit. */
   readonly hasCommittedEarly: boolean;
   /** For how long the commits have been compared with the sinks, in milliseconds. */
   readonly watchedMs: number;
+  /** The offsets that were committed at this time, in ms since the epoch, were not ahead of the sinks. */
+  readonly clearedMs: number;
   /** The typical time between two commits of a client, or 0 if it is not known. */
   readonly commitIntervalMs: number;
   /** Whether a group may read the input, and its commits have not shown their interval yet. */

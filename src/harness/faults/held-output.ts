@@ -41,10 +41,14 @@ export function canHoldOutput({ output, dependencies }: ScenarioRun): boolean {
   return output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0;
 }
 
-/** Resolves with the first commit that is ahead of the sinks, and logs it. Resolves with null if none comes in time. */
+/**
+ * Resolves with the first commit that is ahead of the sinks, and logs it. Resolves with null if none comes in time, or
+ * once `isRuledOut`.
+ */
 export async function waitForEarlyCommit(
   run: ScenarioRun,
   timeoutMs: number,
+  isRuledOut = (): boolean => false,
 ): Promise<EarlyCommit | null> {
   const endMs = run.elapsedMs() + timeoutMs;
   while (run.elapsedMs() < endMs && !(await run.isCancelled())) {
@@ -55,6 +59,7 @@ export async function waitForEarlyCommit(
       );
       return commit;
     }
+    if (isRuledOut()) break;
     await run.wait(POLL_MS);
   }
   return null;

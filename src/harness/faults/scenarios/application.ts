@@ -1,4 +1,5 @@
 // Scenarios that restart, kill or freeze an instance of the application.
+import { SystemClock } from "../../../base/clock.ts";
 import {
   canHoldOutput,
   crashAndDiscard,
@@ -37,8 +38,10 @@ const OUTPUT_WAIT_MS = 6_000;
 const LATE_OUTPUT = { commitCount: 4, spanMs: 4_500, waitMs: 500 };
 /** How long commits are compared with the sinks, and how long to wait for another early one. */
 const WATCH_MS = 30_000;
-/** The number of commits at which their sender is frozen, and the time in which the offsets and the sinks are read again. */
+/** The number of commits at which their sender is frozen, and the max time until the offsets and the sinks are read again. */
 const FROZEN_COMMITS = { count: 3, waitMs: 4_000 };
+
+const clock = new SystemClock();
 
 export const APPLICATION_RESTART: Scenario = {
   description:
@@ -114,7 +117,9 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
     await run.allowTraffic();
     // The commits have been watched during the earlier scenarios too.
     const { hasCommittedEarly = false, watchedMs = WATCH_MS } = run.output ?? {};
-    const commit = await waitForEarlyCommit(run, WATCH_MS - (hasCommittedEarly ? 0 : watchedMs));
+    // The watch waits for a slow job. If an input's calls can be held, application-crash makes one.
+    const restMs = run.output?.hasCallsWithInput === true ? 0 : WATCH_MS - watchedMs;
+    const commit = await waitForEarlyCommit(run, hasCommittedEarly ? WATCH_MS : restMs);
     if (commit !== null) await run.crashApplicationAt(commit.clientPort);
     else if (!(await crashAtBriefEarlyCommit(run))) run.skip("No commit was ahead of its output.");
   },
@@ -173,7 +178,9 @@ async function crashAtBriefEarlyCommit(run: ScenarioRun): Promise<boolean> {
     if (commit === null) break;
     const hasKilled = await run.crashApplicationIf(commit.clientPort, async () => {
       await run.allowTrafficUntilServed(commit);
-      const early = await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs);
+      const servedMs = clock.wallMs();
+      const isCleared = (): boolean => (run.output?.clearedMs ?? 0) > servedMs;
+      const early = await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs, isCleared);
       return early !== null && (early.clientPort ?? commit.clientPort) === commit.clientPort;
     });
     // The other instances have gone on, so the early commit may be one of theirs.

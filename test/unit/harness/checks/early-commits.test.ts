@@ -59,6 +59,16 @@ test("a commit is not early if only the view of the sink was behind", () => {
   expect(run.view).toMatchObject({ earlyCommit: null, hasCommittedEarly: false });
 });
 
+test("a commit is cleared only when all output that it has passed has arrived", () => {
+  const run = new Pipeline();
+  const commitMs = run.nowMs;
+  run.commit(13);
+  run.readSink(1, [0, 2]);
+  expect(run.view.clearedMs).toBeLessThan(commitMs);
+  run.readSink(1, [1]);
+  expect(run.view.clearedMs).toBe(commitMs);
+});
+
 test.for<[string, (run: Pipeline) => void]>([
   ["is that of the first pending input", (run) => run.commit(11)],
   [

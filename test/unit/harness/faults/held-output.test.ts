@@ -12,7 +12,9 @@ const VIEW: OutputView = {
   topics: ["invoices"],
   earlyCommit: null,
   hasCommittedEarly: false,
+  hasCallsWithInput: false,
   watchedMs: 0,
+  clearedMs: 0,
   commitIntervalMs: 0,
   isLearningInterval: false,
   carriesCommits: () => false,
@@ -186,6 +188,7 @@ test.for<[string, Partial<OutputView>, string, number]>([
   ["kills at one", EARLY, KILL, 0],
   ["watches for the rest of its time", { watchedMs: 20_000 }, "skip", 10],
   ["takes no time after a long watch", { watchedMs: 60_000 }, "skip", 0],
+  ["needs no watch if an input's calls can be held", { hasCallsWithInput: true }, "skip", 0],
   ["waits for another", { watchedMs: 60_000, hasCommittedEarly: true }, "skip", 30],
 ])("application-crash-after-early-commit %s", async ([, view, call, seconds]) => {
   const target = new FakeTarget(["OffsetCommit"]);
@@ -216,6 +219,13 @@ test.for([1, 3, 4])(
     expect([afterKill !== undefined, calls.includes("skip")]).toEqual([number <= 3, number > 3]);
   },
 );
+
+test("application-crash-after-early-commit ends a freeze once the commit is known to be behind", async () => {
+  const target = new FakeTarget(["OffsetCommit", "OffsetCommit", "OffsetCommit", "OffsetCommit"]);
+  const view = { watchedMs: 60_000, clearedMs: Infinity };
+  const { calls, seconds } = await play("application-crash-after-early-commit", target, view);
+  expect([calls.match(/SIGSTOP/g)?.length, seconds]).toEqual([3, 0]);
+});
 
 test("application-crash-after-early-commit spares the frozen instance if another has committed early", async () => {
   const target = new FakeTarget(["OffsetCommit", "OffsetCommit"]);
