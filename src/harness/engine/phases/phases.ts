@@ -112,8 +112,8 @@ export class Phases {
     try {
       await faults.play(signal);
     } finally {
-      // A blocked application may go on exiting until it is stopped.
-      application.isUnderFaults = recovery.hasGivenUp;
+      // Rule `blocked` decides about the exits at an invalid input, which may go on until the application is stopped.
+      application.isUnderFaults = recovery.mayBeBlocked;
     }
   }
 

@@ -54,6 +54,11 @@ export class Recovery {
     return this.#liveness.deliveries.irregular.givenUpAt !== null;
   }
 
+  /** Whether the application has not got past an invalid or unusual input, so far or for good. */
+  get mayBeBlocked(): boolean {
+    return this.hasGivenUp || this.#liveness.deliveries.irregular.unpassed !== undefined;
+  }
+
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
   async waitUntilServed(held: HeldRequest, signal: AbortSignal): Promise<boolean> {
     const { api, leader: downNode, topic, partition, groups, transactionalIds, isAcksAll } = held;
