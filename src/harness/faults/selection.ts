@@ -84,10 +84,10 @@ export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situa
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
 }
 
-/** Returns a number that is lower for a scenario that a service gets earlier. It is the same for all that come late. */
+/** Returns a number from -1 to 0, which is lower for a scenario that a service gets earlier, and 0 for all that come late. */
 export function priorityOf(name: string): number {
   const index = FIRST_FOR_SERVICES.indexOf(name);
-  return index === -1 ? FIRST_FOR_SERVICES.length : index;
+  return index === -1 ? 0 : index / FIRST_FOR_SERVICES.length - 1;
 }
 
 /** Returns how long to wait for the application's next request of these APIs, in whole milliseconds. */

@@ -6,6 +6,7 @@ import { capabilitiesFor, isApplicationFault } from "../../faults/table.ts";
 import { outcomesOf } from "../../faults/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import type { TriggerApi } from "../../faults/target.ts";
+import { withPremises } from "./inference.ts";
 import {
   type Aim,
   LONG_PAUSE_MS,
@@ -49,7 +50,7 @@ const STARTUP_GROUPS: ReadonlySet<string> = new Set([
 
 /** Returns the points that are known in this state, of all shards. The points of one subject are adjacent. */
 export function pointsOf({ survey, results, settings }: State): SearchPoint[] {
-  return survey === null ? [] : new Enumeration(survey, results, settings).points();
+  return survey === null ? [] : withPremises(new Enumeration(survey, results, settings).points());
 }
 
 class Enumeration {
@@ -209,7 +210,7 @@ class Enumeration {
   /** Returns the points that add a second fault to a likely one: for its retry, or for a request that it provokes. */
   #pairsOf(first: SearchPoint): SearchPoint[] {
     const isLikely =
-      first.rank === 0 && first.estimatedMs <= QUICK_MS && first.outcome !== "application-restart";
+      first.rank <= 0 && first.estimatedMs <= QUICK_MS && first.outcome !== "application-restart";
     if (!isLikely || this.#results[first.id]?.state !== "survived" || !this.#selection.has(first))
       return [];
     const requests = [first.traits ?? [], this.#provokedBy(first)].flat();

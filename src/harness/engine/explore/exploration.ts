@@ -24,6 +24,7 @@ import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
 import type { ExplorationDirectory } from "./directory.ts";
 import { Failures } from "./failures.ts";
 import { Attribution, playedOf, resultOf, signatureOf, stepResultsOf } from "./attribution.ts";
+import { stateOf } from "./inference.ts";
 import { faultPointOf, planOf } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
@@ -82,9 +83,10 @@ export class Exploration {
       failed: 0,
       inconclusive: 0,
       "not-reached": 0,
+      inferred: 0,
       untried: 0,
     };
-    for (const { id } of points) counts[this.#state.results[id]?.state ?? "untried"] += 1;
+    for (const point of points) counts[stateOf(point, this.#state)] += 1;
     const workMs = open.reduce((sum, { estimatedMs }) => sum + estimatedMs, 0);
     return {
       activities: [...this.#activities.values()],
@@ -267,7 +269,7 @@ export class Exploration {
     }
     for (const { point } of attempts) {
       const reported = faultPointOf(point, this.#state);
-      if (reported.state !== "untried")
+      if (reported.state !== "untried" && reported.state !== "inferred")
         this.#dependencies.reporters.emit((each) => each.onPoint?.(reported));
     }
   }

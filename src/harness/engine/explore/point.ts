@@ -4,6 +4,8 @@ import type { FaultPoint } from "../../report/exploration/types.ts";
 import { isApplicationFault } from "../../faults/table.ts";
 import type { Outcome, RequestTraits } from "../../faults/outcomes/types.ts";
 import type { PlanStep, Trigger } from "../../faults/plan.ts";
+import { IRREGULAR_INPUT_SCENARIOS } from "../../faults/scenarios/irregular-input.ts";
+import { priorityOf } from "../../faults/selection.ts";
 import type { Point } from "../strategies/strategy.ts";
 import type { Settings, State } from "./state.ts";
 import type { SurveyedScenario } from "./survey.ts";
@@ -14,9 +16,11 @@ const PAUSE_MS = 400;
 export const LONG_PAUSE_MS = 2_000;
 /** One outcome of each group goes first, because a client tends to handle the others in the same code. */
 const RANKS = {
-  representative: { routine: 0, occasional: 0.75, rare: 0.75 },
-  other: { routine: 3, occasional: 4, rare: 4 },
+  representative: { routine: 0, occasional: 0.75, rare: 0.9 },
+  other: { routine: 2, occasional: 2.25, rare: 4 },
 };
+/** A scenario with one kind of input comes late, because `invalid-input` or `unusual-input` has sent that kind. */
+const SCENARIO_RANKS = { default: 0, other: 1, oneKindOfInput: 2.5 };
 /** The amounts by which a request falls behind a steady one, which is quicker to reach and far more frequent. */
 const DEMOTIONS = { recovery: 0.5, startup: 1, shutdown: 1 };
 
@@ -28,8 +32,10 @@ export interface SearchPoint
   readonly traits: RequestTraits | null;
   /** Shared by the points that demand the same reaction of the application. */
   readonly group: string;
-  /** Lower for a point that is more likely to happen, and that represents its group. */
+  /** Lower for a point that is more likely to happen or to expose a mistake, and that represents its group. */
   readonly rank: number;
+  /** The ids of the points from whose survival its own follows (inference.ts). */
+  readonly premises?: readonly string[];
   readonly estimatedMs: number;
   /** Whether it stops, kills or freezes the application. */
   readonly hitsApplication: boolean;
@@ -128,7 +134,7 @@ export function scenarioPointOf(
     steps: [{ scenario: name, topic, endpoint, seed, outageMs, timeoutMs, pauseMs }],
     traits: null,
     group: id,
-    rank: isDefault ? 0 : 1,
+    rank: scenarioRankOf(name, isDefault),
     estimatedMs,
     hitsApplication,
     isAtFirstStart: false,
@@ -136,6 +142,12 @@ export function scenarioPointOf(
     isRoutine,
     shardKey: isRoutine ? null : id,
   };
+}
+
+/** The scenarios with which a run begins come before all outcomes, in the same order. */
+function scenarioRankOf(name: string, isDefault: boolean): number {
+  if (isDefault) return SCENARIO_RANKS.default + priorityOf(name);
+  return IRREGULAR_INPUT_SCENARIOS.has(name) ? SCENARIO_RANKS.oneKindOfInput : SCENARIO_RANKS.other;
 }
 
 /** Whether a point belongs to the exploration's own shard. */

@@ -17,6 +17,7 @@ import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
+import { stateOf } from "./inference.ts";
 import { isInShard, type SearchPoint } from "./point.ts";
 import type { Failure, State } from "./state.ts";
 
@@ -56,11 +57,24 @@ export function reportOf(
   };
 }
 
-export function faultPointOf(point: SearchPoint, { results, failures }: State): FaultPoint {
-  const { id, subject, outcome, description, source, faultCount } = point;
-  const { state = "untried", note = null, steps = point.steps, signature } = results[id] ?? {};
-  const failure = failures.find((each) => each.signature === signature)?.number ?? null;
-  return { id, subject, outcome, description, source, faultCount, steps, state, failure, note };
+export function faultPointOf(point: SearchPoint, exploration: State): FaultPoint {
+  const { id, subject, outcome, description, source, faultCount, premises } = point;
+  const { note = null, steps = point.steps, signature } = exploration.results[id] ?? {};
+  const state = stateOf(point, exploration);
+  const failure = exploration.failures.find((each) => each.signature === signature)?.number ?? null;
+  return {
+    id,
+    subject,
+    outcome,
+    description,
+    source,
+    faultCount,
+    steps,
+    state,
+    failure,
+    note,
+    ...(state === "inferred" && { inferredFrom: premises }),
+  };
 }
 
 export function distinctFailureOf(
@@ -107,7 +121,7 @@ export function failurePathOf(number: number): string {
 function doubtsOf(points: readonly SearchPoint[], state: State): ExplorationDoubt[] {
   const { results, survey, end, settings } = state;
   if (survey === null) return [{ code: "survey-unfinished" }];
-  const byState = groupBy(points, ({ id }) => results[id]?.state ?? "untried");
+  const byState = groupBy(points, (point) => stateOf(point, state));
   if (settings.shard === null && [...byState.keys()].every((each) => each === "not-reached"))
     return [{ code: "no-point-hit" }];
   const doubts: ExplorationDoubt[] = [];

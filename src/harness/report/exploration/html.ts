@@ -50,6 +50,7 @@ export function renderExplorationHtml(report: ExplorationReport): string {
     Failed: formatCount(countIn(points, "failed")),
     Inconclusive: formatCount(countIn(points, "inconclusive")),
     "Not reached": formatCount(countIn(points, "not-reached")),
+    Inferred: formatCount(countIn(points, "inferred")),
     Untried: formatCount(countIn(points, "untried")),
   });
   return renderPage({

@@ -1,6 +1,6 @@
 import { doubtsCase, renderSuite, type TestCase } from "../junit.ts";
 import { formatExploration, formatFailure } from "./summary.ts";
-import { describeExtent, STATE_NAMES } from "./text.ts";
+import { describeExtent, noteOf, STATE_NAMES } from "./text.ts";
 import type { DistinctFailure, ExplorationReport, FaultPoint } from "./types.ts";
 
 /**
@@ -38,12 +38,12 @@ export function renderExplorationJunit(report: ExplorationReport): string {
 }
 
 function pointCase(point: FaultPoint, failures: readonly DistinctFailure[]): TestCase {
-  const { id: name, state, description, note } = point;
+  const { id: name, state, description } = point;
   const failure = failures.find(({ number }) => number === point.failure);
   if (failure !== undefined) return failedCase(name, failure);
   if (state === "survived") return { name, failure: "", element: "failure", details: [] };
   const element = state === "failed" ? "failure" : "skipped";
-  return { name, failure: STATE_NAMES[state], element, details: [note ?? description] };
+  return { name, failure: STATE_NAMES[state], element, details: [noteOf(point) ?? description] };
 }
 
 function failedCase(name: string, failure: DistinctFailure): TestCase {

@@ -33,7 +33,10 @@ export interface Result extends Subject {
   readonly seconds: number;
   readonly jobs: number;
   readonly end: ExplorationReport["end"];
-  readonly points: Readonly<Record<PointState, number>>;
+  /** The earliest results have no count of inferred points. */
+  readonly points: Readonly<
+    Record<Exclude<PointState, "inferred">, number> & { inferred?: number }
+  >;
   readonly failures: readonly Failure[];
 }
 

@@ -63,6 +63,46 @@ describe("a correct application", () => {
   });
 });
 
+test("the scenarios with which a run begins follow the routine events", async () => {
+  const { runs } = await exploreModel({});
+  const steps = runs.flat();
+  const first = steps.indexOf("Heartbeat rebalance") + 1;
+  expect(steps.slice(first, first + 3)).toEqual([
+    "application-crash",
+    "application-crash-before-commit",
+    "revocation",
+  ]);
+});
+
+describe("a point that waits for a timeout", () => {
+  const ID = "Metadata in a recovery: silent-connection";
+  /** Returns the state of a complete exploration without the results of some points. */
+  const stateWithout = async (ids: readonly string[], model: Model = {}) => {
+    const { state } = await exploreModel(model);
+    const results = Object.entries(state.results).filter(([id]) => !ids.includes(id));
+    return { ...state, end: "budget", results: Object.fromEntries(results) } as const;
+  };
+
+  test("is inferred from its class, which a pass states, and is tried by the next call", async () => {
+    const state = await stateWithout([ID]);
+    const report = reportOf(state, "out", []);
+    expect([report.verdict, idsOf(report, "inferred")]).toEqual(["passed", [ID]]);
+    expect(report.points.find(({ id }) => id === ID)?.inferredFrom).toEqual(
+      expect.arrayContaining(["Metadata in a recovery: lost-request", "Fetch: silent-connection"]),
+    );
+    expect(formatExploration(report)).toContain("1 more point was inferred");
+    const resumed = await exploreModel({}, {}, state);
+    expect(idsOf(resumed.report, "survived")).toContain(ID);
+  });
+
+  test("is untried if a point of its class has not survived, as any error code is", async () => {
+    const ids = ["Fetch: UNKNOWN_LEADER_EPOCH", ID];
+    const state = await stateWithout(ids, { misses: (step) => step === "Metadata drop-request" });
+    const report = reportOf(state, "out", []);
+    expect([report.verdict, idsOf(report, "untried")]).toEqual(["inconclusive", ids]);
+  });
+});
+
 test("a name in the option faults that hits nothing is inconclusive", async () => {
   const { report } = await exploreModel({}, { faults: ["Produce", "EndTxn", "lost-request"] });
   expect(report.doubts).toMatchObject([{ reason: "No point for EndTxn hit the application." }]);
@@ -201,7 +241,7 @@ describe("splitting the work", () => {
     let last = await exploreModel({}, options);
     expect(last.report).toMatchObject({ verdict: "inconclusive", end: "budget" });
     while (last.report.end === "budget") last = await exploreModel({}, options, last.state);
-    expect(last.report.verdict).toBe("passed");
+    expect(last.report).toMatchObject({ verdict: "passed", end: "complete" });
     expect(played.sort()).toEqual(idsOf(whole.report));
   });
 
