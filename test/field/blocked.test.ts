@@ -37,8 +37,7 @@ for (const { name, configFile, prefix, complaint, ownConfigs } of APPLICATIONS) 
     });
   const runStrictly = (config: string) => runWith(config, "guarantee: [skips-invalid]\n");
   const expectBlocked = (outcome: Outcome, severities: readonly string[]) => {
-    // Spring logs each attempt, which can be more than a string holds.
-    const log = readFileSync(join(outcome.folder, "run.log"));
+    const log = readFileSync(join(outcome.folder, "holdfast-report/evidence/output.log"));
     expect(log.includes(complaint), "whether it has stopped").toBe(severities.length > 0);
     expect([...new Set(blockedIn(outcome).map(({ severity }) => severity))]).toEqual(severities);
   };

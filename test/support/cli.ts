@@ -63,3 +63,8 @@ export function holdfast(line: string, options?: CliOptions): Promise<CliResult>
 export function textWith(part: string | RegExp): unknown {
   return typeof part === "string" ? expect.stringContaining(part) : expect.stringMatching(part);
 }
+
+/** Joins the lines that the terminal has wrapped, or indented, to the line above. */
+export function unwrapped(text: string): string {
+  return text.replace(/\n +/g, " ");
+}

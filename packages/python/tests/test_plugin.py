@@ -83,7 +83,7 @@ def test_the_audit_takes_options_and_shows_its_summary(holdfast: Cluster, tmp_pa
     produce()
     assert holdfast.wait_for_hit(fault["id"])["hits"] == 1
     holdfast.assert_no_data_loss()
-    with pytest.raises(AssertionError, match=r"(?s)FAILED.*enable\.idempotence"):
+    with pytest.raises(AssertionError, match=r"(?s)enable\.idempotence.*FAILED"):
         holdfast.assert_no_data_loss(guarantee=["exactly-once"], report=tmp_path)
     assert json.loads((tmp_path / "report.json").read_text())["verdict"] == "failed"
     with pytest.raises(AssertionError, match="FAILED"):

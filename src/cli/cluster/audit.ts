@@ -3,11 +3,12 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import type { AuditOptions, FindingKind, Guarantee } from "../../harness/checks/types.ts";
 import type { AuditReport } from "../../harness/report/types.ts";
 import { breakdownsIn } from "../../harness/report/verdict.ts";
-import { formatSummary } from "../../harness/report/summary.ts";
+import { formatScreen } from "../../harness/report/layout.ts";
+import { summaryOf } from "../../harness/report/summary.ts";
 import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags } from "../common/flags.ts";
-import { hasColor, printDiagnostic, printResult, withProgress } from "../common/output.ts";
+import { hasColor, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
@@ -50,9 +51,10 @@ async function audit(options: Options): Promise<void> {
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
       : await auditSavedRun(options.from, given);
-  const text = formatSummary(report, { color: hasColor() });
+  const pointers =
+    options.report === undefined ? [] : [["Report", await save(report, options.report)] as const];
+  const text = formatScreen(summaryOf(report), pointers, hasColor());
   printResult({ json: report, text }, options.json === true);
-  if (options.report !== undefined) await save(report, options.report);
   process.exitCode = exitCodeOfVerdict(report.verdict, breakdownsIn(report).length > 0);
 }
 
@@ -65,11 +67,12 @@ async function auditSavedRun(directory: string, given: AuditOptions): Promise<Au
   return auditCluster(source, { failOn, guarantee });
 }
 
-async function save(report: AuditReport, directory: string): Promise<void> {
+/** Resolves with the path of the HTML report. */
+async function save(report: AuditReport, directory: string): Promise<string> {
   const { writeReports } = await import("../../harness/report/files.ts");
   const { html } = await writeReports(directory, report).catch((cause: unknown) => {
     const message = `Cannot write the report to ${directory} (${messageOf(cause)}). Choose another directory with --report.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });
   });
-  printDiagnostic(`Report: ${html}`);
+  return html;
 }

@@ -20,15 +20,17 @@ import { mergeFlags, optionsOf, REPLAY_DIRECTORY, RUN_FLAGS, type RunFlags } fro
 export interface CliFlags {
   readonly file?: string;
   readonly json?: true;
+  readonly verbose?: true;
 }
 
 const FILE_FLAG = [
   "--file <file>",
   "A YAML file with options (default: holdfast.yaml, if it exists)",
 ] as const;
-const JSON_FLAG = [
-  "--json",
-  "Print the report as JSON; the command's stdout goes to stderr",
+const JSON_FLAG = ["--json", "Print the report as JSON"] as const;
+const VERBOSE_FLAG = [
+  "--verbose",
+  "Show the application's output, which is also in evidence/output.log; with --json, on stderr",
 ] as const;
 
 /** Builds `holdfast run`. */
@@ -40,7 +42,9 @@ export function runCommand(): Command {
         "and report the records that were lost, duplicated, abandoned or skipped. " +
         "holdfast.yaml can hold the same options, and the flags override it.",
     );
-  return addRunFlags(runner, { ...PLAN_OPTIONS, report: RUN_OPTIONS.report }).action(run);
+  return addRunFlags(runner, { ...PLAN_OPTIONS, report: RUN_OPTIONS.report })
+    .option(...VERBOSE_FLAG)
+    .action(run);
 }
 
 /** Adds the argument and the flags that `run` and `explore` share, around those of a command's own options. */
@@ -92,6 +96,7 @@ export function replayCommand(): Command {
     )
     .option(...FILE_FLAG)
     .option(...JSON_FLAG)
+    .option(...VERBOSE_FLAG)
     .action(replay);
 }
 
@@ -111,15 +116,15 @@ export async function runOptionsOf(
   return options;
 }
 
-async function run(command: readonly string[], { json }: CliFlags, runner: Command): Promise<void> {
+async function run(command: readonly string[], flags: CliFlags, runner: Command): Promise<void> {
   const { report = RUN_OPTIONS.report.default, ...options } = await runOptionsOf(command, runner);
   const { runInTerminal } = await import("./execute.ts");
-  await runInTerminal({ ...options, report }, json === true);
+  await runInTerminal({ ...options, report }, flags);
 }
 
 async function replay(
   directory: string,
-  { file, json, skipUnsupported }: CliFlags & { readonly skipUnsupported?: true },
+  { file, skipUnsupported, ...flags }: CliFlags & { readonly skipUnsupported?: true },
   replayer: Command,
 ): Promise<void> {
   const { env, processes, headers, dependencies, schemaRegistry } = await flagsInFile(file);
@@ -129,7 +134,7 @@ async function replay(
     givenFlags(replayer, RUN_FLAGS),
   );
   await replayInTerminal(directory, optionsOf(given), {
-    isJson: json === true,
+    ...flags,
     skipsUnsupported: skipUnsupported === true,
   });
 }

@@ -1,6 +1,7 @@
 // What `holdfast run`, `replay`, `explore` and `merge` do once their arguments are parsed.
 import { existsSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { isatty } from "node:tty";
 import * as z from "zod";
 import type { Verdict } from "../../harness/checks/types.ts";
 import { ClusterError } from "../../client/errors.ts";
@@ -38,6 +39,12 @@ import { Interruption } from "./interruption.ts";
 /** The part of report.json that only an exploration has. */
 const EXPLORATION = z.object({ failures: z.array(z.object({ directory: z.string() })) });
 
+/** The flags that choose what a run prints. */
+interface OutputFlags {
+  readonly json?: true;
+  readonly verbose?: true;
+}
+
 /** How a run or an exploration has ended. */
 interface Ending {
   readonly verdict: Verdict;
@@ -48,12 +55,17 @@ interface Ending {
 /** Runs with the terminal as the reporter and with this process's signals, and sets the exit code. */
 export async function runInTerminal(
   options: RunOptions & { readonly report: string },
-  isJson: boolean,
+  flags: OutputFlags,
   replay?: Replay,
 ): Promise<void> {
-  const reporters = [terminalReporter(terminalOf(isJson), reportPathsOf(options.report).html)];
+  const reporters = [
+    terminalReporter(terminalOf(flags.json === true), {
+      htmlPath: reportPathsOf(options.report).html,
+      isVerbose: flags.verbose === true,
+    }),
+  ];
   await runUntilSignal(async (signal) => {
-    const stdio = isJson ? "stderr" : "inherit";
+    const stdio = stdioOf(flags);
     const report = await replayRun({ ...options, stdio, reporters, signal }, replay);
     const isBroken = breakdownsIn(report).length > 0;
     return { verdict: report.verdict, isInterrupted: report.run.isInterrupted, isBroken };
@@ -89,7 +101,7 @@ export async function mergeInTerminal(
 export async function replayInTerminal(
   directory: string,
   given: RunOptions,
-  { isJson, skipsUnsupported }: { readonly isJson: boolean; readonly skipsUnsupported: boolean },
+  { skipsUnsupported, ...flags }: OutputFlags & { readonly skipsUnsupported: boolean },
 ): Promise<void> {
   rejectExploration(directory);
   const { options: original, omitted, errorKinds } = readSavedRun(directory);
@@ -107,7 +119,7 @@ export async function replayInTerminal(
   const lines = describeReplay(directory, options);
   if (omitted.length > 0) lines.push(`These options were not saved: ${omitted.join(", ")}`);
   for (const line of [...lines, ...warnings]) printDiagnostic(`holdfast: ${printable(line)}`);
-  await runInTerminal(options, isJson, { savedKinds: errorKinds, warnings, skipsUnsupported });
+  await runInTerminal(options, flags, { savedKinds: errorKinds, warnings, skipsUnsupported });
 }
 
 /** Lists everything that a replay executes or empties, because a saved run may come from someone else. */
@@ -136,6 +148,12 @@ function describeReplay(directory: string, options: RunOptions): string[] {
     lines.push(`Loading scenarios: ${options.scenarios.join(", ")}`);
   if (options.kafkaHome !== undefined) lines.push(`Running Apache Kafka from ${options.kafkaHome}`);
   return lines;
+}
+
+/** A command whose output is hidden gets piped input, but no terminal: nobody would see its prompt or its watch mode. */
+function stdioOf({ json, verbose }: OutputFlags): RunOptions["stdio"] {
+  if (verbose === true) return json === true ? "stderr" : "inherit";
+  return isatty(0) ? "pipe" : "stdin";
 }
 
 function terminalOf(isJson: boolean): Terminal {

@@ -38,10 +38,10 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
   /**
    * Where the command's output goes: with `"pipe"` to the reporters' `onOutput`, with `"inherit"` to this
    * process's stdout and stderr, and with `"stderr"` all to its stderr. The last two also pass on stdin to a
-   * single instance. With several instances, each line starts with the name of its instance.
+   * single instance, and so does `"stdin"`, which is otherwise like `"pipe"`. With several instances, each line starts with the name of its instance.
    * Default: `"pipe"`.
    */
-  readonly stdio?: "pipe" | "inherit" | "stderr" | undefined;
+  readonly stdio?: "pipe" | "stdin" | "inherit" | "stderr" | undefined;
   /** How long the application may take to become ready and to send its first request. Default: 60,000. */
   readonly startTimeoutMs?: number | undefined;
   /**

@@ -81,6 +81,11 @@ export class RunDirectory {
     return { directory: resolve(filesOf(this.#path).evidence), maxBytes };
   }
 
+  /** The output may quote record values, so it is kept with the evidence, or not at all. */
+  get outputPath(): string | undefined {
+    return this.evidence.maxBytes === 0 ? undefined : outputPathOf(this.#path);
+  }
+
   get replayCommand(): string {
     return replayCommandOf(this.#path);
   }
@@ -103,6 +108,11 @@ export class RunDirectory {
       throw unwritable(this.#path, cause);
     }
   }
+}
+
+/** Returns the file with the application's output in a saved run. */
+export function outputPathOf(directory: string): string {
+  return join(filesOf(directory).evidence, "output.log");
 }
 
 /** Returns the shell command line that repeats a saved run. */

@@ -20,6 +20,7 @@ import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
 import { optionsOfInstance } from "./jobs.ts";
 import { operatorOf } from "./operator.ts";
+import type { OutputLog } from "./output-log.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
 import { aimedAt } from "./phases/aim.ts";
 import { waitForCheck } from "./phases/check.ts";
@@ -73,6 +74,7 @@ export interface TrialOutputs {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   readonly announcer: Announcer;
   readonly redact: Redact;
+  readonly outputLog: OutputLog | undefined;
 }
 
 export interface TrialParts extends TrialOutputs {
@@ -225,7 +227,7 @@ function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
 
 function applicationOf(
   { config, owned, clientEnvironment, stack }: TrialCluster,
-  { timeline, announcer, redact }: TrialOutputs,
+  { timeline, announcer, redact, outputLog }: TrialOutputs,
   routes: Routes,
   onLine: (line: OutputLine) => void,
 ): Application {
@@ -242,6 +244,7 @@ function applicationOf(
     onLine: (line) => {
       onLine(line);
       recordLine(line);
+      outputLog?.append(line);
     },
     onOutput: (text, stream) => announcer.reporters.emit((each) => each.onOutput?.(text, stream)),
     onWarning: (sentence) => announcer.notify(sentence),

@@ -14,6 +14,7 @@ import { type EventReader, TimelineWriter } from "../timeline/writer.ts";
 import type { RunConfig } from "./config.ts";
 import { resetFor } from "./jobs.ts";
 import type { RunOptions } from "./options.ts";
+import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
 import { Reporters } from "./reporters.ts";
 import { redacting, redactorOf } from "./secrets.ts";
@@ -55,11 +56,13 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
     const writer = new TimelineWriter(
       timelineDirectoryOf(owned.cluster.dataDir, directory?.evidence),
     );
+    const { outputPath } = directory ?? {};
+    const outputLog = outputPath === undefined ? undefined : new OutputLog(outputPath, redact);
     try {
       const timeline = redacting(writer, redact);
       for (const reader of [strategy, ...readers]) timeline.follow(reader);
       const announcer = new Announcer(timeline, reporters);
-      const parts = partsOf(cluster, { timeline, announcer, redact }, strategy);
+      const parts = partsOf(cluster, { timeline, announcer, redact, outputLog }, strategy);
       const exit = await exercise(cluster, parts);
       const audit = await check(cluster, parts, context);
       const report = {
@@ -68,6 +71,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       };
       return { report, capabilities: await owned.target.capabilities() };
     } finally {
+      outputLog?.close();
       writer.close();
     }
   });
@@ -179,6 +183,7 @@ function detailsOf(
     exitStatus: redact(exit.status),
     exitCode: exit.code,
     isInterrupted: exit.isInterrupted,
+    outputPath: directory?.outputPath,
     replay: directory?.replayCommand,
     ...(directory !== null &&
       flags !== null && { replayOnKafka: `${directory.replayCommand} ${flags}` }),

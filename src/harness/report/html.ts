@@ -1,8 +1,6 @@
-import { groupBy } from "../../base/group-by.ts";
 import type { Timeline } from "../checks/types.ts";
 import type { Advice, AuditReport, Doubt, Finding, Trace, Warning } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
-import { keyOfFix } from "./advice.ts";
 import { type Content, type Markup, markup } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { RunDetails } from "./reporter.ts";
@@ -18,11 +16,15 @@ import {
   type TimeOrigin,
 } from "./text.ts";
 import { renderTimeline } from "./timeline.ts";
-import { type Conclusion, conclusionOf, type FindingGroup, groupFindings } from "./verdict.ts";
+import {
+  type Conclusion,
+  conclusionOf,
+  type FindingGroup,
+  groupFindings,
+  recordCountsOf,
+} from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
-/** The findings of a group beyond this number are collapsed. */
-const MAX_OPEN_FINDINGS = 3;
 /** A longer list of faults is collapsed. */
 const MAX_OPEN_FAULTS = 12;
 const MAX_LISTED_ITEMS = 20;
@@ -36,11 +38,11 @@ export function renderHtml(report: AuditReport, run?: RunDetails): string {
     title: `${conclusion.headline} - Holdfast audit`,
     body: markup`${renderVerdict(conclusion, groups, report, run)}
 ${renderTotals(report)}
-${section("Timeline", report.timeline.endMs > report.timeline.startMs ? [card(timeline)] : [])}
 ${section(
   "Findings",
   groups.map((group, index) => renderGroup(group, index, report)),
 )}
+${section("Timeline", report.timeline.endMs > report.timeline.startMs ? [card(timeline)] : [])}
 ${section("Warnings", report.warnings.map(renderWarning))}
 ${renderUnsupported(report.target, run?.unsupportedScenarios ?? [])}
 ${section("About this audit", [card(renderAbout(report, run))])}
@@ -60,27 +62,34 @@ function renderVerdict(
       markup` of <code>${run.command.join(" ")}</code>${run.seed !== null && `, seed ${run.seed}`}`,
     markup`, ${describeTarget(report)}`,
   ];
-  const fixes = [...groupBy(groups, ({ fix }) => keyOfFix(fix)).values()].map((sameFix) => {
-    const links = [...groupBy(sameFix, ({ kind }) => kind).values()].map(
-      ([group], index) =>
-        markup`${index > 0 && ", "}<a href="#finding-${groups.indexOf(group) + 1}">${group.kind}</a>`,
-    );
-    return markup`Fix for ${links}: ${prose(sameFix[0].fix.text)}`;
-  });
-  return renderConclusion(conclusion, context, [...report.doubts.map(renderDoubt), ...fixes]);
+  const errors = groups.filter(({ severity }) => severity === "error");
+  const [main] = errors;
+  const linkTo = (group: FindingGroup): Markup =>
+    markup`<a href="#finding-${groups.indexOf(group) + 1}">${group.title}</a>`;
+  const lead =
+    main !== undefined &&
+    markup`<p>${linkTo(main)}. ${prose(main.findings[0].cause)}</p>${renderFix(main.fix)}`;
+  const others = errors.slice(1).map((group) => markup`Another cause: ${linkTo(group)}`);
+  return renderConclusion(
+    conclusion,
+    context,
+    [...others, ...report.doubts.map(renderDoubt)],
+    lead,
+  );
 }
 
-/** The header of every page. `context` says what was tested, and `items` are listed below the notes. */
+/** The header of every page. `context` says what was tested, and `lead` and the list of `items` follow the notes. */
 export function renderConclusion(
   { verdict, label, headline, notes }: Conclusion,
   context: Content,
   items: readonly Content[],
+  lead: Content = false,
 ): Markup {
   return markup`<header class="verdict ${verdict}">
 <span class="badge">${label}</span> <span class="muted">${context}</span>
 <h1>${headline}</h1>
 ${notes.map((note) => markup`<p>${prose(note)}</p>`)}
-${list(items)}
+${lead}${list(items)}
 </header>`;
 }
 
@@ -100,10 +109,12 @@ function renderTotals({ totals, timeline }: AuditReport): Markup {
         ]),
       ),
     }),
-    "Records sent": formatCount(totals.sent),
-    Acknowledged: formatCount(totals.acknowledged),
-    Stored: formatCount(totals.stored),
-    Delivered: formatCount(totals.delivered),
+    ...Object.fromEntries(
+      Object.entries(recordCountsOf(totals)).map(([name, count]) => [
+        `Records ${name}`,
+        formatCount(count),
+      ]),
+    ),
     Faults: formatCount(timeline.faults.length),
     Duration: formatSeconds(timeline.endMs - timeline.startMs),
   });
@@ -139,8 +150,8 @@ function faultTable({ faults, startMs }: Timeline): Content {
 function renderGroup(group: FindingGroup, index: number, report: AuditReport): Markup {
   return markup`<article class="card ${group.severity}" id="finding-${index + 1}">
 <h3><span class="badge">${group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
-${renderFindings(group.findings, report, MAX_OPEN_FINDINGS)}
 ${renderFix(group.fix)}
+${renderFindings(group.findings, report, 1)}
 </article>`;
 }
 
@@ -219,6 +230,7 @@ function renderAbout(report: AuditReport, run: RunDetails | undefined): Markup {
   return fields({
     Started: new Date(report.timeline.startMs).toISOString(),
     ...runFields,
+    "Nothing to test": formatList(report.coverage?.untested ?? [], Infinity) || false,
     Target: report.target.name,
     Profile: traitsOf(report.target).hasProfiles && report.profile,
     Clients: codes(report.totals.clientIds),

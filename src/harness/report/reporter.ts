@@ -27,6 +27,8 @@ export interface RunDetails {
   readonly exitCode: number;
   /** Whether the option `signal` ended the run before its time. */
   readonly isInterrupted: boolean;
+  /** The file with the application's output, if the run was saved with its evidence. */
+  readonly outputPath?: string | undefined;
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
   /** The shell command line that repeats it on Apache Kafka, if it has failed on Holdfast under faults that Kafka can do. */
@@ -88,7 +90,7 @@ export interface Reporter {
   onProgress?(progress: RunProgress): void;
   /** Something has happened that the report's `warnings` will list. */
   onWarning?(sentence: string): void;
-  /** The command has written text. Unless `stdio` is `"pipe"`, the run prints it right after this call. */
+  /** The command has written text. If `stdio` has it printed, that happens right after this call. */
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
   /** The command has ended for good. */
   onExit?(exit: Pick<RunDetails, "exitStatus" | "exitCode">): void;

@@ -9,7 +9,7 @@ import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.t
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { passLimitsOf } from "./target.ts";
-import { formatList, list } from "./text.ts";
+import { countOf, formatList, list } from "./text.ts";
 import type { AuditReport, Breakage } from "./types.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
@@ -22,18 +22,19 @@ export function wideningOf(command: "run" | "explore"): string {
   return `To check end to end, give holdfast ${command} the application's input with --feed or --accepted, and its output with --expect.`;
 }
 
-/** Returns the line that limits a pass, such as "Faults hit: Kafka and the process. No faults on: the database at :5432 (add --dependency)." */
-export function describeScope(report: AuditReport): string {
+/**
+ * Returns the lines that limit a pass. The first is such as "Faults hit: Kafka and the process. No faults on: the
+ * database at :5432 (add --dependency)."
+ */
+export function describeScope(report: AuditReport): string[] {
   const { skipped = [], untested = [] } = report.coverage ?? {};
   return [
-    describeBroken(report),
-    skipped.length > 0 && `Left out with --skip: ${skipped.join(", ")}.`,
-    untested.length > 0 && `Nothing to test: ${untested.join(", ")}.`,
+    describeBroken(report) +
+      (skipped.length > 0 ? ` Left out with --skip: ${skipped.join(", ")}.` : ""),
+    untested.length > 0 && `${countOf(untested.length, "scenario")} had nothing to test.`,
     ...passLimitsOf(report.target),
     report.scope === "brokers" && wideningOf("run"),
-  ]
-    .filter((sentence) => sentence !== false)
-    .join(" ");
+  ].filter((line) => line !== false);
 }
 
 function describeBroken(report: AuditReport): string {

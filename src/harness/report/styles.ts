@@ -62,8 +62,8 @@ td { border-top: 1px solid var(--border); }
   font-size: 12px; font-weight: 700; letter-spacing: 0.04em; text-transform: uppercase;
 }
 .totals { display: grid; grid-template-columns: repeat(auto-fit, minmax(120px, 1fr)); gap: 12px; margin: 12px 0 0; }
-.totals > div { padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; background: var(--surface); }
-.totals dt { color: var(--muted); font-size: 13px; white-space: nowrap; }
+.totals > div { display: grid; align-content: space-between; padding: 8px 12px; border: 1px solid var(--border); border-radius: 8px; background: var(--surface); }
+.totals dt { color: var(--muted); font-size: 13px; }
 .totals dd { margin: 0; font-size: 21px; font-weight: 600; font-variant-numeric: tabular-nums; }
 .fix { margin-top: 12px; padding: 8px 12px; border-radius: 6px; background: var(--good-background); }
 .fix strong { color: var(--good); }

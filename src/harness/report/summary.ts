@@ -1,19 +1,37 @@
-import type { Advice, AuditReport, Doubt, Finding, TraceStep, Warning } from "./types.ts";
-import type { RunDetails } from "./reporter.ts";
+// The summary of an audit or a run. `layout.ts` turns it into text.
+import { groupBy } from "../../base/group-by.ts";
 import type { TargetInfo } from "../faults/target.ts";
+import {
+  abridge,
+  clip,
+  type Entry,
+  formatLines,
+  formatWhole,
+  type Line,
+  SCREEN,
+  type Summary,
+  wrap,
+} from "./layout.ts";
+import type { RunDetails } from "./reporter.ts";
 import { describeTarget, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
   describeFault,
   formatCount,
   formatList,
-  formatOffsets,
   formatSeconds,
   formatStepTime,
-  printable,
+  partitionName,
   type TimeOrigin,
 } from "./text.ts";
-import { type Conclusion, type FindingGroup, conclusionOf, groupFindings } from "./verdict.ts";
+import type { Advice, AuditReport, Doubt, Finding, TraceStep, Warning } from "./types.ts";
+import {
+  conclusionOf,
+  type FindingGroup,
+  groupFindings,
+  recordCountsOf,
+  titlesOf,
+} from "./verdict.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
@@ -21,195 +39,185 @@ export interface SummaryOptions {
   readonly run?: RunDetails | undefined;
 }
 
-const MAX_FINDINGS_PER_GROUP = 3;
-/** The number of steps that a short trace keeps at each end. */
-const TRACE_END_STEPS = 5;
+/** The number of steps that a trace keeps at each end, in each of its forms. */
+const TRACE_END_STEPS = [5, 3, 1];
+const MAX_LISTED_ITEMS = 3;
 
-/** The parameters of the ANSI escape sequence for each style of line. */
-const STYLES = {
-  passed: "1;32",
-  failed: "1;31",
-  inconclusive: "1;33",
-  error: "1;31",
-  warning: "1;33",
-  heading: "1",
-  fix: "36",
-  note: "2",
-} as const;
-
-export interface Line {
-  readonly text: string;
-  readonly style?: keyof typeof STYLES;
-}
-
-/** Formats a report for a terminal or a test's failure message. The first line is the verdict. */
+/** Formats a report for a file or a test's failure message. The first line is the verdict. */
 export function formatSummary(report: AuditReport, { color, run }: SummaryOptions = {}): string {
-  const traced = new Set<string>();
-  const paragraphs = [
-    verdictLines(report, run),
-    ...groupFindings(report.findings).map((group) => groupLines(group, report, traced)),
-    unsupportedLines(report.target, run?.unsupportedScenarios ?? []),
-    section("Warnings", report.warnings.flatMap(warningLines)),
-  ];
-  return formatParagraphs(paragraphs, color === true);
+  return formatWhole(summaryOf(report, run), color);
 }
 
-/** Joins the paragraphs that are not empty, with a blank line between them. */
-export function formatParagraphs(
-  paragraphs: readonly (readonly Line[])[],
-  hasColor: boolean,
-): string {
-  return paragraphs
-    .filter((lines) => lines.length > 0)
-    .map((lines) => formatLines(lines, hasColor))
-    .join("\n\n");
+export function summaryOf(report: AuditReport, run?: RunDetails): Summary {
+  const groups = groupFindings(report.findings);
+  const errors = groups.filter(({ severity }) => severity === "error");
+  const warned = groupBy(groups.slice(errors.length), ({ kind }) => kind);
+  return {
+    conclusion: conclusionOf(report, run),
+    reasons: [
+      ...errors.map((group, index) => causeEntry(group, report, index === 0)),
+      ...report.doubts.map(doubtEntry),
+    ],
+    warnings: [
+      ...Array.from(warned.values(), (sameKind) => warnedKindEntry(sameKind, report)),
+      ...report.warnings.map(warningEntry),
+      ...unsupportedEntries(report.target, run?.unsupportedScenarios ?? []),
+    ],
+    totals: totalsOf(report, run),
+  };
 }
 
-/** Formats one group of findings as it appears in the summary, without colors. */
+/** Formats the findings of one cause in full, without colors. */
 export function formatGroup(group: FindingGroup, report: AuditReport): string {
-  return formatLines(groupLines(group, report, new Set()), false);
+  return formatLines(causeEntry(group, report, true)[0] ?? []);
 }
 
-/** All text passes through here, so a client's key or id can neither add a line nor send an escape. */
-function formatLines(lines: readonly Line[], hasColor: boolean): string {
-  const texts = lines.map(({ text, style }) =>
-    hasColor && style !== undefined
-      ? `\u001B[${STYLES[style]}m${printable(text)}\u001B[0m`
-      : printable(text),
-  );
-  return texts.join("\n");
-}
-
-/** The first lines of every summary. */
-export function conclusionLines(
-  { verdict, label, headline, notes }: Conclusion,
-  doubts: readonly Doubt[],
-): Line[] {
-  return [
-    { text: `${label.toUpperCase()}: ${headline}`, style: verdict },
-    ...notes.map((note) => ({ text: `  ${note}` })),
-    ...doubts.flatMap(({ reason, remedy }): Line[] => [
-      bullet(reason),
-      { text: `    Remedy: ${remedy}`, style: "fix" },
-    ]),
-  ];
-}
-
-function verdictLines(report: AuditReport, run: RunDetails | undefined): Line[] {
+function totalsOf(report: AuditReport, run: RunDetails | undefined): string[] {
   const { totals, timeline } = report;
-  const traffic = (["sent", "acknowledged", "stored", "delivered"] as const).map(
-    (name) => `${formatCount(totals[name])} ${name}`,
-  );
+  const { accepted, arrived = 0, outputsPerInput = [] } = totals;
+  const [noun, counts] =
+    accepted === undefined ? ["Records", recordCountsOf(totals)] : ["Ids", { accepted, arrived }];
+  const traffic = Object.entries(counts).map(([name, count]) => `${formatCount(count)} ${name}`);
   const duration = formatSeconds(timeline.endMs - timeline.startMs);
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
-    ...conclusionLines(conclusionOf(report, run), report.doubts),
-    ...(totals.accepted === undefined
-      ? []
-      : [
-          {
-            text: `  Ids: ${formatCount(totals.accepted)} accepted, ${formatCount(totals.arrived ?? 0)} arrived`,
-          },
-        ]),
-    ...(totals.outputsPerInput ?? []).map(({ sink, count }) => ({
-      text: `  Each id is owed ${count} different outputs in ${sink}, as in the baseline`,
-    })),
-    { text: `  Records: ${traffic.join(", ")}` },
-    {
-      text: `  ${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}`,
-    },
+    ...outputsPerInput.map(
+      ({ sink, count }) =>
+        `Each id is owed ${count} different outputs in ${sink}, as in the baseline.`,
+    ),
+    (traffic.length === 0 ? "" : `${noun}: ${traffic.join(", ")}. `) +
+      `${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}.`,
   ];
 }
 
-/** Lists the scenarios that a target cannot do. */
-export function unsupportedLines(target: TargetInfo, names: readonly string[]): Line[] {
-  const lines = names.length === 0 ? [] : [{ text: `  ${names.join(", ")}` }];
-  return section(unsupportedHeadingOf(target), lines);
-}
-
-/** `traced` has the records whose trace has been shown, and gains this group's. */
-function groupLines(group: FindingGroup, report: AuditReport, traced: Set<string>): Line[] {
+/** The main cause has a trace and is never reduced to a line. */
+function causeEntry(group: FindingGroup, origin: TimeOrigin, isMain: boolean): Entry {
   const { kind, severity, title, findings, fix } = group;
-  const shown = findings.slice(0, MAX_FINDINGS_PER_GROUP);
-  const omitted = findings.length - shown.length;
-  const first = severity === "error" ? findings[0] : undefined;
-  const isNew = first !== undefined && !traced.has(first.trace.record);
-  if (isNew) traced.add(first.trace.record);
+  const [finding] = findings;
+  const heading = `${severity} [${kind}]: ${title}`;
+  const head = wrap(
+    "",
+    isMain || severity !== "error" ? heading : `${heading}, by another cause`,
+    severity,
+  );
+  const cause = field("Cause", finding.cause);
+  const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
+  if (!isMain) return [[...head, ...cause, ...fixLines(fix)], [brief]];
+  const example = [
+    ...field(findings.length > 1 ? "Example" : "Found", finding.message),
+    ...field("Where", placesOf(findings)),
+    ...field("Fault", finding.fault === null ? "" : describeFault(finding.fault, origin)),
+  ];
+  return [...tracesOf(finding, origin), []].map((trace) =>
+    [head, example, cause, trace, fixLines(fix)].flat(),
+  );
+}
+
+/** For example `orders-0, orders-2; client "billing-1"; group "billing"`. */
+function placesOf(findings: readonly Finding[]): string {
+  const listOf = (nameOf: (finding: Finding) => string | null, label = ""): string[] => {
+    const names = [...new Set(findings.map(nameOf))].flatMap((name) => name || []);
+    return names.length === 0 ? [] : [`${label}${formatList(names, MAX_LISTED_ITEMS)}`];
+  };
   return [
-    { text: `${severity} [${kind}]: ${title}`, style: severity },
-    ...shown.flatMap((finding, index) => findingLines(finding, shown[index - 1], report)),
-    ...(omitted > 0 ? [bullet(`${countOf(omitted, "more finding")} of this kind`)] : []),
-    ...(isNew ? traceLines(first, report) : []),
-    fixLine(fix),
+    ...listOf(partitionName),
+    ...listOf(({ clientId }) => clientId, "client "),
+    ...listOf(({ group }) => group, "group "),
+  ].join("; ");
+}
+
+/** All causes of one kind of warning share a line. */
+function warnedKindEntry(
+  groups: readonly [FindingGroup, ...FindingGroup[]],
+  origin: TimeOrigin,
+): Entry {
+  const findings = groups.flatMap((group) => group.findings);
+  const [
+    {
+      kind,
+      findings: [first],
+    },
+  ] = groups;
+  const text = findings.length === 1 ? first.message : `${titlesOf(findings)}.`;
+  return [
+    groups.flatMap((group) => causeEntry(group, origin, false)[0] ?? []),
+    abridge(
+      `warning [${kind}]: `,
+      `${text} ${groups.length === 1 ? first.cause : ""}`.trim(),
+      "warning",
+    ),
   ];
 }
 
-export function fixLine(fix: Advice): Line {
-  return { text: `  Fix: ${fix.text}`, style: "fix" };
+export function doubtEntry({ reason, remedy }: Doubt): Entry {
+  return [[...wrap("", `doubt: ${reason}`, "inconclusive"), ...wrap("  Remedy: ", remedy, "fix")]];
 }
 
-/** The short form of a trace, without the application's output, which is on the terminal already. */
-export function traceLines({ trace, fault }: Finding, report: TimeOrigin): Line[] {
-  const { record, outcome } = trace;
-  const steps = trace.steps.filter(({ kind }) => kind !== "output");
-  const lines = steps.map((step) => `${formatStepTime(step, report).padStart(10)}  ${step.text}`);
-  const kept = keptIndexesOf(steps, fault);
-  const texts = kept.flatMap((index, position) => {
-    const from = (kept[position - 1] ?? -1) + 1;
-    if (index - from <= 1) return lines.slice(from, index + 1);
-    return [`${"".padEnd(12)}(${index - from} more steps)`, ...lines.slice(index, index + 1)];
+export function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): Entry {
+  return [
+    [...wrap("warning: ", message, "warning"), ...(fix === undefined ? [] : fixLines(fix))],
+    abridge("warning: ", message, "warning"),
+  ];
+}
+
+/** Lists the scenarios that a target cannot do, or counts them. */
+export function unsupportedEntries(target: TargetInfo, names: readonly string[]): Entry[] {
+  const forms = [Infinity, 1].map((max) =>
+    wrap("", `${unsupportedHeadingOf(target)}: ${formatList(names, max)}`),
+  );
+  return names.length === 0 ? [] : [forms];
+}
+
+/** A labeled text below a heading, or no line if the text is empty. */
+export function field(label: string, text: string, style?: Line["style"]): Line[] {
+  return text === "" ? [] : wrap(`  ${label}: `, text, style);
+}
+
+export function fixLines(fix: Advice): Line[] {
+  return field("Fix", fix.text, "fix");
+}
+
+/** Returns the forms of a finding's trace, the longest first. They quote one line of the application's output. */
+export function tracesOf({ trace, fault }: Finding, origin: TimeOrigin): Line[][] {
+  const quoted = trace.steps.find(({ kind }) => kind === "output");
+  const steps = trace.steps.filter((step) => step.kind !== "output" || step === quoted);
+  const stepLines = (step: TraceStep): Line[] => {
+    const time = `${formatStepTime(step, origin).padStart(14)}  `;
+    return wrap(time, step === quoted ? clip(step.text, SCREEN.columns - time.length) : step.text);
+  };
+  return TRACE_END_STEPS.map((endCount) => {
+    const kept = keptIndexesOf(steps, fault, endCount);
+    const lines = kept.flatMap((index, position) => {
+      const from = (kept[position - 1] ?? -1) + 1;
+      if (index - from <= 1) return steps.slice(from, index + 1).flatMap(stepLines);
+      const gap = { text: `${"".padEnd(16)}(${index - from} more steps)` };
+      return [gap, ...steps.slice(index, index + 1).flatMap(stepLines)];
+    });
+    return [
+      ...wrap("  ", `Trace of ${trace.record}:`),
+      ...lines,
+      ...wrap("    In the end  ", trace.outcome),
+    ];
   });
-  return [`Trace of ${record}:`, ...texts, `In the end  ${outcome}`].map((text, index) => ({
-    text: `${index === 0 ? "  " : "    "}${text}`,
-  }));
 }
 
 /**
  * Chooses the steps of a short trace: both ends, the finding's fault, and the record's own steps on either side of
  * that. The fault has hit one of those two, because a call is recorded at its end, and a request at its arrival.
  */
-function keptIndexesOf(steps: readonly TraceStep[], fault: Finding["fault"]): number[] {
+function keptIndexesOf(
+  steps: readonly TraceStep[],
+  fault: Finding["fault"],
+  endCount: number,
+): number[] {
   const at = steps.findIndex(({ kind, timeMs }) => kind === "fault" && timeMs === fault?.startMs);
-  const isOwn = ({ kind }: TraceStep): boolean => kind !== "fault" && kind !== "election";
+  const isOwn = ({ kind }: TraceStep): boolean => !["fault", "election", "output"].includes(kind);
   const decisive = [
     steps.findLastIndex((step, index) => index < at && isOwn(step)),
     at,
     steps.findIndex((step, index) => index > at && isOwn(step)),
   ];
   return [...steps.keys()].filter(
-    (index) =>
-      Math.min(index, steps.length - 1 - index) < TRACE_END_STEPS || decisive.includes(index),
+    (index) => Math.min(index, steps.length - 1 - index) < endCount || decisive.includes(index),
   );
-}
-
-function findingLines(finding: Finding, above: Finding | undefined, report: AuditReport): Line[] {
-  const { offsets, clientId, group, sampleKeys, fault, cause } = finding;
-  const fields = {
-    Offsets: formatOffsets(offsets),
-    Keys: formatList(sampleKeys.map((key) => `"${key}"`)),
-    Ids: formatList(finding.sampleIds ?? []),
-    Client: clientId ?? "",
-    Group: group ?? "",
-    Fault: fault === null ? "" : describeFault(fault, report),
-    Cause: cause === above?.cause ? "As above." : cause,
-  };
-  return [
-    bullet(finding.message),
-    ...Object.entries(fields)
-      .filter(([, value]) => value !== "")
-      .map(([name, value]) => ({ text: `    ${`${name}:`.padEnd(9)}${value}` })),
-  ];
-}
-
-function warningLines({ message, fix }: Warning): Line[] {
-  if (fix === undefined) return [bullet(message)];
-  return [bullet(message), { text: `    Fix: ${fix.text}`, style: "fix" }];
-}
-
-export function section(heading: string, lines: readonly Line[]): Line[] {
-  return lines.length === 0 ? [] : [{ text: `${heading}:`, style: "heading" }, ...lines];
-}
-
-export function bullet(text: string): Line {
-  return { text: `  - ${text}` };
 }

@@ -1,9 +1,20 @@
+import { stripVTControlCharacters } from "node:util";
 import { type Clock, SystemClock } from "../../base/clock.ts";
 import { describeLikelyFinding } from "./findings.ts";
+import {
+  clip,
+  formatLines,
+  formatScreen,
+  type Line,
+  type Pointer,
+  type Summary,
+  wrap,
+} from "./layout.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
-import { formatSummary } from "./summary.ts";
+import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
-import { formatCount, formatSeconds, printable } from "./text.ts";
+import { formatCount, formatSeconds } from "./text.ts";
+import { breakdownsIn } from "./verdict.ts";
 
 /** The output of the terminal reporter. */
 export interface Terminal {
@@ -18,8 +29,10 @@ export interface Terminal {
   showActivity(activity: string): () => void;
 }
 
-/** The time between two lines of progress on a terminal without a status line. */
-const LOGGED_PROGRESS_INTERVAL_MS = 10_000;
+/** How long a terminal without a status line stays silent before it gets a line of progress. */
+const LOGGED_PROGRESS_INTERVAL_MS = 30_000;
+/** How much of the application's output is shown if it does not work. */
+const [MAX_TAIL_LINES, MAX_TAIL_LENGTH] = [20, 8_000];
 
 /** The phases in which the application does not run. The others show its progress. */
 const ACTIVITIES: Readonly<Partial<Record<RunPhase, string>>> = {
@@ -27,79 +40,160 @@ const ACTIVITIES: Readonly<Partial<Record<RunPhase, string>>> = {
   auditing: "Auditing",
 };
 
-/** Prints the progress of a run and its summary, which names the HTML report at `htmlPath`. */
+export interface TerminalOptions {
+  readonly htmlPath: string;
+  /** Whether the run prints the application's output to the same terminal. */
+  readonly isVerbose?: boolean;
+}
+
+/** Prints the progress of a run, and its summary on one screen. */
 export function terminalReporter(
   terminal: Terminal,
-  htmlPath: string,
+  { htmlPath, isVerbose = false }: TerminalOptions,
   clock: Pick<Clock, "nowMs"> = new SystemClock(),
 ): Reporter {
-  let startMs = clock.nowMs();
+  const log = new ProgressLog(terminal, clock);
+  const tail = new OutputTail();
+  const warnings = new Set<string>();
   let endActivity: (() => void) | undefined;
-  let loggedProgressMs = startMs;
-  // A status line would overwrite a line that the application has not finished.
-  let isMidLine = false;
-  const print = (line: string): void => {
-    terminal.printDiagnostic(isMidLine && terminal.showStatus !== null ? `\n${line}` : line);
-    isMidLine = false;
-  };
-  const log = (text: string): void => {
-    const time = formatSeconds(clock.nowMs() - startMs);
-    print(`holdfast: [${time}] ${printable(text)}`);
-  };
   return {
     onPhase(phase) {
       endActivity?.();
       terminal.showStatus?.("");
       const activity = ACTIVITIES[phase];
-      if (activity !== undefined && isMidLine && terminal.showStatus !== null)
-        terminal.printDiagnostic("");
-      if (activity !== undefined) isMidLine = false;
+      if (activity !== undefined) log.endLine();
       endActivity = activity === undefined ? undefined : terminal.showActivity(activity);
     },
-    onStartProgress: log,
+    onStartProgress: (sentence) => log.say(sentence),
     onBegin({ seed, bootstrapServers }) {
-      startMs = clock.nowMs();
-      log(`${seed === null ? "" : `Seed ${seed}, `}KAFKA_BOOTSTRAP_SERVERS=${bootstrapServers}`);
+      log.startMs = clock.nowMs();
+      log.say(
+        `${seed === null ? "" : `Seed ${seed}, `}KAFKA_BOOTSTRAP_SERVERS=${bootstrapServers}`,
+      );
     },
-    onNextSteps: (names) => log(`Next: ${names.join(", ")}`),
     onStepEnd({ name, metTraffic, steps }) {
-      if (steps.length > 0) log(`${name}: ${steps.join(" ")}`);
-      else if (!metTraffic) log(`${name}: No request to aim at arrived.`);
+      if (steps.length > 0) log.sayBriefly(`${name}: ${steps.join(" ")}`);
+      else if (!metTraffic) log.say(`${name}: No request to aim at arrived.`);
     },
     onProgress(progress) {
-      if (endActivity !== undefined) return;
-      if (terminal.showStatus !== null) {
-        if (!isMidLine) terminal.showStatus(`holdfast: ${printable(formatProgress(progress))}`);
-      } else if (clock.nowMs() - loggedProgressMs >= LOGGED_PROGRESS_INTERVAL_MS) {
-        loggedProgressMs = clock.nowMs();
-        log(formatProgress(progress));
-      }
+      if (endActivity === undefined) log.showStatus(formatProgress(progress));
     },
     onOutput(text) {
-      terminal.showStatus?.("");
-      if (text !== "") isMidLine = !text.endsWith("\n");
+      if (isVerbose) log.makeWayFor(text);
+      else tail.push(text);
     },
-    onLikelyFinding: (finding) => log(describeLikelyFinding(finding)),
-    onWarning: log,
-    onExit: ({ exitStatus }) => log(`The command ${exitStatus}.`),
-    onEnd: (report) => printReport(terminal, report, htmlPath),
+    onLikelyFinding: (finding) => log.alert(describeLikelyFinding(finding)),
+    onWarning(sentence) {
+      if (!warnings.has(sentence)) log.say(sentence);
+      warnings.add(sentence);
+    },
+    onEnd(report) {
+      if (hasNotWorked(report)) tail.print(terminal);
+      printScreen(terminal, report, summaryOf(report, report.run), pointersOf(report, htmlPath));
+    },
   };
 }
 
-function printReport(terminal: Terminal, report: RunReport, htmlPath: string): void {
-  const { run } = report;
-  const summary = formatSummary(report, { color: terminal.hasColor, run });
-  printSummary(terminal, { report, summary, htmlPath }, labeledReplaysOf(run));
+/** The lines of a run's progress, each with its time, and its status line. */
+class ProgressLog {
+  startMs: number;
+  #printedMs: number;
+  /** Whether the application has left a line unfinished, which a status line would overwrite. */
+  #isMidLine = false;
+  readonly #terminal: Terminal;
+  readonly #clock: Pick<Clock, "nowMs">;
+
+  constructor(terminal: Terminal, clock: Pick<Clock, "nowMs">) {
+    this.#terminal = terminal;
+    this.#clock = clock;
+    this.startMs = clock.nowMs();
+    this.#printedMs = this.startMs;
+  }
+
+  say(text: string): void {
+    this.#print(wrap(this.#prefix(), text));
+  }
+
+  sayBriefly(text: string): void {
+    this.#print([{ text: clip(this.#prefix() + text) }]);
+  }
+
+  /** The blank lines make it stand out also without colors. */
+  alert(text: string): void {
+    this.#print([{ text: "" }, ...wrap(this.#prefix(), text, "error"), { text: "" }]);
+  }
+
+  showStatus(text: string): void {
+    const { showStatus } = this.#terminal;
+    if (showStatus !== null) {
+      if (!this.#isMidLine) showStatus(clip(`holdfast: ${text}`));
+    } else if (this.#clock.nowMs() - this.#printedMs >= LOGGED_PROGRESS_INTERVAL_MS) {
+      this.sayBriefly(text);
+    }
+  }
+
+  /** Removes the status line before the application's output is printed. */
+  makeWayFor(output: string): void {
+    this.#terminal.showStatus?.("");
+    if (output !== "") this.#isMidLine = !output.endsWith("\n");
+  }
+
+  endLine(): void {
+    if (this.#isMidLine && this.#terminal.showStatus !== null) this.#terminal.printDiagnostic("");
+    this.#isMidLine = false;
+  }
+
+  #prefix(): string {
+    return `holdfast: [${formatSeconds(this.#clock.nowMs() - this.startMs)}] `;
+  }
+
+  #print(lines: readonly Line[]): void {
+    this.endLine();
+    this.#printedMs = this.#clock.nowMs();
+    this.#terminal.printDiagnostic(formatLines(lines, this.#terminal.hasColor));
+  }
 }
 
-/** Prints the result of a run or an exploration. As text, it ends with the path of the HTML report and the `replays`. */
-export function printSummary(
+/** The end of the application's output, which usually says why it does not work. */
+export class OutputTail {
+  #text = "";
+
+  push(text: string): void {
+    this.#text = `${this.#text}${text}`.slice(-MAX_TAIL_LENGTH);
+  }
+
+  print(terminal: Terminal): void {
+    const text = stripVTControlCharacters(this.#text).trimEnd();
+    if (text === "") return;
+    const lines = text.split(/\r?\n|\r/).flatMap((line) => wrap("  ", line));
+    const heading = { text: "The application's last output:" };
+    terminal.printDiagnostic(formatLines([heading, ...lines.slice(-MAX_TAIL_LINES)]));
+  }
+}
+
+/** Whether the application has broken the run, has failed by itself, or has not come as far as the first fault. */
+function hasNotWorked(report: RunReport): boolean {
+  const { verdict, timeline, run } = report;
+  const isUntried = verdict === "inconclusive" && timeline.faults.length === 0;
+  return !run.isInterrupted && (isUntried || run.exitCode !== 0 || breakdownsIn(report).length > 0);
+}
+
+function pointersOf({ run }: RunReport, htmlPath: string): Pointer[] {
+  const output = run.outputPath === undefined ? [] : [["Output", run.outputPath] as const];
+  return [["Report", htmlPath], ...output, ...labeledReplaysOf(run)];
+}
+
+/** Prints the result of a run or an exploration: its report as JSON, or its summary on one screen. */
+export function printScreen(
   terminal: Terminal,
-  { report, summary, htmlPath }: { report: object; summary: string; htmlPath: string },
-  replays: ReturnType<typeof labeledReplaysOf> = [],
+  report: object,
+  summary: Summary,
+  pointers: readonly Pointer[],
 ): void {
-  const pointers = [["Report", htmlPath], ...replays].map((pair) => printable(pair.join(": ")));
-  terminal.printResult({ json: report, text: `\n${summary}\n\n${pointers.join("\n")}` });
+  terminal.printResult({
+    json: report,
+    text: `\n${formatScreen(summary, pointers, terminal.hasColor)}`,
+  });
 }
 
 /** For example "faults, scenario 2 of 7 (lost-ack), 120 accepted, 118 arrived, lag 2". */

@@ -17,9 +17,11 @@ const MAX_LISTED_ITEMS = 5;
 /** Characters that control a terminal, reorder the text around them, or are invalid in XML. */
 const UNPRINTABLE = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}\p{Noncharacter_Code_Point}]/gu;
 
-/** Replaces unprintable characters, including line breaks, with escapes such as `\u{1b}`. */
+/** Replaces unprintable characters, including line breaks, with escapes such as `\u{1b}`, and a tab with spaces. */
 export function printable(text: string): string {
-  return text.replace(UNPRINTABLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
+  return text
+    .replaceAll("\t", "  ")
+    .replace(UNPRINTABLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
 }
 
 /** Makes text safe as the content of an HTML or XML element, or as a quoted attribute value. */

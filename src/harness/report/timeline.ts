@@ -12,8 +12,6 @@ const MAX_FINDING_ROWS = 8;
 const MAX_CHART_STEPS = 80;
 /** The width of the shortest bar, as a percentage of the time axis. */
 const MIN_BAR_PERCENT = 0.3;
-/** A fault's bar is wide enough for its number. */
-const MIN_FAULT_PERCENT = 1.8;
 /** The approximate width of one character of a bar's label. */
 const CHARACTER_PERCENT = 0.75;
 
@@ -134,12 +132,13 @@ function faultRows(
 ): Markup[] {
   const marks = timeline.faults.flatMap((fault, index) => {
     if (!isSelected(fault)) return [];
-    const span = spanOf(timeline, fault.startMs, fault.endMs, MIN_FAULT_PERCENT);
-    const name = `${index + 1}. ${fault.kind}`;
-    const text = (name.length + 1) * CHARACTER_PERCENT <= span.width ? name : index + 1;
+    const [number, name] = [`${index + 1}`, `${index + 1}. ${fault.kind}`];
+    const widthOf = (words: string): number => (words.length + 1.5) * CHARACTER_PERCENT;
+    const span = spanOf(timeline, fault.startMs, fault.endMs, widthOf(number));
+    const hasName = widthOf(name) <= span.width;
     const title = `${fault.description}, at ${formatSeconds(fault.startMs - timeline.startMs)}`;
-    // The nested <svg> clips the label to the bar.
-    const bar = markup`<svg x="${percent(span.x)}" width="${percent(span.width)}">${rectangle("fault", { x: 0, width: 100 }, title)}<text x="3" y="13">${text}</text></svg>`;
+    // The nested <svg> clips a name to the bar. A number stays whole, also on a narrow page.
+    const bar = markup`<svg x="${percent(span.x)}" width="${percent(span.width)}" overflow="${hasName ? "hidden" : "visible"}">${rectangle("fault", { x: 0, width: 100 }, title)}<text x="3" y="13">${hasName ? name : number}</text></svg>`;
     return { bar, ...span };
   });
   const [first = [], ...others] = stack(marks);

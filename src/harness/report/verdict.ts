@@ -1,7 +1,6 @@
 import { groupBy } from "../../base/group-by.ts";
-import type { Verdict } from "../checks/types.ts";
+import { type AuditTotals, FINDING_KINDS, type Verdict } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
-import { keyOfFix } from "./advice.ts";
 import { FINDING_WORDS } from "./findings.ts";
 import type { RunDetails } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
@@ -19,12 +18,26 @@ export interface Conclusion {
   readonly notes: readonly string[];
 }
 
-/** Findings of one kind and severity that the same change prevents. */
+/** Findings of one severity, cause and client library. `kind` and `fix` are those of the first. */
 export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
   /** For example "12 acknowledged records lost". */
   readonly title: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly [Finding, ...Finding[]];
 }
+
+/**
+ * The causes that the requests only suggest (1), or that merely say when a record vanished (2). One mistake often shows
+ * under several causes, and then the fix of a cause that the requests prove is the most likely to remove them all.
+ */
+const VAGUENESS: Partial<Record<Finding["causeCode"], 1 | 2>> = {
+  "committed-before-interruption": 1,
+  "interrupted-before-retry": 1,
+  "committed-without-result": 2,
+  "dropped-after-restart": 2,
+  "dropped-while-dependency-failed": 2,
+  "rejected-after-acceptance": 2,
+  "unsent-during-fault": 2,
+};
 
 /** Returns the findings that fail a run. */
 export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
@@ -44,7 +57,7 @@ export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion 
     return {
       ...common,
       headline: passingHeadline(report),
-      notes: [...notes, describeScope(report)],
+      notes: [...notes, ...describeScope(report)],
     };
   if (verdict === "failed") return { ...common, headline: titlesOf(errorsIn(report)) };
   const [breakdown] = breakdownsIn(report);
@@ -53,16 +66,37 @@ export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion 
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
 }
 
-/** Groups the findings, and keeps their order. */
+/** Groups the findings by their cause. The group whose fix matters most comes first, and errors precede warnings. */
 export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
   const groups = groupBy(
     findings,
-    ({ kind, severity, fix }) => `${kind} ${severity} ${keyOfFix(fix)}`,
+    ({ causeCode, severity, fix }) => `${causeCode} ${severity} ${fix.library}`,
   );
-  return Array.from(groups.values(), (group) => {
+  return [...groups.values()].sort(byImportance).map((group) => {
     const [{ kind, severity, fix }] = group;
     return { kind, severity, fix, title: titlesOf(group), findings: group };
   });
+}
+
+function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]): number {
+  const difference = (rankOf: (first: Finding) => number): number => rankOf(a[0]) - rankOf(b[0]);
+  return (
+    difference(({ severity }) => Number(severity !== "error")) ||
+    difference(({ fix }) => Number(fix.changes.length === 0)) ||
+    difference(({ kind }) => FINDING_KINDS.indexOf(kind)) ||
+    difference(({ causeCode }) => VAGUENESS[causeCode] ?? 0) ||
+    totalOf(b) - totalOf(a)
+  );
+}
+
+/** Returns the counts of records that apply: an application may only produce, or only consume. */
+export function recordCountsOf({
+  sent,
+  acknowledged,
+  stored,
+  delivered,
+}: AuditTotals): Record<string, number> {
+  return { ...(sent > 0 && { sent, acknowledged, stored }), ...(delivered > 0 && { delivered }) };
 }
 
 /**

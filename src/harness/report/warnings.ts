@@ -18,7 +18,7 @@ const WORDS: WordsByCode<CodedWarning, string> = {
   "unclean-election": () =>
     "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
   redelivery: ({ count, fix }) =>
-    `${records(count)} ${agree(count, "was", "were")} delivered again to the same consumer, as is normal after a rebalance, restart or lost response.` +
+    `${records(count)} ${agree(count, "was", "were")} delivered again, as is normal after a rebalance, restart or lost response.` +
     (fix === null ? " The sinks show no duplicate." : ""),
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",

@@ -113,7 +113,7 @@ test("fails for an inconclusive run", async () => {
 
 test("passes the arguments on without evaluating them", async () => {
   const args =
-    "run -- printf '[%s]' \"$(touch injected)\" '`touch injected`' $HOME * ; touch injected";
+    "run --verbose -- printf '[%s]' \"$(touch injected)\" '`touch injected`' $HOME * ; touch injected";
   const { exitCode, outputs, stdout } = await runAction({ args });
   expect(stdout).toContain("[$(touch injected)][`touch injected`][$HOME][*][;][touch][injected]");
   expect(existsSync(join(user.home, "injected"))).toBe(false);

@@ -77,13 +77,13 @@ describe("a Python application", () => {
 
   test("inherits a PATH without Node", async () => {
     const script = 'echo "PATH=$PATH"';
-    const { stdout } = await user.run(HOLDFAST, ["run", "--", "sh", "-c", script]);
+    const { stdout } = await user.run(HOLDFAST, ["run", "--verbose", "--", "sh", "-c", script]);
     expect(stdout).toContain(`PATH=${user.env["PATH"]}\n`);
   });
 
   test("is stopped, with the cluster, when Holdfast gets SIGKILL", async () => {
     const run = user.start(HOLDFAST, `run --duration unlimited ${SAFE}`.split(" "));
-    await run.waitFor(/Next: unreplicated-tail/);
+    await run.waitFor(/\] [a-z-]+: /);
     const others = user.processes().filter(({ pid }) => pid !== run.child.pid);
     const commands = others.map(({ command }) => command).join("\n");
     expect(commands).toContain("producer.py");
@@ -117,7 +117,7 @@ describe("--target kafka", () => {
   test("downloads Apache Kafka, and runs the application on it", async () => {
     const line = `run --target kafka ${SAFE.replace("unreplicated-tail", "lost-ack")}`;
     const { exitCode, stdout, stderr } = await holdfast(line);
-    expect(stdout, stderr).toMatch(/^PASSED: .* on Apache Kafka/ms);
+    expect(stdout, stderr).toMatch(/ on Apache Kafka.*^PASSED: /ms);
     expect(exitCode).toBe(0);
   });
 });

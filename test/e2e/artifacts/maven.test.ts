@@ -31,7 +31,7 @@ describe(
         inFolder("orders", { ACKS: "1" }),
       );
 
-      expect(stdout).toMatch(/AssertionError: \s*FAILED: .*lost/);
+      expect(stdout).toMatch(/AssertionError: [^]*FAILED: .*lost/);
       expect(stdout).toContain("acks=all");
       expect(stdout).toContain("Tests run: 1, Failures: 1, Errors: 0");
       expect(exitCode).toBe(1);

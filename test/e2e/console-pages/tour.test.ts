@@ -218,7 +218,7 @@ describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
     await user.press("Run the audit");
     await user.sees(
       user.page.getByRole("region", { name: "Audit" }),
-      /25 acknowledged records lost .* clicks-0\. 0-24 .* flush\.messages=1/,
+      /25 acknowledged records lost.* clicks-0\. 0-24 .* flush\.messages=1/,
     );
     await user.checksAccessibility();
   });

@@ -25,7 +25,7 @@ const shop = (line: string): Promise<string> =>
 /** Starts `holdfast run` in a folder, with its temporary files there too. */
 function startRun(folder: string, options: object, env: Record<string, string> = {}): CliProcess {
   writeFileSync(join(folder, "holdfast.yaml"), JSON.stringify(options));
-  return new CliProcess("run", { folder, env: { SHOP, TMPDIR: folder, ...env } });
+  return new CliProcess("run --verbose", { folder, env: { SHOP, TMPDIR: folder, ...env } });
 }
 
 /** Returns the variables with which one command of `docker` runs a shell script instead. */

@@ -19,7 +19,7 @@ import {
   startCluster,
 } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
-import { holdfast, textWith } from "../../support/cli.ts";
+import { holdfast, textWith, unwrapped } from "../../support/cli.ts";
 import { portOf, START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { ConsoleClient, startConsole } from "../../support/console-client.ts";
 import { readMetrics } from "../../support/metrics.ts";
@@ -146,7 +146,9 @@ describe("a cluster with TLS, SCRAM and ACLs", () => {
     );
     // The write that the revoked ACL has rejected was abandoned, which makes the audit inconclusive.
     const audit = await cli(`audit --report ${cluster.dataDir}/report`);
-    expect(audit.stdout).toContain("nothing tells whether the application reported that");
+    expect(unwrapped(audit.stdout)).toContain(
+      "nothing tells whether the application reported that",
+    );
     expect(audit.code).toBe(4);
     const api = new ConsoleClient(cluster.controlUrl);
     const files = readdirSync(cluster.dataDir, { recursive: true, withFileTypes: true })

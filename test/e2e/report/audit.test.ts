@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import { type CliResult, holdfast, textWith } from "../../support/cli.ts";
+import { type CliResult, holdfast, textWith, unwrapped } from "../../support/cli.ts";
 import { axeViolations, hasBrowser, openPage } from "../../support/browser.ts";
 
 // One cluster without fsync, audited before and after a power loss.
@@ -60,10 +60,11 @@ describe("before the power loss", () => {
   });
 
   test("holdfast audit passes, and prints where the report is", () => {
-    expect(result).toEqual({
+    expect(result).toMatchObject({
       code: 0,
-      stdout: textWith(/^PASSED: No acknowledged record lost \(at the brokers only\)\n/),
-      stderr: textWith("Report: passing/report.html"),
+      stdout: textWith(
+        /^Report: passing\/report.html$.*\nPASSED: No acknowledged record lost \(at the brokers only\)$/ms,
+      ),
     });
   });
 
@@ -115,9 +116,9 @@ describe("after the power loss", () => {
   test("holdfast audit exits with 3, and sends no escape from a client to the terminal", async () => {
     expect(result).toMatchObject({
       code: 3,
-      stdout: textWith(/^FAILED: 1 acknowledged record lost\n/),
+      stdout: textWith(/\nFAILED: 1 acknowledged record lost$/),
     });
-    expect(result.stdout).toContain(CLIENT_ID_SHOWN);
+    expect(unwrapped(result.stdout)).toContain(CLIENT_ID_SHOWN);
     expect(result.stdout).not.toContain("\u001B");
     expect(await readFile(join(directory, "failing/junit.xml"), "utf8")).toContain('failures="1"');
   });

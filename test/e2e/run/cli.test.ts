@@ -1,8 +1,8 @@
-import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
-import { CliProcess, holdfast, textWith } from "../../support/cli.ts";
+import { CliProcess, holdfast, textWith, unwrapped } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { auditSaved, PRODUCER, reportIn, test, verdictIn } from "./support.ts";
 
@@ -38,14 +38,18 @@ describe.concurrent("holdfast run", () => {
     expect(report.findings.map(({ kind, fault }) => `${kind} by ${fault?.scenario}`)).toEqual(
       expect.arrayContaining(["lost by unreplicated-tail", "duplicated by lost-ack"]),
     );
-    expect(stdout).toMatch(/^connected\nfinished after the last record\n\nFAILED: /);
+    expect(stdout).toMatch(/^\nerror \[lost\]: .*\nFAILED: [^\n]*$/s);
+    const [, outputPath = ""] = /^Output: (.*)$/m.exec(stdout) ?? [];
+    expect(readFileSync(join(folder, outputPath), "utf8")).toMatch(
+      /\| connected\n.*\| finished after the last record\n$/,
+    );
     expect(stdout).toContain("Replay: holdfast replay holdfast-report");
   });
 
   test("fails on a warning that --fail-on names, and keeps stdout for --json", async ({
     folder,
   }) => {
-    const options = "--faults retriable-errors --fail-on abandoned --topic orders --json";
+    const options = "--faults retriable-errors --fail-on abandoned --topic orders --json --verbose";
     const line = `${options} -- ${PRODUCER} --count 10 --retries 0`;
     const { code, stdout, stderr, report } = await start(folder, line).finished();
     expect(code).toBe(3);
@@ -56,7 +60,7 @@ describe.concurrent("holdfast run", () => {
   });
 
   test("stops a service and its children, and passes at the brokers only", async ({ folder }) => {
-    const line = `--service --faults lost-ack --topic orders -- ${PRODUCER} --child`;
+    const line = `--verbose --service --faults lost-ack --topic orders -- ${PRODUCER} --child`;
     const { code, stdout, report } = await start(folder, line).finished();
     expect([code, report.run.exitStatus], stdout).toEqual([0, "was stopped with SIGTERM"]);
     expect(stdout).toContain("finished after SIGTERM");
@@ -79,7 +83,7 @@ describe.concurrent("holdfast run", () => {
   test("passes Ctrl-C on, and still restores the cluster, audits and reports", async ({
     folder,
   }) => {
-    const line = `--faults lost-ack,leader-crash --duration 1h -- ${PRODUCER} --child`;
+    const line = `--verbose --faults lost-ack,leader-crash --duration 1h -- ${PRODUCER} --child`;
     const { cli, finished } = start(folder, line);
     await until(() => cli.stderr.includes("lost-ack: Node"), "a fault has hit");
     cli.child.kill("SIGINT");
@@ -101,7 +105,7 @@ describe.concurrent("holdfast run", () => {
   test("application-crash restarts a service, and a killed holdfast leaves its timeline and no process", async ({
     folder,
   }) => {
-    const line = `--service --faults application-crash --duration unlimited -- ${PRODUCER} --child`;
+    const line = `--verbose --service --faults application-crash --duration unlimited -- ${PRODUCER} --child`;
     const { cli } = start(folder, line);
     await cli.waitFor(/connected\nconnected/);
     cli.child.kill("SIGKILL");
@@ -118,6 +122,14 @@ describe.concurrent("holdfast run", () => {
     });
   });
 
+  test("passes piped input on, and shows the last output of a command that breaks the run", async ({
+    folder,
+  }) => {
+    const { cli, finished } = start(folder, "--faults none -- head -n 1");
+    cli.child.stdin.end("No module named kafka\n");
+    expect((await finished()).stderr).toContain("last output:\n  No module named kafka\n");
+  });
+
   test.for<[string, string, number, string]>([
     ["cannot start", "-- ./missing", 1, "could not start: no such program"],
     ["never connects", "-- true", 0, "never connected"],
@@ -128,7 +140,7 @@ describe.concurrent("holdfast run", () => {
     expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("No request")]);
     expect([code, report.verdict]).toEqual([1, "inconclusive"]);
     expect([report.run.exitCode, breakdownsIn(report)]).toEqual([exitCode, [textWith(reason)]]);
-    expect(stdout).toMatch(new RegExp(`^BROKEN: .*${reason}`, "m"));
+    expect(unwrapped(stdout)).toMatch(new RegExp(`^BROKEN: .*${reason}`, "m"));
     expect(await auditSaved(folder)).toEqual({ code, ...verdictIn(report) });
   });
 });

@@ -18,7 +18,7 @@ test("a run tells a webhook, an unused dependency and an undescribed server apar
   const { port } = server.address() as AddressInfo;
   const dependency = `--dependency db=postgres://app:open-sesame@127.0.0.1:${port}/shop`;
   const { code, stdout, stderr } = await holdfast(
-    `run --feed topic:orders --expect webhook:PAYMENT_URL ${dependency} --faults none -- ${NOTIFIER} {db}`,
+    `run --verbose --feed topic:orders --expect webhook:PAYMENT_URL ${dependency} --faults none -- ${NOTIFIER} {db}`,
     { folder, env: { OTHER_PORT: String(port) } },
   );
   expect(code, stdout + stderr).toBe(4);

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect } from "vitest";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import type { Plan } from "../../../src/index.ts";
-import { holdfast, textWith } from "../../support/cli.ts";
+import { holdfast, textWith, unwrapped } from "../../support/cli.ts";
 import { PRODUCER, reportIn, test } from "./support.ts";
 
 /** Runs the command line in a folder with these files. */
@@ -116,7 +116,7 @@ describe.concurrent("holdfast run --scenario", () => {
       expect([code, breakdownsIn(report)]).toEqual([1, [textWith(failure!)]]);
       // A node that is still down would leave the evidence incomplete, which is a further doubt.
       expect(report.doubts).toHaveLength(1);
-      expect(stdout).toContain(`BROKEN: The faults could not be completed. ${failure}`);
+      expect(unwrapped(stdout)).toContain(`BROKEN: The faults could not be completed. ${failure}`);
     },
   );
 });

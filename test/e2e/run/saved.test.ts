@@ -77,7 +77,7 @@ describe.concurrent("a saved run", () => {
     );
     expect(second).toMatchObject({
       code: 0,
-      stdout: textWith(/evidence was not saved.*200 bytes/),
+      stdout: textWith(/evidence was not saved.*200\s+bytes/s),
     });
     expect(filesWith(/value-of-|lost-ack/)).toEqual([]);
     const audit = await holdfast("audit --from out", { folder });

@@ -250,7 +250,8 @@ export class Application {
     const { stdio = "pipe" } = options;
     const passOn = (text: string, stream: Stream): void => {
       onOutput(text, stream);
-      if (stdio !== "pipe") process[stdio === "inherit" ? stream : "stderr"].write(text);
+      if (stdio === "inherit") process[stream].write(text);
+      else if (stdio === "stderr") process.stderr.write(text);
     };
     const unfedStdin = isAlone && stdio !== "pipe" ? "inherit" : "ignore";
     return new Instance(spec, {

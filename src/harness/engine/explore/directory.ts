@@ -14,7 +14,7 @@ import {
 } from "../../report/files.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { readJsonFile } from "../config.ts";
-import { replayCommandsAt } from "../saved-run.ts";
+import { outputPathOf, replayCommandsAt } from "../saved-run.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import type { State } from "./state.ts";
 
@@ -113,7 +113,11 @@ export class ExplorationDirectory {
     const copy = join(this.path, "runs", `failure-${number}`);
     await rm(copy, { recursive: true, force: true });
     await cp(runPath, copy, { recursive: true });
-    await writeReports(copy, audit, { ...run, ...replayCommandsAt(path, run) });
+    await writeReports(copy, audit, {
+      ...run,
+      ...replayCommandsAt(path, run),
+      outputPath: run.outputPath && outputPathOf(path),
+    });
     await createDirectories(dirname(path));
     await rm(path, { recursive: true, force: true });
     await rename(copy, path);

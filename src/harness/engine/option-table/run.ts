@@ -178,7 +178,10 @@ export const APPLICATION_OPTIONS = {
     help: "A shell command that clears outside state before the run",
     save: save.asIs,
   },
-  stdio: { type: values.choiceOf("stdio", ["pipe", "inherit", "stderr"]), save: save.never },
+  stdio: {
+    type: values.choiceOf("stdio", ["pipe", "stdin", "inherit", "stderr"]),
+    save: save.never,
+  },
 };
 
 /** The options that choose the plan. An exploration has its own instead, and a replay has the saved plan. */

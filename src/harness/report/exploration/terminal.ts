@@ -1,7 +1,7 @@
-import { formatParagraphs, section } from "../summary.ts";
-import { printSummary, type Terminal } from "../terminal.ts";
-import { countOf, formatCount, formatList, printable } from "../text.ts";
-import { formatExploration } from "./summary.ts";
+import { clip, formatLines, wrap } from "../layout.ts";
+import { OutputTail, printScreen, type Terminal } from "../terminal.ts";
+import { countOf, formatCount, formatList } from "../text.ts";
+import { explorationSummaryOf } from "./summary.ts";
 import { describeShrinking, formatDuration } from "./text.ts";
 import {
   type ExplorationProgress,
@@ -12,60 +12,43 @@ import {
 
 /** The time between two lines of progress on a terminal without a status line. */
 const LOGGED_PROGRESS_INTERVAL_MS = 30_000;
-/** How much of the application's output is shown if it does not work without faults. */
-const MAX_OUTPUT_LINES = 20;
-const MAX_OUTPUT_LENGTH = 8_000;
 
 /** Prints the progress of an exploration, its failures as they are found, and its summary. */
 export function explorationReporter(terminal: Terminal, htmlPath: string): ExplorationReporter {
   let elapsedMs = 0;
   let loggedProgressMs = 0;
-  let latestRun = { output: "" };
-  const log = (text: string): void =>
-    terminal.printDiagnostic(`holdfast: [${formatDuration(elapsedMs)}] ${printable(text)}`);
+  let latestTail = new OutputTail();
+  const prefix = (): string => `holdfast: [${formatDuration(elapsedMs)}] `;
+  const log = (text: string): void => terminal.printDiagnostic(formatLines(wrap(prefix(), text)));
   return {
     onProgress(progress) {
       ({ elapsedMs } = progress);
-      if (terminal.showStatus !== null) {
-        terminal.showStatus(
-          `holdfast: [${formatDuration(elapsedMs)}] ${printable(formatProgress(progress))}`,
-        );
-      } else if (elapsedMs - loggedProgressMs >= LOGGED_PROGRESS_INTERVAL_MS) {
+      const line = clip(prefix() + formatProgress(progress));
+      if (terminal.showStatus !== null) terminal.showStatus(line);
+      else if (elapsedMs - loggedProgressMs >= LOGGED_PROGRESS_INTERVAL_MS) {
         loggedProgressMs = elapsedMs;
-        log(formatProgress(progress));
+        terminal.printDiagnostic(line);
       }
     },
     onWarning: log,
     onRun() {
-      const run = { output: "" };
-      latestRun = run;
-      return {
-        onStartProgress: log,
-        onOutput(text) {
-          run.output = `${run.output}${text}`.slice(-MAX_OUTPUT_LENGTH);
-        },
-      };
+      const tail = new OutputTail();
+      latestTail = tail;
+      return { onStartProgress: log, onOutput: (text) => tail.push(text) };
     },
     onFailure(failure) {
-      const { number, title, replays, points, replay } = failure;
+      const { number, title, replays, points } = failure;
       const place = points.length === 0 ? "" : ` (${formatList(points, 1)})`;
       log(
-        `Failure ${number}: ${title}${replays.count > 0 ? `. ${describeShrinking(failure)}. Replay: ${replay}` : place}`,
+        `Failure ${number}: ${title}${replays.count > 0 ? `. ${describeShrinking(failure)}.` : place}`,
       );
+      if (replays.count > 0)
+        terminal.printDiagnostic(formatLines([{ text: `  Replay: ${failure.replay}` }]));
     },
     onEnd(report) {
       terminal.showStatus?.("");
-      const { output } = latestRun;
-      if (
-        output.trim() !== "" &&
-        (report.end === "broke" || report.end === "failed-without-faults")
-      ) {
-        const lines = output.trimEnd().split(/\r?\n/).slice(-MAX_OUTPUT_LINES);
-        const indented = lines.map((line) => ({ text: `  ${line.replaceAll("\t", "  ")}` }));
-        terminal.printDiagnostic(
-          formatParagraphs([section("The application's last output", indented)], false),
-        );
-      }
+      if (report.end === "broke" || report.end === "failed-without-faults")
+        latestTail.print(terminal);
       printExploration(terminal, report, htmlPath);
     },
   };
@@ -77,8 +60,7 @@ export function printExploration(
   report: ExplorationReport,
   htmlPath: string,
 ): void {
-  const summary = formatExploration(report, terminal.hasColor);
-  printSummary(terminal, { report, summary, htmlPath });
+  printScreen(terminal, report, explorationSummaryOf(report), [["Report", htmlPath]]);
 }
 
 /** For example "40 of 212 points, 1 failure, about 6 min left; Produce to orders: lost-response". */

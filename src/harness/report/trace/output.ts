@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from "node:util";
 import type { OutputLine } from "../../timeline/run-events.ts";
 import type { TraceStep } from "../types.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
@@ -6,17 +7,22 @@ import { readSends } from "../../checks/evidence/sends.ts";
 import type { AuditSource } from "../../timeline/source.ts";
 
 const MAX_LINES_WITH_ID = 3;
-const MAX_LINES_NEARBY = 5;
+const MAX_LINES_NEARBY = 3;
 /** A line this close to the decisive moment of a trace may be about it. */
 const NEARBY_MS = 3000;
 const MAX_LINE_LENGTH = 300;
 /** A shorter value is not removed from the output, because it would occur there by chance. */
 const MIN_VALUE_LENGTH = 8;
 
+/** A line of a low log level, or a frame of a stack trace. */
+const ROUTINE = /\b(?:INFO|DEBUG|TRACE)\b|level"?[=:]"?(?:info|debug|trace)|^%[5-7]\||^\s|^$/;
+const TROUBLE =
+  /err|exception|fail|fatal|panic|warn|cannot|could not|timed? ?out|drop|discard|skip/i;
+
 /** Selects the application's output for traces. */
 export class OutputSelector {
   readonly #lines: readonly OutputLine[];
-  /** Without the lines of stdout that name an accepted id, which are routine. */
+  /** The lines that report trouble, and name no id. A line with an id is about that record. */
   readonly #remarkable: OutputLine[] = [];
   /** The lines that name each accepted id, by its index. */
   readonly #byId = new Map<number, OutputLine[]>();
@@ -26,17 +32,18 @@ export class OutputSelector {
     for (const line of lines) {
       const ids = matcher?.find(line.text) ?? [];
       for (const id of ids) getOrCreate(this.#byId, id, () => []).push(line);
-      if (line.text.trim() !== "" && (line.stream === "stderr" || ids.length === 0))
-        this.#remarkable.push(line);
+      const text = stripVTControlCharacters(line.text);
+      const isTrouble = !ROUTINE.test(text) && (line.stream === "stderr" || TROUBLE.test(text));
+      if (isTrouble && ids.length === 0) this.#remarkable.push(line);
     }
   }
 
-  /** Returns the first lines that name the id with this index, and those closest to `timeMs`. */
-  select(index: number | undefined, timeMs: number): OutputLine[] {
+  /** Returns the first lines that name the id with this index, and the trouble closest to `timeMs` but after `fromMs`. */
+  select(index: number | undefined, timeMs: number, fromMs: number): OutputLine[] {
     const withId = this.#byId.get(index ?? -1) ?? [];
     const distanceOf = (line: OutputLine): number => Math.abs(line.timeMs - timeMs);
     const nearby = this.#remarkable
-      .filter((line) => distanceOf(line) <= NEARBY_MS)
+      .filter((line) => line.timeMs >= fromMs && distanceOf(line) <= NEARBY_MS)
       .sort((a, b) => distanceOf(a) - distanceOf(b));
     const selected = new Set([
       ...withId.slice(0, MAX_LINES_WITH_ID),
@@ -77,7 +84,8 @@ export function stepsOfLines(
     });
   }
   return new Map(
-    [...texts].map(([line, text]) => {
+    [...texts].map(([line, colored]) => {
+      const text = stripVTControlCharacters(colored);
       const shown = text.length > MAX_LINE_LENGTH ? `${text.slice(0, MAX_LINE_LENGTH)}…` : text;
       return [
         line,

@@ -52,7 +52,9 @@ export function traceFindings(
       ...checkSteps(subject.tally),
       ...neighbourSteps(subject.tally, deliveries, index),
     ].sort(byTime);
-    const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs);
+    // Whatever the application wrote before an id existed is not about it.
+    const fromMs = index === undefined ? 0 : (own[0]?.timeMs ?? 0);
+    const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs, fromMs);
     const { code } = subject.tally.incident.explanation.cause;
     const steps = [
       ...own,

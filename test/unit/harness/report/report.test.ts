@@ -17,6 +17,7 @@ import {
   LOST,
   RUN,
 } from "../../../support/audit-reports.ts";
+import { unwrapped } from "../../../support/cli.ts";
 
 const FAILING = auditReport({ findings: [LOST, DUPLICATED] });
 const INCONCLUSIVE = auditReport({
@@ -31,26 +32,21 @@ describe("the summary", () => {
   test("gives the verdict, then each finding with its cause and fix", () => {
     expect(formatSummary(FAILING, { run: RUN })).toMatchInlineSnapshot(`
       "FAILED: 12 acknowledged records lost
-        Records: 1,010 sent, 1,000 acknowledged, 989 stored, 0 delivered
-        1 fault in 10.0 s on Holdfast, profile durable, seed 7
+        Records: 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 10.0 s on Holdfast, profile durable, seed 7.
 
       error [lost]: 12 acknowledged records lost
-        - 12 acknowledged records are missing from orders-0.
-          Offsets: 300-310, 315
-          Keys:    "order-300", "order-301"
-          Client:  checkout
-          Fault:   Node 1 was killed (at 4.0 s, scenario unreplicated-tail)
-          Cause:   With acks=1 the leader acknowledged records that no follower had.
+        Found: 12 acknowledged records are missing from orders-0.
+        Where: orders-0; client checkout
+        Fault: Node 1 was killed (at 4.0 s, scenario unreplicated-tail)
+        Cause: With acks=1 the leader acknowledged records that no follower had.
         Trace of the record at offset 300 of orders-0:
              3.500 s  Node 1 acknowledged it at offset 300.
+             4.100 s  application (stderr): Connection closed
           In the end  orders-0 does not have it.
         Fix: Set acks=all on the producer.
 
       warning [duplicated]: 1 record duplicated
-        - 1 record is stored twice in orders-0.
-          Offsets: 900
-          Client:  checkout
-          Cause:   The producer retried without idempotence.
+        Cause: The producer retried without idempotence.
         Fix: Set enable.idempotence=true."
     `);
   });
@@ -86,7 +82,7 @@ describe("the summary", () => {
   test("stays short however many findings there are", () => {
     const findings = Array.from({ length: 500 }, (_, partition) => ({ ...LOST, partition }));
     const summary = formatSummary(auditReport({ findings }));
-    expect(summary).toContain("497 more findings");
+    expect(summary).toContain("orders-2 and 497 more");
     expect(summary.split("\n").length).toBeLessThan(40);
   });
 
@@ -110,7 +106,7 @@ describe("the summary", () => {
   test("shows control characters from a client as escapes", () => {
     const [report, run] = hostileAudit();
     const summary = formatSummary(report, { run });
-    expect(summary).toContain(`Client:  ${HOSTILE_SHOWN}\n`);
+    expect(unwrapped(summary)).toContain(`client ${HOSTILE_SHOWN}`);
     expect(summary).toMatch(/^[\n -~]+$/);
   });
 });

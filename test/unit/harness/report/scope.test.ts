@@ -4,6 +4,7 @@ import type { DependencyScope } from "../../../../src/harness/checks/dependency-
 import type { FaultEvent } from "../../../../src/harness/checks/types.ts";
 import { describeScope } from "../../../../src/harness/report/scope.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
 import { auditReport, KILL, LOST } from "../../../support/audit-reports.ts";
 
 const CRASH: FaultEvent[] = [
@@ -18,7 +19,7 @@ function scopeOf(faults: FaultEvent[], changes: Partial<FaultCoverage> = {}): st
     coverage: { hit, missed: [], untested: [], skipped: [], ...changes },
     timeline: { ...auditReport().timeline, faults },
   });
-  return formatSummary(report).split("\n")[1]?.trim();
+  return conclusionOf(report).notes.join(" ");
 }
 
 describe("stated-scope", () => {
@@ -30,9 +31,9 @@ describe("stated-scope", () => {
     expect(scopeOf(faults)).toBe(`${start}, such as a database.`);
   });
 
-  test("a pass names the scenarios that were skipped or had nothing to test", () => {
+  test("a pass names the scenarios that were skipped, and counts those that had nothing to test", () => {
     expect(scopeOf([KILL], { skipped: ["throttling"], untested: ["leader-move"] })).toMatch(
-      /\. Left out with --skip: throttling\. Nothing to test: leader-move\.$/,
+      /\. Left out with --skip: throttling\. 1 scenario had nothing to test\.$/,
     );
   });
 
@@ -55,7 +56,7 @@ describe("stated-scope", () => {
       dependencies: { broken: [], spared: [], unused: [], undescribed: [], ...scope },
       timeline: { ...auditReport().timeline, faults },
     });
-    expect(describeScope(report)).toBe(line);
+    expect(describeScope(report)).toEqual([line]);
   });
 
   test("a pass says that no fault was asked for", () => {

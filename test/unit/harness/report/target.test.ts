@@ -7,6 +7,7 @@ import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import type { Reproduction } from "../../../../src/harness/report/reporter.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
 import { auditReport, DUPLICATED, LOST, RUN } from "../../../support/audit-reports.ts";
 import { PASSED_EXPLORATION } from "../../../support/exploration-reports.ts";
 
@@ -32,16 +33,17 @@ test.for(
   expect(text).not.toContain("durable");
 });
 
-test("a replay says below its verdict whether it has reproduced the failure", () => {
+test("a replay says with its verdict whether it has reproduced the failure", () => {
   const lineOf = (
     changes: Partial<AuditReport>,
     reproducedKinds: Reproduction["reproducedKinds"],
   ) =>
-    formatSummary(auditReport({ target, ...changes }), {
-      run: { ...RUN, reproduction: { savedKinds: ["lost", "stalled"], reproducedKinds } },
-    }).split("\n")[1];
+    conclusionOf(auditReport({ target, ...changes }), {
+      ...RUN,
+      reproduction: { savedKinds: ["lost", "stalled"], reproducedKinds },
+    }).notes[0];
   expect(lineOf({ findings: [LOST] }, ["lost"])).toBe(
-    "  The saved run's failure (lost) was reproduced on Apache Kafka 4.3.1. Not found again: stalled.",
+    "The saved run's failure (lost) was reproduced on Apache Kafka 4.3.1. Not found again: stalled.",
   );
   expect(lineOf({}, [])).toMatch(/was not reproduced: .* has passed/);
   expect(lineOf({ findings: [{ ...DUPLICATED, severity: "error" }] }, [])).toMatch(

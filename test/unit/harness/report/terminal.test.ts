@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { RunProgress } from "../../../../src/harness/report/reporter.ts";
 import { terminalReporter } from "../../../../src/harness/report/terminal.ts";
-import { HOSTILE_SHOWN, hostileAudit } from "../../../support/audit-reports.ts";
+import { auditReport, HOSTILE_SHOWN, hostileAudit, RUN } from "../../../support/audit-reports.ts";
 
 const PROGRESS: RunProgress = {
   phase: "faults",
@@ -13,7 +13,7 @@ const PROGRESS: RunProgress = {
 };
 const TEXT = "faults, scenario 2 of 7 (lost-ack), 1,200 accepted, 1,198 arrived";
 
-function setUp(hasStatusLine: boolean) {
+function setUp(hasStatusLine: boolean, isVerbose = false) {
   const screen = { status: "", lines: [] as string[], nowMs: 0 };
   const terminal = {
     hasColor: false,
@@ -22,11 +22,18 @@ function setUp(hasStatusLine: boolean) {
     showStatus: hasStatusLine ? (line: string) => void (screen.status = line) : null,
     showActivity: () => () => undefined,
   };
-  return { screen, reporter: terminalReporter(terminal, "", { nowMs: () => screen.nowMs }) };
+  return {
+    screen,
+    reporter: terminalReporter(
+      terminal,
+      { htmlPath: "", isVerbose },
+      { nowMs: () => screen.nowMs },
+    ),
+  };
 }
 
 test("the status line makes way for the application's output until its line is complete", () => {
-  const { screen, reporter } = setUp(true);
+  const { screen, reporter } = setUp(true, true);
   reporter.onProgress!(PROGRESS);
   expect(screen.status).toBe(`holdfast: ${TEXT}`);
   reporter.onOutput!("Connecting...", "stdout");
@@ -37,10 +44,10 @@ test("the status line makes way for the application's output until its line is c
   expect(screen).toMatchObject({ status: `holdfast: ${TEXT}`, lines: [] });
 });
 
-test("without a status line, progress is printed every ten seconds", () => {
+test("without a status line, progress is printed after thirty seconds of silence", () => {
   const { screen, reporter } = setUp(false);
-  for (; screen.nowMs < 25_000; screen.nowMs += 500) reporter.onProgress!(PROGRESS);
-  expect(screen.lines).toEqual([`holdfast: [10.0 s] ${TEXT}`, `holdfast: [20.0 s] ${TEXT}`]);
+  for (; screen.nowMs < 65_000; screen.nowMs += 500) reporter.onProgress!(PROGRESS);
+  expect(screen.lines).toEqual([`holdfast: [30.0 s] ${TEXT}`, `holdfast: [60.0 s] ${TEXT}`]);
 });
 
 test("the baseline's progress names what it waits for", () => {
@@ -57,3 +64,27 @@ test("the result shows control characters as escapes, also in the command for a 
   expect(screen.lines[0]).toContain(`Replay: ${HOSTILE_SHOWN}\n`);
   expect(screen.lines[0]).toMatch(/^[\n -~]+$/);
 });
+
+test("a scenario takes one line, and a warning is printed once", () => {
+  const { screen, reporter } = setUp(false);
+  const steps = Array.from({ length: 20 }, () => "Node 1 crashed.");
+  reporter.onStepEnd!({ name: "leader-crash", metTraffic: true, steps });
+  for (let count = 0; count < 4; count++) reporter.onWarning!("The process exited.");
+  expect(screen.lines).toEqual([
+    expect.stringMatching(/^(?=.{100,120}$).* leader-crash: Node 1 crashed\..*\.{3}$/),
+    "holdfast: [0.0 s] The process exited.",
+  ]);
+});
+
+test.for([
+  [1, ["The application's last output:\n  1 test failed"]],
+  [0, []],
+] as const)(
+  "the application's output is shown only if it has failed (%i)",
+  async ([exitCode, lines]) => {
+    const { screen, reporter } = setUp(true);
+    reporter.onOutput!("\u001B[31m1 test failed\u001B[0m\n", "stdout");
+    await reporter.onEnd!({ ...auditReport(), run: { ...RUN, exitCode } });
+    expect(screen.lines.slice(0, -1)).toEqual(lines);
+  },
+);

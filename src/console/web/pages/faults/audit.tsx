@@ -5,6 +5,7 @@ import {
   type FindingGroup,
   conclusionOf,
   groupFindings,
+  recordCountsOf,
 } from "../../../../harness/report/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
@@ -80,10 +81,11 @@ function Report({ report }: { report: AuditReport }) {
         ))}
       </Notice>
       <Tiles>
-        <Tile label="Records sent">{formatNumber(totals.sent)}</Tile>
-        <Tile label="Acknowledged">{formatNumber(totals.acknowledged)}</Tile>
-        <Tile label="Stored">{formatNumber(totals.stored)}</Tile>
-        <Tile label="Delivered">{formatNumber(totals.delivered)}</Tile>
+        {Object.entries(recordCountsOf(totals)).map(([name, count]) => (
+          <Tile key={name} label={`Records ${name}`}>
+            {formatNumber(count)}
+          </Tile>
+        ))}
       </Tiles>
       {groupFindings(findings).map((group, index) => (
         <Findings key={index} group={group} />
@@ -100,7 +102,7 @@ function Report({ report }: { report: AuditReport }) {
 
 function Findings({ group: { kind, severity, title, fix, findings } }: { group: FindingGroup }) {
   const causes = new Set(findings.map(({ cause }) => cause));
-  const trace = findings[0]?.trace;
+  const [{ trace }] = findings;
   return (
     <div class="stack findings">
       <h3 class="row">
@@ -117,15 +119,13 @@ function Findings({ group: { kind, severity, title, fix, findings } }: { group: 
       {[...causes].map((cause) => (
         <p key={cause}>{printable(cause)}</p>
       ))}
-      {trace !== undefined && (
-        <List
-          title={`Trace of ${printable(trace.record)}`}
-          items={[
-            ...trace.steps.map(({ timeMs, text }) => `${formatTime(timeMs)} ${text}`),
-            trace.outcome,
-          ]}
-        />
-      )}
+      <List
+        title={`Trace of ${printable(trace.record)}`}
+        items={[
+          ...trace.steps.map(({ timeMs, text }) => `${formatTime(timeMs)} ${text}`),
+          trace.outcome,
+        ]}
+      />
       <p class="fix good">
         <span class="toned">Fix:</span> {fix.text}
       </p>

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
 import { formatExploration } from "../../../../../src/harness/report/exploration/summary.ts";
+import { explorationConclusionOf } from "../../../../../src/harness/report/exploration/text.ts";
 import type { Finding } from "../../../../../src/harness/report/types.ts";
 import { mergeStates } from "../../../../../src/harness/engine/explore/merge.ts";
 import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
@@ -301,8 +302,8 @@ describe("a dependency", () => {
       [1, 2].map((index) => exploreModel(model, { ...options, shard: { index, count: 2 } })),
     );
     const merged = reportOf(mergeStates(shards.map(({ state }) => state)), "out", []);
-    expect(formatExploration(merged).split("\n")[1]).toBe(
-      "  Faults hit: db. No faults on: Kafka, the process, cache (never called) and the database at :6379 (add --dependency).",
+    expect(explorationConclusionOf(merged).notes[0]).toBe(
+      "Faults hit: db. No faults on: Kafka, the process, cache (never called) and the database at :6379 (add --dependency).",
     );
   });
 

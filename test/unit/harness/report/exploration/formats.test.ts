@@ -28,8 +28,6 @@ describe("the summary", () => {
     expect(formatExploration(FAILED_EXPLORATION)).toMatchInlineSnapshot(`
       "FAILED: 1 failure at 1 of 4 fault points tried
         The budget ran out, so there may be more failures.
-        - 1 point is untried.
-          Remedy: Raise --budget.
         Points: 2 survived, 1 failed, 1 inconclusive, 1 not reached, 1 untried
         9 runs in 2 min 5 s on Holdfast, depth 2 (single faults and pairs)
 
@@ -40,12 +38,15 @@ describe("the summary", () => {
         Cause: With acks=1 the leader acknowledged records that no follower had.
         Trace of the record at offset 300 of orders-0:
              0.000 s  Node 1 acknowledged it at offset 300.
+             0.600 s  application (stderr): Connection closed
           In the end  orders-0 does not have it.
         Fix: Set acks=all on the producer.
         Replay: holdfast replay out/failures/1
 
-      Warnings:
-        - Resumed an earlier exploration."
+      doubt: 1 point is untried.
+        Remedy: Raise --budget.
+
+      warning: Resumed an earlier exploration."
     `);
   });
 
@@ -53,13 +54,14 @@ describe("the summary", () => {
     const shard = { index: 2, count: 4 };
     expect(formatExploration({ ...PASSED_EXPLORATION, scope: "brokers", depth: 1, shard }))
       .toMatchInlineSnapshot(`
-      "PASSED: No acknowledged record lost at 2 fault points (at the brokers only)
-        1 point was not reached, because the application did not send the request, or the scenario had nothing to test.
-        This is one shard. Combine all of them with holdfast merge.
-        To check end to end, give holdfast explore the application's input with --feed or --accepted, and its output with --expect.
-        Points: 2 survived, 1 not reached
-        9 runs in 2 min 5 s on Holdfast, depth 1 (single faults), shard 2 of 4"
-    `);
+        "PASSED: No acknowledged record lost at 2 fault points (at the brokers only)
+          1 point was not reached, because the application did not send the request, or the scenario had nothing to test.
+          This is one shard. Combine all of them with holdfast merge.
+          To check end to end, give holdfast explore the application's input with --feed or --accepted, and its output with
+          --expect.
+          Points: 2 survived, 1 not reached
+          9 runs in 2 min 5 s on Holdfast, depth 1 (single faults), shard 2 of 4"
+      `);
   });
 
   test.for<[string, ExplorationReport]>([
@@ -85,7 +87,8 @@ describe("the summary", () => {
     const text = formatExploration(poison(FAILED_EXPLORATION));
     expect(text).toContain(HOSTILE_SHOWN);
     expect(text.replaceAll("\n", "")).not.toMatch(/\p{Cc}/u);
-    expect(text.split("\n")).toHaveLength(formatExploration(FAILED_EXPLORATION).split("\n").length);
+    // This follows the line break in the hostile text.
+    expect(text).not.toMatch(/^\\u\{0\}/m);
   });
 });
 

@@ -31,7 +31,7 @@ test("the status line has the counts and an estimate, and ends with the summary"
   expect(screen).toMatchObject({ status: `holdfast: [1 min 15 s] ${TEXT}`, lines: [] });
   await reporter.onEnd!(FAILED_EXPLORATION);
   expect(screen.status).toBe("");
-  expect(screen.result).toMatch(/^\nFAILED: .*\nReport: out\/report.html$/s);
+  expect(screen.result).toMatch(/^\nFailure 1: .*\nReport: out\/report.html\n.*\nFAILED: [^\n]*$/s);
 });
 
 test("the status line says when the budget will end first", () => {
@@ -57,7 +57,8 @@ test("a failure is printed when it is found, and again when it is shrunk", () =>
   reporter.onFailure!(FAILURE);
   expect(screen.lines).toEqual([
     String.raw`holdfast: [0 s] Failure 1: 12 acknowledged records lost (Produce to \u{1b}[2J)`,
-    "holdfast: [0 s] Failure 1: 12 acknowledged records lost. Shrunk to 1 step; failed in 2 of 3 replays. Replay: holdfast replay out/failures/1",
+    "holdfast: [0 s] Failure 1: 12 acknowledged records lost. Shrunk to 1 step; failed in 2 of 3 replays.",
+    "  Replay: holdfast replay out/failures/1",
   ]);
 });
 

@@ -1,0 +1,100 @@
+import { expect, test } from "vitest";
+import { explorationSummaryOf } from "../../../../src/harness/report/exploration/summary.ts";
+import { formatScreen, type Summary } from "../../../../src/harness/report/layout.ts";
+import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import type { Finding } from "../../../../src/harness/report/types.ts";
+import { withRunWarnings } from "../../../../src/harness/report/warnings.ts";
+import { auditReport, DUPLICATED, LOST, RUN } from "../../../support/audit-reports.ts";
+import { FAILED_EXPLORATION, FAILURE } from "../../../support/exploration-reports.ts";
+import { unwrapped } from "../../../support/cli.ts";
+
+const POINTERS = [
+  ["Report", "out/report.html"],
+  ["Replay", "holdfast replay out"],
+] as const;
+const many = <T>(count: number, itemOf: (index: number) => T): T[] =>
+  Array.from({ length: count }, (_, index) => itemOf(index));
+
+const WORDY: Finding = {
+  ...LOST,
+  cause: `${"The cause is long. ".repeat(20)}See https://github.com/confluentinc/librdkafka/issues/5511.`,
+  fix: { ...LOST.fix, text: `${"The fix is long. ".repeat(20)}Set acks=all.` },
+  trace: {
+    ...LOST.trace,
+    steps: many(50, (timeMs) => ({ kind: "call", timeMs, text: "The step is long. ".repeat(10) })),
+  },
+};
+const OTHER_CAUSES = (
+  ["deposed-leader", "reset-to-end", "sought-past", "call-abandoned", "out-of-retries"] as const
+).map((causeCode) => ({ ...WORDY, causeCode, count: 1, cause: `Because of ${causeCode}.` }));
+
+function screenOf(findings: readonly Finding[], warnings: readonly string[] = []): string {
+  return formatScreen(
+    summaryOf(withRunWarnings(auditReport({ findings }), warnings), RUN),
+    POINTERS,
+  );
+}
+
+test.for<[string, Summary, Finding]>([
+  [
+    "one cause in 500 partitions",
+    summaryOf(auditReport({ findings: many(500, (partition) => ({ ...LOST, partition })) })),
+    LOST,
+  ],
+  [
+    "six long causes and 100 warnings",
+    summaryOf(
+      withRunWarnings(
+        auditReport({ findings: [...OTHER_CAUSES, WORDY, DUPLICATED] }),
+        many(100, (index) => `Process ${index} exited.`),
+      ),
+    ),
+    WORDY,
+  ],
+  [
+    "an exploration with 60 failures",
+    explorationSummaryOf({
+      ...FAILED_EXPLORATION,
+      failures: many(60, (index) => ({ ...FAILURE, number: index + 1, findings: [WORDY] })),
+    }),
+    WORDY,
+  ],
+])(
+  "%s fits on a screen that has the whole cause and fix, and the verdict last",
+  ([, summary, main]) => {
+    const screen = formatScreen(summary, POINTERS);
+    const lines = screen.split("\n");
+    expect(lines.length).toBeLessThan(40);
+    expect(lines.filter(({ length }) => length > 120)).toEqual([]);
+    expect(unwrapped(screen)).toContain(`Cause: ${main.cause} Trace of`);
+    expect(unwrapped(screen)).toContain(`Fix: ${main.fix.text}`);
+    expect(screen.match(/Trace of/g)).toHaveLength(1);
+    expect(lines).toContain("Replay: holdfast replay out");
+    expect(lines.at(-1)).toMatch(/^FAILED: /);
+  },
+);
+
+test("every cause is named once, and the warnings that do not fit are counted", () => {
+  const screen = screenOf(
+    [WORDY, ...OTHER_CAUSES, ...OTHER_CAUSES],
+    many(100, () => "Careful."),
+  );
+  expect(screen.match(/Because of \S+/g)).toEqual(OTHER_CAUSES.map(({ cause }) => cause));
+  const [, omitted] = /has (\d+) more warnings/.exec(screen)!;
+  expect(Number(omitted) + screen.split("Careful.").length - 1).toBe(100);
+});
+
+test("a cause that the requests prove precedes a more frequent one that they only suggest", () => {
+  const vague = {
+    ...LOST,
+    causeCode: "committed-without-result",
+    cause: "Vague.",
+    count: 99,
+  } as const;
+  expect(screenOf([vague, LOST]).match(/(?<=Cause: ).*/g)).toEqual([LOST.cause, "Vague."]);
+});
+
+test("a consumer has no count of the records that it has sent", () => {
+  const totals = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 7 };
+  expect(formatScreen(summaryOf(auditReport({ totals })), [])).toContain("Records: 7 delivered.");
+});
