@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       jobs:
-        description: The jobs to run, separated by spaces (default is all)
+        description: The jobs or checks to run, separated by spaces (default is all)
 
 permissions:
   contents: read
@@ -37,8 +37,8 @@ jobs:
     name: ${{ matrix.job }}
     needs: list
     runs-on: ubuntu-latest
-    # The runner stops a job after 30 minutes. The rest is for the installation and the upload.
-    timeout-minutes: 40
+    # The runner stops a job after 120 minutes. The rest is for the installation and the upload.
+    timeout-minutes: 130
     strategy:
       fail-fast: false
       matrix:
@@ -50,9 +50,11 @@ jobs:
           names: ${{ toJSON(matrix.toolchains) }}
       - run: npm ci
       - env:
-          JOB: ${{ matrix.job }}
+          CHECKS: ${{ matrix.checks }}
           HOLDFAST_BUILT: "1"
-        run: ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run test:nightly -- "$JOB"
+        run: |
+          read -ra checks <<< "$CHECKS"
+          ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run test:nightly -- "${checks[@]}"
       - if: always()
         uses: actions/upload-artifact@v4
         with:

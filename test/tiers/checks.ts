@@ -31,7 +31,10 @@ export interface Check {
   readonly tests?: { readonly projects: readonly string[]; readonly files: readonly string[] };
 }
 
-/** Checks that run on one machine. The lanes run in parallel, and the checks of a lane in order. */
+/**
+ * Checks that run on one machine. The lanes run in parallel, and the checks of a lane in order. A
+ * check that is in several lanes runs once, in the lane that reaches it first.
+ */
 export interface Job {
   readonly name: string;
   readonly lanes: readonly (readonly Check[])[];
@@ -63,6 +66,26 @@ export function program(name: string, command: string, ...needs: readonly Toolch
 /** Returns a job of one lane. */
 export function job(name: string, ...checks: readonly Check[]): Job {
   return { name, lanes: [checks] };
+}
+
+/** Returns a job that runs `laneCount` of its checks at a time. */
+export function pool(name: string, laneCount: number, checks: readonly Check[]): Job {
+  return { name, lanes: Array.from({ length: laneCount }, () => checks) };
+}
+
+/** Returns each check of a job once. */
+export function checksOf({ lanes }: Job): Check[] {
+  return [...new Set(lanes.flat())];
+}
+
+/** Returns the named jobs whole, and of the other jobs only the named checks. */
+export function select(jobs: readonly Job[], names: readonly string[]): Job[] {
+  return jobs
+    .map(({ name, lanes }) => {
+      const isSelected = (check: Check) => names.includes(name) || names.includes(check.name);
+      return { name, lanes: lanes.map((lane) => lane.filter(isSelected)) };
+    })
+    .filter((each) => checksOf(each).length > 0);
 }
 
 /** Returns the toolchains that the checks of a job need. */

@@ -1,11 +1,12 @@
 // What runs on every commit, and what runs nightly. test/unit/tiers/jobs.test.ts fails if a test
 // file, a test program or a simulator workload is in neither tier.
-import { basename } from "node:path";
-import { namesIn } from "../field/reported/support/cases.ts";
+import { namesIn, type Twin } from "../field/reported/support/cases.ts";
+import { partOf } from "../support/parts.ts";
 import {
   type Check,
   type Job,
   job,
+  pool,
   program,
   suite,
   testFilesIn,
@@ -13,10 +14,18 @@ import {
 } from "./checks.ts";
 
 const TSX = "node --import tsx";
+/** Runs the cases that the commit tier leaves out. See test/support/volume.ts. */
+const FULL = "HOLDFAST_FULL=1";
 const PITFALLS = "test/e2e/package/pitfalls.test.ts";
+const AUDIT_OF_CONNECT = "test/e2e/audit/connect.test.ts";
+const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
+/** Three explorations. The unit tests of the exploration cover shards and resuming on every commit. */
+const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
 
 /** The simulator's workloads, except `load`, of which one seed needs over a minute of CPU. */
 const QUICK_WORKLOADS = ["audit", "data", "groups", "node", "quorum", "transactions"];
+
+const PROFILES = ["durable", "kafka"];
 
 /** The faults of the durability matrix that run on real processes. */
 const REAL_FAULTS = [
@@ -28,8 +37,11 @@ const REAL_FAULTS = [
   "leader-pause",
 ];
 
-/** Installs Java, Maven, Kafka, confluent-kafka and kcat, for the checks after it in its lane. */
-const INSTALL_KAFKA = program("install-kafka", "bash test/bench/kafka/setup.sh", "kafka");
+/** The checks of the commit tier that install nothing. They go to the lane that is free first. */
+const FOR_ANY_LANE = [
+  suite("kit"),
+  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 10, "--jobs 1")),
+];
 
 /**
  * The commit tier, which should take at most 20 minutes on two cores. Every commit runs the same
@@ -41,10 +53,12 @@ export const COMMIT_JOB: Job = {
   lanes: [
     [
       onNode(24, "smoke"),
-      INSTALL_KAFKA,
-      suite("audit", { needs: ["kafka"] }),
-      pitfalls(1),
-      suite("kafka-target", { files: ["test/e2e/kafka-target/replay.test.ts"], needs: ["kafka"] }),
+      suite("audit", {
+        files: testFilesIn("test/e2e/audit", [AUDIT_OF_CONNECT, AUDIT_MEMORY]),
+        needs: ["kafka"],
+      }),
+      pitfalls(),
+      withKafka(suite("kafka-target", { files: ["test/e2e/kafka-target/replay.test.ts"] })),
       suite("package", { files: testFilesIn("test/e2e/package", [PITFALLS]), needs: ["kafka"] }),
       suite("artifacts", { files: ["test/e2e/artifacts/release.test.ts"], needs: ["kafka"] }),
       suite("report", { needs: ["chromium"] }),
@@ -70,12 +84,12 @@ export const COMMIT_JOB: Job = {
         files: ["test/e2e/docker/one-container.test.ts"],
         needs: ["kafka", "docker"],
       }),
+      ...FOR_ANY_LANE,
     ],
     [
       npmTest("nice"),
-      suite("run"),
-      suite("kit"),
-      ...QUICK_WORKLOADS.map((workload) => simulation(workload, 10, "--jobs 1")),
+      suite("run", { files: testFilesIn("test/e2e/run", [EXPLORE_SHARDS]) }),
+      ...FOR_ANY_LANE,
     ],
   ],
 };
@@ -90,152 +104,172 @@ const KILL_EXACTLY_ONCE = "test/e2e/kill/exactly-once/";
 const QUORUM_ROUNDS = "test/e2e/quorum/kill.test.ts";
 
 /** The max duration of a nightly job. The runner stops a job that takes longer, and fails it. */
-export const NIGHTLY_JOB_MINUTES = 30;
+export const NIGHTLY_JOB_MINUTES = 120;
 
-/** The nightly tier. Each job is sized for about 20 minutes or less on two cores. */
+const CORES = 2;
+/** The number of field tests that run at a time. Each needs about half a core. */
+const FIELD_LANES = 2 * CORES;
+/** The field tests that run several clusters at once, or explore, and so need both cores. */
+const WIDE_FIELD_TESTS = ["mutants/exploration", "outcomes", "verdicts"];
+
+/**
+ * The nightly tier. Each check takes about 20 minutes or less on two cores, and each job about 80.
+ * Jobs and checks have distinct names, so that the command line can select either.
+ */
 export const NIGHTLY_JOBS: readonly Job[] = [
-  job("model", npmTest("HOLDFAST_SEED=$SEED"), suite("model", { env: "HOLDFAST_SEED=$SEED" })),
-  job("disk-faults", suite("disk-faults", { needs: ["mounts"] })),
-  // The recordings alternate between cheap and expensive, so the number of parts must be odd.
-  ...parts(5).map((part) =>
-    only(model(`crash-${part}`, "crash", `--part ${part}/5 --states 21000 --seed $SEED`)),
+  job(
+    "models",
+    npmTest(`${FULL} HOLDFAST_SEED=$SEED`),
+    suite("model", { env: "HOLDFAST_SEED=$SEED" }),
+    suite("disk-faults", { needs: ["mounts"] }),
+    model("bit-flips", "bit-flips", "--seed $SEED"),
   ),
-  only(model("crash-mutations", "crash", "--mutate")),
+  ...split("crashes", { checksPerJob: 3 }, [
+    // The recordings alternate between cheap and expensive, so the number of parts must be odd.
+    ...parts(5).map((part) =>
+      model(`crash-${part}`, "crash", `--part ${part}/5 --states 21000 --seed $SEED`),
+    ),
+    model("crash-mutations", "crash", "--mutate"),
+  ]),
   // A million frames take about 13 minutes.
-  ...parts(5).map((index) => ({
-    name: `fuzz-${index}`,
-    lanes: [index, index + 5].map((offset) => [
-      model(`seed-${offset}`, "fuzz", `--frames 1000000 --seed $((SEED + ${offset}))`),
-    ]),
-  })),
-  only(model("bit-flips", "bit-flips", "--seed $SEED")),
-  {
-    name: "raft",
-    lanes: [
-      [
-        model("raft", "raft", `--seeds ${seeds(2000)}`),
-        model("raft-planted", "raft", "--planted 200"),
-      ],
-      [
-        model("quorum-model", "quorum", `--seeds ${seeds(500)}`),
-        model("quorum-planted", "quorum", "--planted 30"),
-      ],
-    ],
-  },
+  pool(
+    "fuzz",
+    CORES,
+    parts(10).map((offset) =>
+      model(`fuzz-${offset}`, "fuzz", `--frames 1000000 --seed $((SEED + ${offset}))`),
+    ),
+  ),
+  pool("consensus", CORES, [
+    model("raft", "raft", `--seeds ${seeds(2000)}`),
+    model("quorum-model", "quorum", `--seeds ${seeds(500)}`),
+    model("raft-planted", "raft", "--planted 200"),
+    model("quorum-planted", "quorum", "--planted 30"),
+  ]),
 
-  ...[...QUICK_WORKLOADS, "load"].map((workload) => only(simulation(workload, 20 * 60))),
-  ...plantedBugs("audit", { seedCount: 50, jobCount: 1 }),
-  ...plantedBugs("data", { seedCount: 50, jobCount: 6 }),
-  ...plantedBugs("groups", { seedCount: 100, jobCount: 1 }),
-  ...plantedBugs("quorum", { seedCount: 50, jobCount: 1 }),
-  ...plantedBugs("transactions", { seedCount: 100, jobCount: 3 }),
-  job("lab", lab("durable"), lab("kafka")),
-  ...REAL_FAULTS.map((fault) => ({
-    name: `lab-real-${fault}`,
-    lanes: ["durable", "kafka"].map((profile) => [
-      program(profile, `${TSX} test/e2e/lab/main.ts --profile ${profile} --cell ${fault}`),
-    ]),
-  })),
+  ...split(
+    "simulator",
+    { checksPerJob: 4 },
+    [...QUICK_WORKLOADS, "load"].map((workload) => simulation(workload, 20 * 60)),
+  ),
+  ...split("planted", { checksPerJob: 8, laneCount: CORES }, [
+    ...plantedBugs("audit", { seedCount: 50, partCount: 2 }),
+    ...plantedBugs("data", { seedCount: 50, partCount: 12 }),
+    ...plantedBugs("groups", { seedCount: 100, partCount: 2 }),
+    ...plantedBugs("quorum", { seedCount: 50, partCount: 2 }),
+    ...plantedBugs("transactions", { seedCount: 100, partCount: 6 }),
+  ]),
+  job("lab", ...PROFILES.map(lab)),
+  ...split("lab-real", { checksPerJob: 6, laneCount: CORES }, REAL_FAULTS.flatMap(realLabs)),
 
-  job("pitfalls", INSTALL_KAFKA, pitfalls(3)),
-  job("kafka-target", INSTALL_KAFKA, suite("kafka-target", { needs: ["kafka"] })),
-  only(suite("artifacts", { needs: ["kafka", "go"] })),
-  only(suite("readme", { needs: ["kafka", "docker"] })),
-  only(suite("starts", { needs: ["kafka"] })),
-  only(program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba")),
-  only(suite("audit-memory")),
-  only(suite("platforms", { needs: ["mounts"] })),
-  only(
+  job(
+    "test-tool",
+    pitfalls(`${FULL} HOLDFAST_PITFALL_SEEDS=3`),
+    suite("audit", { env: FULL, needs: ["kafka"] }),
+    suite("audit-memory"),
+    suite("run", { name: "explore-shards", files: [EXPLORE_SHARDS] }),
+    withKafka(suite("kafka-target")),
+  ),
+  job(
+    "distribution",
+    suite("artifacts", { needs: ["kafka", "go"] }),
+    suite("readme", { needs: ["kafka", "docker"] }),
+    suite("starts", { needs: ["kafka"] }),
+    program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba"),
+  ),
+  job(
+    "processes",
+    suite("integration"),
+    onNode(26, "integration"),
+    suite("hostile"),
+    suite("platforms", { needs: ["mounts"] }),
     suite("kit", {
       name: "kit-soak",
       files: ["test/e2e/kit/lifecycle.test.ts"],
       env: "HOLDFAST_CYCLES=100",
     }),
   ),
-  job("integration", suite("integration"), onNode(26, "integration"), suite("hostile")),
   job(
-    "console",
+    "operations",
     suite("console-pages", { needs: ["chromium"] }),
     suite("console-kafka", { needs: ["kafka"] }),
     suite("monitoring", { needs: ["prometheus"] }),
+    suite("ecosystem", { needs: ["kafka"] }),
   ),
-  only(suite("ecosystem", { needs: ["kafka"] })),
-  ...[
-    "avro",
-    "blocked",
-    "camel",
-    "celery",
-    "changes",
-    "connect",
-    "counts",
-    "faststream",
-    "notifier",
-    "outcomes",
-    "relays",
-    "rsyslog",
-    "schemas",
-    "spring",
-    "spring-jdbc",
-    "streams",
-    "verdicts",
-  ].map((name) => field(name)),
-  field("watermill", "go"),
-  field("outages"),
-  ...fieldFolder("mutants"),
-  ...fieldFolder("reported/dependencies", "go"),
-  ...fieldFolder("reported/input", "go"),
-  ...namesIn("cases").map((name) =>
-    reported(name, { buggy: "--budget 10m", fixed: "--budget 5m" }),
+
+  ...split(
+    "field",
+    { checksPerJob: 12, laneCount: FIELD_LANES },
+    fieldTestsExcept(WIDE_FIELD_TESTS),
   ),
-  ...namesIn("correct").map((name) => reported(name, { fixed: "--budget 20m --depth 1" })),
-  compat(
-    "clients",
-    testFilesIn("test/compat", [...COMPAT_TOOLS, ...COMPAT_TRANSACTIONS, ...COMPAT_FAILOVER]),
-  ),
-  compat("tools", COMPAT_TOOLS),
-  compat("transactions", COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=12000"),
-  compat("failover", COMPAT_FAILOVER, "HOLDFAST_COMPARE_FAILOVER=1"),
-  kill("rounds", [KILL_ROUNDS, KILL_GROUPS]),
-  kill("exactly-once", [KILL_EXACTLY_ONCE]),
-  only(
-    suite("kill", {
-      name: "kill-upgrades",
-      files: testFilesIn("test/e2e/kill", [KILL_ROUNDS, KILL_GROUPS, KILL_EXACTLY_ONCE]),
-      needs: ["kafka", "git-history"],
-    }),
+  job("field-wide", ...WIDE_FIELD_TESTS.map(field)),
+  // The budgets are in wall time, so each exploration has the machine to itself.
+  ...split("reported", { checksPerJob: 8 }, [
+    ...namesIn("cases").map((name) => reported(name, "buggy", "--budget 10m")),
+    ...namesIn("cases").map((name) => reported(name, "fixed", "--budget 5m")),
+    ...namesIn("correct").map((name) => reported(name, "fixed", "--budget 20m --depth 1")),
+  ]),
+
+  job(
+    "compat",
+    compat(
+      "clients",
+      testFilesIn("test/compat", [...COMPAT_TOOLS, ...COMPAT_TRANSACTIONS, ...COMPAT_FAILOVER]),
+    ),
+    compat("tools", COMPAT_TOOLS),
+    compat("transactions", COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=12000"),
+    compat("failover", COMPAT_FAILOVER, "HOLDFAST_COMPARE_FAILOVER=1"),
   ),
   job(
-    "quorum",
-    INSTALL_KAFKA,
-    suite("quorum", { files: testFilesIn("test/e2e/quorum", [QUORUM_ROUNDS]), needs: ["kafka"] }),
+    "kill",
+    kill("rounds", [KILL_ROUNDS, KILL_GROUPS]),
+    kill("exactly-once", [KILL_EXACTLY_ONCE]),
+    kill(
+      "upgrades",
+      testFilesIn("test/e2e/kill", [KILL_ROUNDS, KILL_GROUPS, KILL_EXACTLY_ONCE]),
+      "git-history",
+    ),
   ),
   job(
-    "quorum-rounds",
-    INSTALL_KAFKA,
-    suite("quorum", {
-      files: [QUORUM_ROUNDS],
-      env: "HOLDFAST_QUORUM_ROUNDS=100",
-      flags: `--testTimeout ${NIGHTLY_JOB_MINUTES * 60_000}`,
-    }),
+    "controllers",
+    withKafka(suite("quorum", { files: testFilesIn("test/e2e/quorum", [QUORUM_ROUNDS]) })),
+    withKafka(
+      suite("quorum", {
+        name: "quorum-rounds",
+        files: [QUORUM_ROUNDS],
+        env: "HOLDFAST_QUORUM_ROUNDS=100",
+        flags: `--testTimeout ${30 * 60_000}`,
+      }),
+    ),
   ),
-  // A round takes about 9 seconds.
-  ...["kill", "power"].flatMap((fault) =>
-    parts(2).map((part) => job(`trials-${fault}-${part}`, INSTALL_KAFKA, trials(fault, 100))),
+  job(
+    "trials",
+    ...["kill", "power"].flatMap((fault) => parts(2).map((part) => trials(fault, part))),
   ),
-  only(suite("ext4", { needs: ["root"] })),
-  only(
+  job(
+    "containers",
     suite("docker", {
       files: testFilesIn("test/e2e/docker", [COMPOSE_TEST]),
       needs: ["kafka", "docker"],
     }),
+    suite("docker", { name: "compose", files: [COMPOSE_TEST], needs: ["kafka", "docker"] }),
   ),
-  only(suite("docker", { name: "compose", files: [COMPOSE_TEST], needs: ["kafka", "docker"] })),
-  only(suite("deploy", { needs: ["kafka", "docker", "kubernetes", "root"] })),
+  job(
+    "as-root",
+    suite("ext4", { needs: ["root"] }),
+    suite("deploy", { needs: ["kafka", "docker", "kubernetes", "root"] }),
+  ),
 ];
 
-/** Returns a job that consists of one check, and has its name. */
-function only(check: Check): Job {
-  return job(check.name, check);
+/** Deals checks in turn to as few jobs as can hold them: NAME-1, NAME-2 and so on. */
+function split(
+  name: string,
+  { checksPerJob, laneCount = 1 }: { readonly checksPerJob: number; readonly laneCount?: number },
+  checks: readonly Check[],
+): Job[] {
+  const count = Math.ceil(checks.length / checksPerJob);
+  return parts(count).map((part) =>
+    pool(`${name}-${part}`, laneCount, partOf(checks, `${part}/${count}`)),
+  );
 }
 
 /** Returns the numbers from 1 to `count`. */
@@ -259,9 +293,15 @@ function onNode(major: number, project: string): Check {
   return { ...check, command: `bash scripts/with-node.sh ${major} ${check.command}` };
 }
 
-function pitfalls(seedCount: number): Check {
-  const env = `HOLDFAST_SEED=$SEED HOLDFAST_PITFALL_SEEDS=${seedCount}`;
-  return suite("package", { name: "pitfalls", files: [PITFALLS], env, needs: ["kafka"] });
+/** Returns a check that first installs Java, Maven, Kafka and its clients. Most suites do that themselves. */
+function withKafka(check: Check): Check {
+  const command = `bash test/bench/kafka/setup.sh && ${check.command}`;
+  return { ...check, command, needs: ["kafka", ...check.needs] };
+}
+
+function pitfalls(volume = ""): Check {
+  const env = `HOLDFAST_SEED=$SEED ${volume}`.trim();
+  return withKafka(suite("package", { name: "pitfalls", files: [PITFALLS], env }));
 }
 
 /** Returns a check that runs as many seeds as fit into `seconds`. */
@@ -274,56 +314,63 @@ function model(name: string, folder: string, options: string): Check {
   return program(name, `${TSX} test/model/${folder}/main.ts ${options}`);
 }
 
-/** Returns jobs that share a workload's planted bugs. The search uses one core, so each has two lanes. */
+/** Returns checks that share a workload's planted bugs. Each uses one core. */
 function plantedBugs(
   workload: string,
-  { seedCount, jobCount }: { readonly seedCount: number; readonly jobCount: number },
-): Job[] {
+  { seedCount, partCount }: { readonly seedCount: number; readonly partCount: number },
+): Check[] {
   const command = `${TSX} test/model/sim/planted.ts ${workload} ${seedCount}`;
-  return parts(jobCount).map((index) => ({
-    name: `planted-${workload}${jobCount === 1 ? "" : `-${index}`}`,
-    lanes: [index, index + jobCount].map((part) => [
-      program(`part-${part}`, `${command} --part ${part}/${2 * jobCount}`),
-    ]),
-  }));
+  return parts(partCount).map((part) =>
+    program(`planted-${workload}-${part}`, `${command} --part ${part}/${partCount}`),
+  );
 }
 
 function lab(profile: string): Check {
   const page = `--html "$RESULTS/${profile}.html"`;
-  return program(profile, `bin/holdfast lab --profile ${profile} --seeds 20 ${page}`);
+  return program(`lab-${profile}`, `bin/holdfast lab --profile ${profile} --seeds 20 ${page}`);
 }
 
-function compat(name: string, files: readonly string[], env = ""): Job {
-  return only(suite("compat", { name: `compat-${name}`, files, env, needs: ["kafka", "go"] }));
+function realLabs(fault: string): Check[] {
+  return PROFILES.map((profile) =>
+    program(
+      `lab-real-${fault}-${profile}`,
+      `${TSX} test/e2e/lab/main.ts --profile ${profile} --cell ${fault}`,
+    ),
+  );
 }
 
-function field(path: string, ...needs: readonly Toolchain[]): Job {
+function compat(name: string, files: readonly string[], env = ""): Check {
+  return suite("compat", { name: `compat-${name}`, files, env, needs: ["kafka", "go"] });
+}
+
+/** Returns the check of test/field/PATH.test.ts. */
+function field(path: string): Check {
   const name = `field-${path.replaceAll("/", "-")}`;
-  const files = [`test/field/${path}.test.ts`];
-  return only(suite("field", { name, files, needs: ["kafka", ...needs] }));
+  return suite("field", { name, files: [`test/field/${path}.test.ts`], needs: ["kafka", "go"] });
 }
 
-/** Returns a job for each test file in a folder of test/field. */
-function fieldFolder(folder: string, ...needs: readonly Toolchain[]): Job[] {
-  return testFilesIn(`test/field/${folder}`, []).map((file) =>
-    field(`${folder}/${basename(file, ".test.ts")}`, ...needs),
-  );
+/** Returns a check for each test file of test/field, except the given paths. */
+function fieldTestsExcept(excluded: readonly string[]): Check[] {
+  return testFilesIn("test/field", [])
+    .map((file) => file.slice("test/field/".length, -".test.ts".length))
+    .filter((path) => !excluded.includes(path))
+    .map(field);
 }
 
-/** Returns a job that explores the twins of an application in test/field/reported, each with its flags. */
-function reported(name: string, flagsByTwin: Readonly<Record<string, string>>): Job {
-  const command = `${TSX} test/field/reported/measure.ts ${name} --out "$RESULTS/reported"`;
-  const checks = Object.entries(flagsByTwin).map(([twin, flags]) =>
-    program(twin, `${command} --twin ${twin} ${flags}`, "kafka", "go"),
-  );
-  return job(`reported-${name}`, INSTALL_KAFKA, ...checks);
+/** Returns a check that explores one twin of an application in test/field/reported. */
+function reported(name: string, twin: Twin, flags: string): Check {
+  const options = `--out "$RESULTS/reported" --twin ${twin} ${flags}`;
+  const command = `${TSX} test/field/reported/measure.ts ${name} ${options}`;
+  return withKafka(program(`reported-${name}-${twin}`, command, "go"));
 }
 
-function kill(name: string, files: readonly string[]): Job {
-  return only(suite("kill", { name: `kill-${name}`, files, needs: ["kafka"] }));
+function kill(name: string, files: readonly string[], ...needs: readonly Toolchain[]): Check {
+  return suite("kill", { name: `kill-${name}`, files, needs: ["kafka", ...needs] });
 }
 
-function trials(fault: string, rounds: number): Check {
-  const options = `--${fault} ${rounds} --partitions 100 --results "$RESULTS/trials"`;
-  return program("trials", `${TSX} test/e2e/trials/main.ts ${options}`, "kafka");
+/** Returns a check of 100 rounds, each of which takes about 9 seconds. */
+function trials(fault: string, part: number): Check {
+  const name = `trials-${fault}-${part}`;
+  const options = `--${fault} 100 --partitions 100 --results "$RESULTS/${name}"`;
+  return withKafka(program(name, `${TSX} test/e2e/trials/main.ts ${options}`));
 }

@@ -1,12 +1,12 @@
 // Runs a test tier, and ends with the line "N passed, N failed". See CONTRIBUTING.md.
 //
 //   .ci/run [--list | CHECK...]
-//   npm run test:nightly -- [--list | --matrix | JOB...]
+//   npm run test:nightly -- [--list | --matrix] [JOB | CHECK]...
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { Command } from "commander";
 import { setup as build } from "../support/build.ts";
-import { type Job, TOOLCHAINS, toolchainsOf } from "./checks.ts";
+import { checksOf, type Job, select, TOOLCHAINS, toolchainsOf } from "./checks.ts";
 import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "./jobs.ts";
 import { type CheckResult, runJob, summaryOf } from "./runner.ts";
 
@@ -17,18 +17,24 @@ const SEEDS_PER_NIGHT = 10_000;
 const SEED_RANGE = 2 ** 24;
 
 const command: Command = new Command()
-  .argument("[names...]", "The checks of the commit tier, or the nightly jobs (default: all)")
+  .argument("[names...]", "The jobs or checks to run (default: all)")
   .option("--nightly", "Run the nightly tier instead of the commit tier")
   .option("--list", "Print the jobs and their checks")
-  .option("--matrix", "Print the jobs and their toolchains as JSON, for the GitHub workflow")
+  .option(
+    "--matrix",
+    "Print the jobs, their checks and toolchains as JSON, for the GitHub workflow",
+  )
   .parse();
 const { nightly, list, matrix } = command.opts<Record<string, true | undefined>>();
 
-const jobs = nightly ? select(NIGHTLY_JOBS, "nightly job") : [selectedChecks()];
+const jobs = selectedOf(nightly ? NIGHTLY_JOBS : [COMMIT_JOB]);
 if (matrix) {
-  console.log(
-    JSON.stringify(jobs.map((job) => ({ job: job.name, toolchains: toolchainsOf(job) }))),
-  );
+  const entries = jobs.map((job) => ({
+    job: job.name,
+    checks: checkNamesOf(job).join(" "),
+    toolchains: toolchainsOf(job),
+  }));
+  console.log(JSON.stringify(entries));
 } else if (list) {
   for (const job of jobs) printJob(job);
 } else {
@@ -65,17 +71,15 @@ function withTimeLimit(interruption: AbortSignal): AbortSignal {
   return AbortSignal.any([interruption, limit.signal]);
 }
 
-/** Returns the items that the command line names, or all if it names none. */
-function select<Item extends { name: string }>(items: readonly Item[], kind: string): Item[] {
-  const names = items.map(({ name }) => name);
-  rejectUnknown(command.args, names, kind);
-  return items.filter(({ name }) => command.args.length === 0 || command.args.includes(name));
+/** Returns the jobs and checks that the command line names, or all if it names none. */
+function selectedOf(tier: readonly Job[]): readonly Job[] {
+  const names = tier.flatMap((job) => [job.name, ...checkNamesOf(job)]);
+  rejectUnknown(command.args, names, "job or check");
+  return command.args.length === 0 ? tier : select(tier, command.args);
 }
 
-function selectedChecks(): Job {
-  const selected = select(COMMIT_JOB.lanes.flat(), "check");
-  const lanes = COMMIT_JOB.lanes.map((lane) => lane.filter((check) => selected.includes(check)));
-  return { ...COMMIT_JOB, lanes };
+function checkNamesOf(job: Job): string[] {
+  return checksOf(job).map(({ name }) => name);
 }
 
 function unavailableToolchains(): string[] {
@@ -106,5 +110,5 @@ function firstSeed(): number {
 function printJob(job: Job): void {
   const toolchains = toolchainsOf(job).join(", ");
   console.log(toolchains === "" ? job.name : `${job.name} (needs ${toolchains})`);
-  for (const check of job.lanes.flat()) console.log(`  ${check.name}: ${check.command}`);
+  for (const check of checksOf(job)) console.log(`  ${check.name}: ${check.command}`);
 }

@@ -35,8 +35,12 @@ export async function runJob({ name, lanes }: Job, options: RunOptions): Promise
   await rm(options.folder, { recursive: true, force: true });
   await mkdir(options.folder, { recursive: true });
   const results: CheckResult[] = [];
+  const waiting = new Set(lanes.flat());
   const runLane = async (lane: readonly Check[]): Promise<void> => {
-    for (const check of lane) results.push(await runCheck(`${name}/${check.name}`, check, options));
+    for (const check of lane) {
+      if (!waiting.delete(check)) continue;
+      results.push(await runCheck(`${name}/${check.name}`, check, options));
+    }
   };
   await Promise.all(lanes.map(runLane));
   return results;

@@ -1,5 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Cluster, Config } from "../../../src/index.ts";
+import { partOf } from "../../support/parts.ts";
+import { IS_FULL } from "../../support/volume.ts";
 import {
   CLIENT_ID,
   javaProducer,
@@ -87,12 +89,13 @@ const RUNS: readonly LossyRun[] = [
   },
 ];
 
+// Each client has a third of the runs, or with HOLDFAST_FULL=1 all of them.
 describe.each([
-  ["kafkajs", kafkajsProducer],
-  ["librdkafka", librdkafkaProducer],
-  ["Java", javaProducer],
-])("the audit agrees with the record of a %s producer", (library, startProducer) => {
-  for (const { name, acks, topicConfig, causes, inject } of RUNS) {
+  ["kafkajs", kafkajsProducer, "1/3"],
+  ["librdkafka", librdkafkaProducer, "2/3"],
+  ["Java", javaProducer, "3/3"],
+])("the audit agrees with the record of a %s producer", (library, startProducer, part) => {
+  for (const { name, acks, topicConfig, causes, inject } of IS_FULL ? RUNS : partOf(RUNS, part)) {
     test.concurrent(`after ${name}`, async () => {
       await using cluster = await startLossyCluster(topicConfig);
       await using producer = startProducer(cluster, { acks, idempotent: false });

@@ -5,8 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { FindingKind, RunReport } from "../../../src/index.ts";
 import { PackedProject } from "../../support/packed-package.ts";
 import { runProgram } from "../../support/programs.ts";
+import { IS_FULL } from "../../support/volume.ts";
 
-// Runs the `holdfast run` lines of examples/pitfalls from the packed package. Every case runs.
+// Runs the `holdfast run` lines of examples/pitfalls from the packed package. Every broken application runs.
 // HOLDFAST_SEED selects the fault plans, and HOLDFAST_PITFALL_SEEDS=N repeats each case with N seeds.
 
 interface Expectation {
@@ -35,6 +36,11 @@ const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
   "acks-1": { kinds: ["lost"], fix: "acks=-1" },
 };
 const PITFALLS = Object.keys(EXPECTATIONS);
+
+/** The twins that must pass: all, or a sample with every client, every guarantee, a feed and a sink. */
+const TWINS = IS_FULL
+  ? PITFALLS
+  : ["commit-before-processing", "read-uncommitted", "retries-off", "requests-in-flight", "acks-1"];
 
 const FIRST_SEED = Number(process.env["HOLDFAST_SEED"] ?? 1);
 const SEED_COUNT = Number(process.env["HOLDFAST_PITFALL_SEEDS"] ?? 1);
@@ -122,6 +128,7 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
     for (const [name, expected] of Object.entries(EXPECTATIONS)) {
       test(`${name} fails (seed ${seed})`, () => expectFailure(scripts[name]!, seed, expected));
 
+      if (!TWINS.includes(name)) continue;
       test(`the twin of ${name} passes (seed ${seed})`, async () => {
         const report = await run(scripts[`${name}:fixed`]!, seed, 0);
         expect(report.timeline.faults).not.toEqual([]);

@@ -43,7 +43,9 @@ export interface Outcome {
 
 /** Installs the software of the application in `folder`, unless that has been done. */
 export async function install(folder: string): Promise<void> {
-  await outputOf("bash", ["test/field/install.sh", folder]);
+  // Test files that run at the same time share applications, and apt's lock.
+  const script = "test/field/install.sh";
+  await outputOf("flock", ["--close", script, "bash", script, folder]);
 }
 
 /** Runs `holdfast run` in a copy of the application's folder, which `prepare` may change first. */

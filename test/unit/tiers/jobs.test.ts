@@ -6,13 +6,20 @@ import { createVitest } from "vitest/node";
 import { WORKLOADS } from "../../../src/cli/sim/workloads.ts";
 import { REAL_CELLS } from "../../e2e/lab/plan.ts";
 import { partOf } from "../../support/parts.ts";
-import { type Job, testFilesIn, TOOLCHAINS, toolchainsOf } from "../../tiers/checks.ts";
+import {
+  checksOf,
+  type Job,
+  select,
+  testFilesIn,
+  TOOLCHAINS,
+  toolchainsOf,
+} from "../../tiers/checks.ts";
 import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "../../tiers/jobs.ts";
 
 const JOBS = [COMMIT_JOB, ...NIGHTLY_JOBS];
 const read = (path: string) => readFileSync(path, "utf8");
-const checksOf = (jobs: readonly Job[]) => jobs.flatMap(({ lanes }) => lanes.flat());
-const commandsOf = (jobs: readonly Job[]) => checksOf(jobs).map(({ command }) => command);
+const checksIn = (jobs: readonly Job[]) => jobs.flatMap(checksOf);
+const commandsOf = (jobs: readonly Job[]) => checksIn(jobs).map(({ command }) => command);
 const matchesOf = (text: string, pattern: RegExp) =>
   [...text.matchAll(pattern)].map((match) => match[1]!);
 
@@ -37,7 +44,7 @@ describe("the test files", () => {
   }
 
   function missedBy(jobs: readonly Job[], files: readonly string[]): string[] {
-    const run = checksOf(jobs).flatMap(({ tests }) =>
+    const run = checksIn(jobs).flatMap(({ tests }) =>
       tests === undefined ? [] : filesOf(tests.projects, tests.files),
     );
     expect(files).not.toEqual([]);
@@ -48,13 +55,24 @@ describe("the test files", () => {
     expect(missedBy(JOBS, testFilesIn("test", []))).toEqual([]);
   });
 
-  test("every commit runs the suites of the test tool whole", () => {
+  test("every commit runs the suites of the test tool, except for two long files", () => {
     const files = filesOf(["run", "audit", "package", "kit", "report"], []);
-    expect(missedBy([COMMIT_JOB], files)).toEqual([]);
+    expect(missedBy([COMMIT_JOB], files).toSorted()).toEqual([
+      "test/e2e/audit/connect.test.ts",
+      "test/e2e/run/explore-shards.test.ts",
+    ]);
+  });
+
+  test("each that has a smaller volume by default runs at its full volume at night", () => {
+    const files = testFilesIn("test", []).filter((file) => /\/volume\.ts"/.test(read(file)));
+    const full = checksIn(NIGHTLY_JOBS).filter(({ command }) =>
+      command.includes("HOLDFAST_FULL=1"),
+    );
+    expect(missedBy([{ name: "full", lanes: [full] }], files)).toEqual([]);
   });
 
   test("each path in a check selects a file", () => {
-    const stale = checksOf(JOBS).flatMap(
+    const stale = checksIn(JOBS).flatMap(
       ({ tests }) =>
         tests?.files.filter((path) => filesOf(tests.projects, [path]).length === 0) ?? [],
     );
@@ -63,7 +81,7 @@ describe("the test files", () => {
 
   test("the check `test` lists the projects of npm test", () => {
     const { scripts } = JSON.parse(read("package.json")) as { scripts: { test: string } };
-    const check = checksOf([COMMIT_JOB]).find(({ command }) => command.endsWith("npm test"));
+    const check = checksOf(COMMIT_JOB).find(({ command }) => command.endsWith("npm test"));
     expect(check?.tests?.projects).toEqual(matchesOf(scripts.test, /--project (\S+)/g));
   });
 });
@@ -71,6 +89,10 @@ describe("the test files", () => {
 describe("the nightly tier", () => {
   const commands = commandsOf(NIGHTLY_JOBS).join("\n");
   const setOf = (pattern: RegExp) => new Set(matchesOf(commands, pattern));
+
+  test("has at most 40 jobs", () => {
+    expect(NIGHTLY_JOBS.length).toBeLessThanOrEqual(40);
+  });
 
   test("runs every test program", () => {
     const programs = ["test/model", "test/e2e"].flatMap((folder) =>
@@ -112,10 +134,21 @@ describe("the nightly tier", () => {
   });
 });
 
-test("no two checks share a log file", () => {
-  const logs = JOBS.flatMap((job) => checksOf([job]).map(({ name }) => `${job.name}/${name}`));
-  expect(new Set(logs).size).toBe(logs.length);
-  expect(new Set(JOBS.map(({ name }) => name)).size).toBe(JOBS.length);
+test("each name in a tier belongs to one job or one check", () => {
+  for (const tier of [[COMMIT_JOB], NIGHTLY_JOBS]) {
+    const names = [...tier, ...checksIn(tier)].map(({ name }) => name);
+    expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
+  }
+});
+
+test("the name of a job selects all of its checks, and the name of a check only that check", () => {
+  const selected = select(NIGHTLY_JOBS, ["lab", "field-spring"]);
+  expect(selected).toHaveLength(2);
+  expect(checksIn(selected).map(({ name }) => name)).toEqual([
+    "lab-durable",
+    "lab-kafka",
+    "field-spring",
+  ]);
 });
 
 describe("the GitHub workflows", () => {

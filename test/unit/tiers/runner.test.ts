@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { until } from "../../support/until.ts";
-import { type Check, job, program, suite } from "../../tiers/checks.ts";
+import { type Check, job, pool, program, suite } from "../../tiers/checks.ts";
 import { runJob, type RunOptions, summaryOf } from "../../tiers/runner.ts";
 
 /** Runs checks as one job, and returns all that the tier would print. */
@@ -33,6 +33,20 @@ test("counts each test of a suite and each program, and prints durations", async
   ]);
   expect(output).toMatch(/^ok +job\/seed took \d+ s/m);
   expect(output).toMatch(/\n3 passed, 0 failed$/);
+});
+
+test("runs a check of several lanes once, in the lane that is free", async () => {
+  await withTemporaryFolder(async (folder) => {
+    // The first check ends only when the other lane has run the second.
+    const checks = [
+      program("first", 'until [ -e "$RESULTS/done" ]; do sleep 0.01; done'),
+      program("second", 'touch "$RESULTS/done"'),
+    ];
+    const { signal } = new AbortController();
+    const options = { folder, seed: 7, unavailable: [], signal, print: () => undefined };
+    const results = await runJob(pool("job", 2, checks), options);
+    expect(summaryOf(results, 0).at(-1)).toBe("2 passed, 0 failed");
+  });
 });
 
 test("continues after a failure, keeps its log, and prints the log's end", async () => {

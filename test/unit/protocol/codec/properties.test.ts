@@ -1,4 +1,5 @@
 import { fc } from "../../../support/fast-check.ts";
+import { volume } from "../../../support/volume.ts";
 import { isDeepStrictEqual } from "node:util";
 import { describe, expect, test } from "vitest";
 import { type Codec, makeCodec } from "../../../../src/protocol/codec/codec.ts";
@@ -6,8 +7,6 @@ import { ProtocolError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { planMessage } from "../../../../src/protocol/codec/plan.ts";
 import type { Message } from "../../../../src/protocol/codec/schema.ts";
 import { everyMessage, structArbitrary } from "./arbitrary.ts";
-
-const RUNS = { numRuns: 8 };
 
 /** Max positions at which one message is truncated or corrupted. They are spread evenly over it. */
 const MAX_POSITIONS = 60;
@@ -27,7 +26,7 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
           if (!isDeepStrictEqual(decoded, value)) expect(decoded).toStrictEqual(value);
         }
       }),
-      RUNS,
+      { numRuns: 8 },
     );
   });
 
@@ -46,7 +45,7 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
         expect(outcome(compiled, longer)).toBe("rejected");
         expect(outcome(interpreted, longer)).toBe("rejected");
       }),
-      { ...RUNS, numRuns: 2 },
+      { numRuns: volume(2) },
     );
   });
 
@@ -61,7 +60,7 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
           if (!isDeepStrictEqual(one, other)) expect(one, `byte ${position}`).toStrictEqual(other);
         }
       }),
-      { ...RUNS, numRuns: 2 },
+      { numRuns: volume(2) },
     );
   });
 });

@@ -4,6 +4,7 @@ import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
 import { TestFollowerLog, TestLeaderPartition, TestLeaderPartitions, topicOf } from "./support.ts";
 import { StreamWorld, type TestFollower, type TestLeader } from "./world.ts";
+import { volume } from "../../../support/volume.ts";
 
 const LEADERS = [1, 2];
 const FOLLOWERS = [3, 4];
@@ -283,7 +284,10 @@ const hanging = (): Promise<void> => new Promise(() => undefined);
 const failing = (): Promise<void> => Promise.reject(new KafkaError("KAFKA_STORAGE_ERROR"));
 
 describe("replication under random faults", () => {
-  const seeds = Array.from({ length: Number(process.env["SEEDS"] ?? 40) }, (_, index) => index + 1);
+  const seeds = Array.from(
+    { length: Number(process.env["SEEDS"] ?? volume(40)) },
+    (_, index) => index + 1,
+  );
 
   test.each(seeds)("converges on all replicas (seed %i)", async (seed) => {
     const chaos = new Chaos(seed);

@@ -31,6 +31,7 @@ import {
   type End,
   type FoundLog,
 } from "../support/compaction-world.ts";
+import { volume } from "../../../support/volume.ts";
 
 const TOPIC = "topic";
 const LEADER_EPOCH = 3;
@@ -396,6 +397,6 @@ test("a compacted log matches the model across repeated crashes", async () => {
       for (const next of list) await compared.do(next);
       await compared.finish();
     }),
-    { endOnFailure: true, numRuns: Number(process.env["RUNS"] ?? 40) },
+    { endOnFailure: true, numRuns: Number(process.env["RUNS"] ?? volume(40)) },
   );
 }, 600_000);

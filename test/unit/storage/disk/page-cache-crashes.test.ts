@@ -13,6 +13,7 @@ import {
   tree,
   view,
 } from "../support/disk-rules.ts";
+import { volume } from "../../../support/volume.ts";
 
 /** The steps of the reference model, and those that it must not notice. */
 type Operation =
@@ -77,7 +78,7 @@ test("a kill at any system call, also of the reload, loses no completed operatio
         expect([...machine.cacheFiles.keys()]).toEqual([]);
       }
     }),
-    { numRuns: 15 },
+    { numRuns: volume(15) },
   );
 }, 120_000);
 
@@ -97,7 +98,7 @@ test("a kill at any system call and a restart change nothing that a power loss k
         expect(await tree(await machine.restart(), DIRECTORY)).toEqual(view(rules.root, true));
       }
     }),
-    { numRuns: 40 },
+    { numRuns: volume(40) },
   );
 }, 120_000);
 
@@ -123,7 +124,7 @@ test("a kill at any system call of concurrent fsyncs, writeback and writes loses
         if (!isKilled) return;
       }
     }),
-    { numRuns: 40 },
+    { numRuns: volume(40) },
   );
 }, 120_000);
 

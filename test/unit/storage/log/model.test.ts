@@ -10,6 +10,7 @@ import { ProducerState } from "../../../../src/storage/format/producer-state.ts"
 import { batchOf, logWorld, readAll } from "../support/log-world.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import { abortMarker, commitMarker } from "../support/markers.ts";
+import { volume } from "../../../support/volume.ts";
 
 /** A few batches per segment, with index entries for nearly all of them. */
 const CONFIG: Partial<LogConfig> = { segmentBytes: 600, indexIntervalBytes: 100 };
@@ -291,6 +292,6 @@ test("the log matches a plain list of batches across truncations, rolls, deletio
       }
       await run.log.close();
     }),
-    { numRuns: 150 },
+    { numRuns: volume(150) },
   );
 }, 120_000);
