@@ -14,7 +14,10 @@ export async function configOfJob(
   number: number,
   { isAlone = false } = {},
 ): Promise<RunConfig> {
-  const job = { ...(await newJob(number, config.options)), isAlone };
+  const job = {
+    ...(await newJob(number, { ...config.options, ...config.jobs.description })),
+    isAlone,
+  };
   const options = { ...config.options, ...filled(config.jobs.description, job) };
   const dependencies = dependencySpecsOf(options, process.env);
   return {

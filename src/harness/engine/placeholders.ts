@@ -41,8 +41,10 @@ export function sampleJob(number = 1): Job {
   return { number, port: FIRST_PORT + number };
 }
 
-/** Resolves with a job that has a free port for each instance, the first of which is its `port`. */
+/** Resolves with a job. If the description has `{port}`, each instance has a free port, from the job's `port` on. */
 export async function newJob(number: number, options: RunOptions): Promise<Job> {
+  const textAt = (port: number) => JSON.stringify(filled(descriptionOf(options), { number, port }));
+  if (textAt(1) === textAt(2)) return sampleJob(number);
   const count = Math.max(...processesOf(options).map(([, { instances = 1 }]) => instances));
   for (let tried = 0; tried < END_PORT - FIRST_PORT; tried += count) {
     const port = nextPort + count > END_PORT ? FIRST_PORT : nextPort;

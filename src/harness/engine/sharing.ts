@@ -9,6 +9,7 @@ import { targetOf } from "../targets/supervisor/target-options.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import type { RunOptions } from "./options.ts";
 import { type Description, descriptionOf, filled, sampleJob } from "./placeholders.ts";
+import { redactorOf } from "./secrets.ts";
 
 const MAX_DEFAULT_JOBS = 4;
 
@@ -39,8 +40,9 @@ const USE_PLACEHOLDER = ", or give each job its own with {job} or {port}";
 /** `options` still have their placeholders. Throws INVALID_ARGUMENT if that many jobs would be in each other's way. */
 export function jobsOf(options: RunOptions): Jobs {
   const count = jobCountOf(options.jobs, options);
-  const shared = count === 1 ? [] : sharedResourcesOf(options).map(({ name }) => name);
-  const sharedReset = shared.includes(RESET) ? {} : null;
+  const names = count === 1 ? [] : sharedResourcesOf(options).map(({ name }) => name);
+  const sharedReset = names.includes(RESET) ? {} : null;
+  const shared = names.map(redactorOf(options, process.env));
   return { count, shared, description: descriptionOf(options), sharedReset };
 }
 

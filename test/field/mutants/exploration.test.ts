@@ -3,7 +3,7 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { beforeAll, expect } from "vitest";
 import { explorationIn, reportIn, test } from "../../e2e/run/support.ts";
-import { holdfast } from "../../support/cli.ts";
+import { holdfast, textWith } from "../../support/cli.ts";
 import { PEERS_FOLDER } from "../../support/python.ts";
 import { applyEdit } from "../support/mutants.ts";
 import { startPostgres } from "../support/postgres.ts";
@@ -16,6 +16,8 @@ const LOSSY = Object.entries({
   "DATABASE_URL }": "DATABASE_URL, query_timeout: 8000 }",
   "throw error;": "if (!/timeout/.test(error.message)) throw error;",
 }).reduce(applyEdit, CORRECT);
+/** It gives up on a record after three attempts, which an outage outlasts. */
+const IMPATIENT = applyEdit(CORRECT, ["{ heartbeat }", "{ heartbeat, attempts: 3 }"]);
 
 beforeAll(() => install(FOLDER));
 
@@ -55,8 +57,47 @@ test("a loss at a hang is shrunk to that step, and replays on Apache Kafka", asy
   });
 });
 
+test(
+  "four jobs that share a database find the failures of one job",
+  { timeout: 1_200_000 },
+  async ({ folder }) => {
+    const faults = ["down", "error", "reset", "lost-response", "slow"].map(
+      (name) => `dependency-${name}`,
+    );
+    const command = await prepare(folder, IMPATIENT, {
+      reset: `psql "$DATABASE_URL" -c "truncate orders, inbox"`,
+    });
+    const explore = async (jobs: number) => {
+      const { code, stdout, stderr } = await command(
+        `explore --jobs ${jobs} --faults ${faults.join(",")},application-restart,application-crash --depth 1 --recovery-timeout 10s`,
+      );
+      expect(code, stdout + stderr).toBe(3);
+      const { end, points = [], failures = [], warnings } = explorationIn(folder) ?? {};
+      const causes = failures.flatMap(({ findings }) =>
+        findings.map(({ kind, causeCode }) => `${kind} ${causeCode}`),
+      );
+      const states = Object.fromEntries(points.map(({ outcome, state }) => [outcome, state]));
+      return { end, states, causes: new Set(causes), warnings };
+    };
+
+    const one = await explore(1);
+    expect(one).toMatchObject({
+      end: "complete",
+      states: {
+        "dependency-down": "failed",
+        "dependency-reset": "survived",
+        "application-crash": "survived",
+      },
+    });
+    expect(await explore(4)).toEqual({
+      ...one,
+      warnings: [textWith("The jobs shared the dependency DATABASE_URL")],
+    });
+  },
+);
+
 /** Describes an application in `folder`, and returns a function that runs `holdfast` there. All runs share one table. */
-async function prepare(folder: string, source: string) {
+async function prepare(folder: string, source: string, options: object = {}) {
   const { env, query } = await startPostgres();
   await query("create table orders (id bigint); create table inbox (id bigint primary key)");
   cpSync(join(FOLDER, "shop.cjs"), join(folder, "shop.cjs"));
@@ -66,6 +107,7 @@ async function prepare(folder: string, source: string) {
     feed: "topic:orders",
     dependency: ["DATABASE_URL"],
     expect: ['exec:psql "$DATABASE_URL" -Atc "select id from orders"'],
+    ...options,
   };
   writeFileSync(join(folder, "holdfast.yaml"), JSON.stringify(description));
   const modules = resolve(PEERS_FOLDER, "field/mutants/node_modules");

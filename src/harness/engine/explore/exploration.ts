@@ -1,3 +1,4 @@
+import { must } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type {
   ExplorationProgress,
@@ -12,7 +13,7 @@ import {
 } from "../../report/exploration/doubts.ts";
 import { breakageOf, mergeBreakages } from "../../report/scope.ts";
 import type { Reporter, RunReport } from "../../report/reporter.ts";
-import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
+import { breakdownsIn, errorsIn, titlesOf } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { RunConfig } from "../config.ts";
 import { configOfJob } from "../jobs.ts";
@@ -22,13 +23,23 @@ import { FixedPlan } from "../strategies/fixed-plan.ts";
 import { type Attempt, Attempts } from "./attempts.ts";
 import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
 import type { ExplorationDirectory } from "./directory.ts";
-import { Failures } from "./failures.ts";
-import { Attribution, playedOf, resultOf, signatureOf, stepResultsOf } from "./attribution.ts";
+import { Failures, type Play } from "./failures.ts";
+import {
+  Attribution,
+  playedOf,
+  resultOf,
+  type Share,
+  signatureOf,
+  stepResultsOf,
+  untriedResultOf,
+} from "./attribution.ts";
 import { stateOf } from "./inference.ts";
+import type { SearchPoint } from "./point.ts";
 import { faultPointOf, planOf } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
 import { SurveyReader } from "./survey.ts";
+import { TrialLock } from "./trial-lock.ts";
 
 /** How long a run takes further points. Only its end shows duplicates and saves results, so the first ones are short. */
 const TRIAL_MS = { first: 30_000, later: 90_000 };
@@ -46,6 +57,20 @@ export interface ExplorationDependencies {
   readonly clock: Pick<Clock, "nowMs" | "wallMs">;
 }
 
+/** A trial that has played points. */
+interface PointsTrial {
+  readonly attempts: readonly Attempt[];
+  readonly report: RunReport;
+}
+
+/** A point that has failed in a new way beside other jobs, whose copies of the application may be the cause. */
+interface Suspect {
+  readonly point: SearchPoint;
+  readonly trial: PointsTrial;
+  readonly signature: string;
+  readonly title: string;
+}
+
 /** One call of `explore`: jobs that take points from the search, and shrink the failures that they find. */
 export class Exploration {
   readonly warnings: string[] = [];
@@ -60,6 +85,9 @@ export class Exploration {
   readonly #earlierMs: number;
   /** Ends the runs in progress when one of them has rejected. */
   readonly #aborted = new AbortController();
+  /** Aborts then too, and when the exploration is interrupted. */
+  readonly #signal: AbortSignal;
+  readonly #lock = new TrialLock();
   #jobCount: number;
   #falseStartCount = 0;
   /** The functions that wake the idle jobs. */
@@ -73,6 +101,7 @@ export class Exploration {
     this.#failures = new Failures(state, { ...dependencies, scenarios: config.run.scenarios });
     this.#startMs = dependencies.clock.nowMs();
     this.#earlierMs = state.elapsedMs;
+    this.#signal = AbortSignal.any([config.signal, this.#aborted.signal]);
     this.#jobCount = config.run.jobs.count;
   }
 
@@ -115,6 +144,7 @@ export class Exploration {
       }
       if (state.survey === null) await this.#as(1, "the run without faults", () => this.#survey());
       if (state.survey === null) return;
+      state.shared = [...new Set([...(state.shared ?? []), ...this.#config.run.jobs.shared])];
       const jobs = await Promise.allSettled(
         Array.from({ length: this.#jobCount }, (_, index) => this.#work(index + 1)),
       );
@@ -133,17 +163,19 @@ export class Exploration {
 
   /** Whether no further run or fault may begin. */
   get #isOver(): boolean {
-    const { signal, budgetMs } = this.#config;
     return (
-      signal.aborted ||
-      this.#aborted.signal.aborted ||
-      this.#elapsedMs >= budgetMs ||
+      this.#signal.aborted ||
+      this.#elapsedMs >= this.#config.budgetMs ||
       this.#state.doubts.length > 0
     );
   }
 
   get #takesPoints(): boolean {
     return !this.#isOver && !(this.#config.bail && this.#state.failures.length > 0);
+  }
+
+  get #hasPoints(): boolean {
+    return this.#takesPoints && this.#search.open.length > 0;
   }
 
   #endOf(): State["end"] {
@@ -157,7 +189,7 @@ export class Exploration {
   async #survey(): Promise<void> {
     const state = this.#state;
     const reader = new SurveyReader();
-    const result = await this.#trial(1, planOf([]), { readers: [reader] });
+    const result = await this.#trial(1, planOf([]), { readers: [reader], isAlone: true });
     const { verdict, scope, doubts, run, target } = result.report;
     [state.command, state.scope, state.target] = [run.command, scope, target];
     if (verdict === "passed") {
@@ -177,11 +209,11 @@ export class Exploration {
   async #work(job: number): Promise<void> {
     try {
       for (let trialMs = TRIAL_MS.first; !this.#isOver && job <= this.#jobCount;) {
-        const hasPoints = this.#takesPoints && this.#search.open.length > 0;
+        const hasPoints = this.#hasPoints;
         // A failing run waits out the recovery timeout. With all jobs on that, one failure would hide the others.
         const task = hasPoints && this.#failures.isBusy ? null : this.#failures.takeTask();
         if (task !== null) {
-          await this.#as(job, task.name, () => task.run((plan) => this.#playPlan(job, plan)));
+          await this.#as(job, task.name, () => task.run(this.#playerOf(job)));
         } else if (hasPoints) {
           await this.#as(job, "starting a run", () => this.#playPoints(job, trialMs));
           trialMs = TRIAL_MS.later;
@@ -212,11 +244,8 @@ export class Exploration {
     const strategy = new Attempts((attempts) => {
       const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > trialMs;
       const [first] = attempts;
-      if (
-        first !== undefined &&
-        (isLongEnough || !this.#takesPoints || this.#search.needsOwnRun(first.point))
-      )
-        return null;
+      const shouldEnd = isLongEnough || !this.#takesPoints || this.#lock.isWanted;
+      if (first !== undefined && (shouldEnd || this.#search.needsOwnRun(first.point))) return null;
       const point = this.#search.take({
         isFirstOfRun: attempts.length === 0,
         prefersLong: job === LONG_JOB,
@@ -224,35 +253,93 @@ export class Exploration {
       if (point !== null) this.#activities.set(job, point.id);
       return point;
     });
+    const [attempts, isAlone] = [strategy.all, this.#jobCount === 1];
     try {
-      const { report } = await this.#trial(job, planOf([]), { strategy });
-      if (isFalseStart(strategy.all, report)) this.#onFalseStart(report);
-      else await this.#record(job, strategy.all, report);
+      const result = await this.#lock.run(isAlone, async () =>
+        this.#hasPoints ? this.#trial(job, planOf([]), { strategy, isAlone }) : null,
+      );
+      if (result === null) return;
+      const trial = { attempts, report: result.report };
+      if (isFalseStart(trial, isAlone)) {
+        this.#onFalseStart(trial.report);
+        return;
+      }
+      const suspects = isAlone ? [] : this.#suspectsOf(trial);
+      // If the exploration ends before the confirmation, a suspect must not be inferred to survive.
+      for (const { point } of suspects) this.#state.results[point.id] ??= untriedResultOf(point);
+      await this.#record(job, trial, (point) => !suspects.some((each) => each.point === point));
+      for (const suspect of suspects) await this.#lock.run(true, () => this.#confirm(job, suspect));
     } finally {
-      this.#search.release(strategy.all.map(({ point }) => point));
+      this.#search.release(attempts.map(({ point }) => point));
     }
   }
 
+  #suspectsOf(trial: PointsTrial): Suspect[] {
+    const { attempts, report } = trial;
+    const attribution = new Attribution(attempts, report, this.#config.run.isService);
+    return attempts.flatMap((attempt) => {
+      const [{ point }, share] = [attempt, attribution.shareOf(attempt)];
+      if (share.state !== "failed") return [];
+      const signature = signatureOf(share.findings, point);
+      if (this.#failures.has(signature)) return [];
+      return { point, trial, signature, title: titlesOf(share.findings) };
+    });
+  }
+
+  /**
+   * Plays a suspect while the other jobs pause: by itself, and then after the earlier points. It does so even beyond
+   * the budget, unless a failure is known. A suspect that is left without a result is tried again like any point.
+   */
+  async #confirm(job: number, { point, trial, signature, title }: Suspect): Promise<void> {
+    // Another job may have confirmed the same failure meanwhile.
+    if (this.#failures.has(signature)) return this.#record(job, trial, (each) => each === point);
+    const played = trial.attempts.map((each) => each.point);
+    this.#activities.set(job, `confirming ${point.id} alone`);
+    let first: PointsTrial | undefined;
+    for (const points of [[point], played.slice(0, played.indexOf(point) + 1)]) {
+      if (this.#signal.aborted || (this.#state.failures.length > 0 && !this.#takesPoints)) return;
+      const strategy = new Attempts(({ length }) => points[length] ?? null);
+      const { report } = await this.#trial(job, planOf([]), { strategy, isAlone: true });
+      const alone = { attempts: strategy.all, report };
+      if (report.run.isInterrupted) return;
+      if (report.verdict === "failed")
+        return this.#record(job, alone, (each, { state }) => each === point || state === "failed");
+      first ??= alone;
+    }
+    this.notify({ code: "not-alone", id: point.id, title });
+    await this.#record(job, must(first, "a suspect has been played"), () => true);
+  }
+
   /** The application has passed the same start in the run without faults, so its copies may be in each other's way. */
-  #onFalseStart({ doubts: [doubt], run }: RunReport): void {
-    if (run.isInterrupted) return;
+  #onFalseStart(report: RunReport): void {
+    if (report.run.isInterrupted) return;
+    const [doubt] = report.doubts;
     if (this.#jobCount > 1) {
       this.#jobCount = 1;
-      this.notify({ code: "one-job", doubt });
+      const title = titlesOf(errorsIn(report));
+      this.notify(
+        report.verdict === "failed" ? { code: "failed-beside", title } : { code: "one-job", doubt },
+      );
     } else if (this.#activities.size === 1 && ++this.#falseStartCount >= MAX_FALSE_STARTS) {
       this.#state.doubts = [describeExplorationDoubt({ code: "later-starts-failed", doubt })];
     }
   }
 
-  async #record(job: number, attempts: readonly Attempt[], report: RunReport): Promise<void> {
+  /** Gives the points of a trial their results, if `counts` says so. */
+  async #record(
+    job: number,
+    { attempts, report }: PointsTrial,
+    counts: (point: SearchPoint, share: Share) => boolean,
+  ): Promise<void> {
     const { results } = this.#state;
     const attribution = new Attribution(attempts, report, this.#config.run.isService);
     this.#falseStartCount = 0;
     if (report.verdict === "failed" && playedOf(attempts).length === 0)
       await this.#addFailureWithoutFaults(job, report);
-    for (const [index, attempt] of attempts.entries()) {
+    const counted = attempts.filter((each) => counts(each.point, attribution.shareOf(each)));
+    for (const attempt of counted) {
       const share = attribution.shareOf(attempt);
-      const history = attempts.slice(0, index + 1);
+      const history = attempts.slice(0, attempts.indexOf(attempt) + 1);
       // The state may be saved at any time, so a failed point must not get there before its failure.
       if (share.state === "failed") {
         await this.#failures.add({
@@ -267,7 +354,7 @@ export class Exploration {
       const { id } = attempt.point;
       if (share.state !== "unknown") results[id] = resultOf(attempt, share, results[id]);
     }
-    for (const { point } of attempts) {
+    for (const { point } of counted) {
       const reported = faultPointOf(point, this.#state);
       if (reported.state !== "untried" && reported.state !== "inferred")
         this.#dependencies.reporters.emit((each) => each.onPoint?.(reported));
@@ -285,23 +372,35 @@ export class Exploration {
     });
   }
 
-  /** Resolves with null if the exploration is over, or ends during the run. */
-  async #playPlan(job: number, plan: Plan): Promise<{ report: RunReport; runPath: string } | null> {
-    if (this.#isOver) return null;
-    const { report } = await this.#trial(job, plan);
-    return report.run.isInterrupted
-      ? null
-      : { report, runPath: this.#dependencies.directory.runPathOf(job) };
+  #playerOf(job: number): Play {
+    const runPath = this.#dependencies.directory.runPathOf(job);
+    const play = (plan: Plan, isAlone: boolean) =>
+      this.#lock.run(isAlone, async () => {
+        if (this.#isOver) return null;
+        const { report } = await this.#trial(job, plan, { isAlone });
+        return report.run.isInterrupted ? null : { report, runPath };
+      });
+    return async (plan, { confirms }) => {
+      const isAlone = this.#jobCount === 1;
+      const result = await play(plan, isAlone);
+      return confirms && !isAlone && result?.report.verdict === "failed"
+        ? play(plan, true)
+        : result;
+    };
   }
 
   /** Plays `plan`, unless `context` has another strategy. */
-  async #trial(job: number, plan: Plan, context: Partial<TrialContext> = {}): Promise<TrialResult> {
+  async #trial(
+    job: number,
+    plan: Plan,
+    { isAlone, ...context }: Partial<TrialContext> & { readonly isAlone: boolean },
+  ): Promise<TrialResult> {
     const { trial, directory } = this.#dependencies;
-    const run = await configOfJob(this.#config.run, job);
+    const run = await configOfJob(this.#config.run, job, { isAlone });
     const reporters: Reporter[] = [];
     this.#dependencies.reporters.emit((each) => reporters.push(each.onRun?.(plan) ?? {}));
     this.#state.runCount += 1;
-    const signal = AbortSignal.any([this.#config.signal, this.#aborted.signal]);
+    const signal = this.#signal;
     const options = { ...run.options, plan, report: directory.runPathOf(job), reporters, signal };
     const result = await trial(
       { ...run, options, schedule: { kind: "plan", plan } },
@@ -318,10 +417,11 @@ export class Exploration {
   }
 }
 
-/** Whether a run has ended without harm before any fault, although there was one to play. */
-function isFalseStart(attempts: readonly Attempt[], report: RunReport): boolean {
-  if (report.verdict === "failed" || attempts.length === 0 || playedOf(attempts).length > 0)
-    return false;
+/** Whether a run has ended before any fault, although there was one to play. Harm counts only if the run was alone. */
+function isFalseStart({ attempts, report }: PointsTrial, isAlone: boolean): boolean {
+  if (playedOf(attempts).length > 0) return false;
+  if (report.verdict === "failed") return !isAlone;
+  if (attempts.length === 0) return false;
   // A command's first step begins before the command does.
   return attempts[0]?.startMs === null || breakdownsIn(report).length > 0;
 }

@@ -12,6 +12,7 @@ import {
   describeExplorationDoubt,
   type ExplorationDoubt,
 } from "../../report/exploration/doubts.ts";
+import { describeSharing } from "../../report/sharing.ts";
 import { titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
@@ -27,7 +28,7 @@ export function reportOf(
   directory: string,
   warnings: readonly string[],
 ): ExplorationReport {
-  const { scope, command, end, elapsedMs, runCount, settings } = state;
+  const { scope, command, end, elapsedMs, runCount, settings, shared = [] } = state;
   const points = pointsOf(state).filter((point) => isInShard(point, state));
   const failures = state.failures.map((failure) => distinctFailureOf(failure, state, directory));
   // An application that cannot be explored has no points to doubt.
@@ -53,7 +54,7 @@ export function reportOf(
     runCount,
     points: points.map((point) => faultPointOf(point, state)),
     failures,
-    warnings,
+    warnings: shared.length === 0 ? warnings : [describeSharing(shared), ...warnings],
   };
 }
 

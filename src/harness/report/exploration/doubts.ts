@@ -63,6 +63,9 @@ export type Remark = Coded<{
   /** `path` is the file that has changed, or null if the options have. */
   "begun-again": { directory: string; path: string | null };
   "one-job": { doubt: Doubt | undefined };
+  /** `title` names the findings of a trial that ran beside other jobs. */
+  "failed-beside": { title: string };
+  "not-alone": { id: string; title: string };
   "shard-missing": { shard: string };
   "fatal-exit": object;
   "failed-after": { ids: readonly string[] };
@@ -75,6 +78,10 @@ const REMARKS: WordsByCode<Remark, string> = {
     `${path === null ? "The options have" : `${path} has`} changed, so the unfinished exploration in ${directory} begins again.`,
   "one-job": ({ doubt }) =>
     `The application did not start beside other copies of it, so the exploration continues with one job. ${describeFalseStart(doubt)}`,
+  "failed-beside": ({ title }) =>
+    `The application failed without a fault beside other copies of it (${title}), so the exploration continues with one job.`,
+  "not-alone": ({ id, title }) =>
+    `"${id}" failed beside other jobs (${title}), but not in two runs alone, so it does not count as a failure. Either the copies disturb each other, or the harm depends on timing. --jobs 1 tells which.`,
   "shard-missing": ({ shard }) => `Shard ${shard} is missing.`,
   "fatal-exit": () => "The application exited with an error, which is right for a fatal one.",
   "failed-after": ({ ids }) => `It has failed only after ${formatIds(ids)}.`,

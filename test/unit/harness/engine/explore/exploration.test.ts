@@ -231,6 +231,45 @@ describe("an application that cannot be explored", () => {
   });
 });
 
+describe("several jobs", () => {
+  const options = { jobs: 3, faults: ["Produce", "OffsetCommit"] };
+  const isLostAck = at("Produce drop-response");
+
+  test("a failure that does not recur alone is only a warning", async () => {
+    const harm: Model["harm"] = (history, count) => (count > 1 && isLostAck(history) ? {} : null);
+    const { report } = await exploreModel({ harm }, options);
+    expect(report).toMatchObject({ verdict: "passed", failures: [] });
+    expect(report.warnings).toContainEqual(expect.stringContaining("but not in two runs alone"));
+  });
+
+  test("they find the failures of one job, and confirm them alone", async () => {
+    const counts: number[] = [];
+    const harm: Model["harm"] = (history, count) =>
+      isLostAck(history) && counts.push(count) ? {} : null;
+    const several = await exploreModel({ harm }, options);
+    expect(counts[0]).toBeGreaterThan(1);
+    expect(counts).toContain(1);
+    const one = await exploreModel({ harm }, { ...options, jobs: 1 });
+    expect(idsOf(several.report, "failed")).toEqual(idsOf(one.report, "failed"));
+    expect(several.report).toMatchObject({ failures: [{ isShrunk: true }], warnings: [] });
+  });
+
+  test("copies that fail without a fault leave one job", async () => {
+    const { report } = await exploreModel({ harm: (_, count) => (count > 1 ? {} : null) }, options);
+    expect(report.verdict).toBe("passed");
+  });
+
+  test("the report says what they shared, without its password", async () => {
+    const { report } = await exploreModel(
+      {},
+      { ...options, expect: ["exec:psql postgres://app:secret@db"] },
+    );
+    expect(report.warnings).toEqual([
+      expect.stringContaining("The jobs shared the sink exec:psql postgres://app:[hidden]@db."),
+    ]);
+  });
+});
+
 describe("splitting the work", () => {
   test("an exhausted budget is inconclusive, and later calls repeat no point", async () => {
     const whole = await exploreModel({});

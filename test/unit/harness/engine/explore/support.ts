@@ -35,8 +35,8 @@ const RUN_BEGIN: RunFact = {
 export interface Model {
   /** The calls to dependencies at the start of each run. */
   readonly calls?: readonly RunFact[];
-  /** Returns the harm that the last of these steps does, each of which is named as by `nameOf`. */
-  readonly harm?: (history: readonly string[]) => Partial<Finding> | null;
+  /** Returns the harm that the last of these steps does, each of which is named as by `nameOf`, while so many copies run. */
+  readonly harm?: (history: readonly string[], runningCount: number) => Partial<Finding> | null;
   /** Returns the servers that a run with these steps has and has not broken. */
   readonly dependencies?: (history: readonly string[]) => RunReport["dependencies"];
   /** Whether a step finds no request. */
@@ -168,7 +168,7 @@ class World {
   }
 
   #harmOf(history: readonly string[]): Finding[] {
-    const harm = this.#model.harm?.(history) ?? null;
+    const harm = this.#model.harm?.(history, this.#runningCount) ?? null;
     const times = { startMs: this.timeMs, endMs: this.timeMs };
     return harm === null
       ? []
