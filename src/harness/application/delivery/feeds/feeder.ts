@@ -20,8 +20,9 @@ export interface FeederOptions {
 const DEFAULT_RATE = 20;
 /** The interval between inputs while the application is behind. Batches must fill, and faults need traffic. */
 const TRICKLE_MS = 500;
-/** The application may be behind by as many ids as arrived in this time, within the limits below. */
 const THROUGHPUT_WINDOW_MS = 10_000;
+/** The application may be behind by the work of this time, or of two of its batches. Each recovery waits for that work. */
+const MAX_LAG_MS = 3_000;
 const [MIN_OUTSTANDING, MAX_OUTSTANDING] = [10, 100];
 /** After a delay, the feeder makes up for at most this much time. */
 const MAX_CATCH_UP_MS = 50;
@@ -196,11 +197,24 @@ export class Feeder {
     if (this.isSlowed) return true;
     const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
     if (oldest === undefined || newest === undefined) return false;
+    const work = this.arrivalsPerMs * Math.max(MAX_LAG_MS, 2 * this.#batchIntervalMs());
     const limit = Math.max(
       MIN_OUTSTANDING,
-      Math.min(MAX_OUTSTANDING, newest.arrived - oldest.arrived),
+      Math.min(MAX_OUTSTANDING, newest.arrived - oldest.arrived, work),
     );
     return this.#acceptedCount - 1 - this.#lastArrivedIndex + this.#inFlight.size >= limit;
+  }
+
+  /** Returns the median of the gaps between the recent arrivals, weighted by their length. A short outage does not change it. */
+  #batchIntervalMs(): number {
+    const samples = this.#samples;
+    const ends = samples.filter(
+      ({ arrived }, index) =>
+        index === samples.length - 1 || arrived !== samples[index - 1]?.arrived,
+    );
+    const gapsMs = ends.map(({ timeMs }, index) => timeMs - (ends[index - 1]?.timeMs ?? timeMs));
+    let restMs = gapsMs.reduce((sum, gapMs) => sum + gapMs, 0) / 2;
+    return gapsMs.sort((a, b) => b - a).find((gapMs) => (restMs -= gapMs) <= 0) ?? 0;
   }
 
   /** Returns the position of the input in the feed. */

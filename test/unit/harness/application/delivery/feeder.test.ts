@@ -42,6 +42,28 @@ test("keeps the default rate although most ids are lost", async () => {
   expect(ids).toHaveLength(100);
 });
 
+/** Returns the inputs that are outstanding after a minute, and those sent in all, if `deliver` gives the arrivals after each poll. */
+async function paceOf(deliver: (timeMs: number, sent: number, arrived: number) => number) {
+  const { clock, feeder, ids } = start(null);
+  let arrived = 0;
+  for (let timeMs = 200; timeMs <= 59_800; timeMs += 200) {
+    await clock.advance(200);
+    arrived = Math.min(ids.length, deliver(timeMs, ids.length, arrived));
+    feeder.onProgress(arrived, arrived - 1);
+  }
+  return { outstanding: ids.length - arrived, sent: ids.length };
+}
+
+test("keeps a slow application busy with three seconds of work", async () => {
+  const { outstanding } = await paceOf((_timeMs, _sent, arrived) => arrived + 1);
+  expect(outstanding).toBeOneOf([14, 15, 16]);
+});
+
+test("fills the batches of an application that writes every five seconds", async () => {
+  const { sent } = await paceOf((timeMs, all, arrived) => (timeMs % 5_000 === 0 ? all : arrived));
+  expect(sent).toBeGreaterThan(800);
+});
+
 test("sends further inputs in order while it is paused, within the feed's limit", async () => {
   const sent: string[] = [];
   let [count, maxCount] = [0, 0];
