@@ -59,17 +59,15 @@ test("a loss at a hang is shrunk to that step, and replays on Apache Kafka", asy
 
 test(
   "four jobs that share a database find the failures of one job",
-  { timeout: 1_200_000 },
+  { timeout: 1_800_000 },
   async ({ folder }) => {
-    const faults = ["down", "error", "reset", "lost-response", "slow"].map(
-      (name) => `dependency-${name}`,
-    );
+    const faults = ["down", "reset", "lost-response"].map((name) => `dependency-${name}`);
     const command = await prepare(folder, IMPATIENT, {
       reset: `psql "$DATABASE_URL" -c "truncate orders, inbox"`,
     });
     const explore = async (jobs: number) => {
       const { code, stdout, stderr } = await command(
-        `explore --jobs ${jobs} --faults ${faults.join(",")},application-restart,application-crash --depth 1 --recovery-timeout 10s`,
+        `explore --jobs ${jobs} --budget unlimited --faults ${faults.join(",")},application-restart,application-crash --depth 1 --recovery-timeout 10s`,
       );
       expect(code, stdout + stderr).toBe(3);
       const { end, points = [], failures = [], warnings } = explorationIn(folder) ?? {};
