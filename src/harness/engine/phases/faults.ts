@@ -67,6 +67,7 @@ export class FaultPhase {
   /** The steps that have ended, each with its id. A second try or a later round has the same id. */
   readonly #ended = new Map<PlanStep, { readonly id: string; readonly outcome: StepOutcome }>();
   #endMs: number | undefined;
+  #hasBailed = false;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
     const { scenarios, options } = config;
@@ -124,7 +125,7 @@ export class FaultPhase {
 
   /** Whether new traffic has made another scenario apply. */
   get hasMore(): boolean {
-    return !this.#isOverdue() && (this.#rounds?.progress.left ?? 0) > 0;
+    return !this.#hasBailed && !this.#isOverdue() && (this.#rounds?.progress.left ?? 0) > 0;
   }
 
   /** Rejects with INVALID_ARGUMENT if the target cannot inject one of the faults. */
@@ -272,6 +273,7 @@ export class FaultPhase {
       await recovery.waitForLeftBehind(signal);
     if (likely.current === null) return false;
     timeline.append({ kind: "obstacle", code: "bailed" });
+    this.#hasBailed = true;
     return true;
   }
 

@@ -85,7 +85,10 @@ test.for([
     }));
     const likely: { current: object | null } = { current: {} };
     const dependencies = {
-      strategy: Object.assign(new Rounds([], 1, config), { next: () => points.splice(0, 1) }),
+      strategy: Object.defineProperties(new Rounds([], 1, config), {
+        next: { value: () => points.splice(0, 1) },
+        progress: { get: () => ({ begun: begun.length, left: points.length }) },
+      }),
       target: new FakeTarget([]),
       application: null,
       timeline: { append: ignore },
@@ -99,9 +102,9 @@ test.for([
       onNext: (next: readonly string[]) => begun.push(...next),
       onResult: ignore,
     } as unknown as FaultPhaseDependencies;
-    await new FaultPhase(dependencies, { ...config, durationMs: 0 }).play(
-      new AbortController().signal,
-    );
-    expect(begun).toEqual(names);
+    const faults = new FaultPhase(dependencies, { ...config, durationMs: 0 });
+    await faults.play(new AbortController().signal);
+    // With more to play, the run of a command would return to the faults.
+    expect([begun, faults.hasMore]).toEqual([names, false]);
   },
 );
