@@ -1,8 +1,9 @@
 import type { RunEvent, SinkReadEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { Deliveries } from "./deliveries.ts";
+import { failingKindsOf } from "./findings/doubts.ts";
 import type { LeftBehind } from "./liveness/left-behind.ts";
-import type { FindingKind } from "./types.ts";
+import type { AuditOptions, FindingKind } from "./types.ts";
 
 /** How long inputs that were left behind may take to follow, before their loss is likely. */
 const GRACE_MS = 3_000;
@@ -24,6 +25,7 @@ export class LikelyFindings implements EventReader {
   readonly #deliveries: Deliveries;
   readonly #leftBehind: LeftBehind;
   readonly #failingKinds: readonly FindingKind[];
+  readonly #isIdempotent: boolean;
   readonly #onChange: (finding: LikelyFinding | null) => void;
   /** By sink, the number of outputs that are no duplicates. */
   readonly #firstOutputCounts = new Map<string, number>();
@@ -35,12 +37,13 @@ export class LikelyFindings implements EventReader {
       deliveries,
       leftBehind,
     }: { readonly deliveries: Deliveries; readonly leftBehind: LeftBehind },
-    failingKinds: readonly FindingKind[],
+    options: AuditOptions,
     onChange: (finding: LikelyFinding | null) => void,
   ) {
     this.#deliveries = deliveries;
     this.#leftBehind = leftBehind;
-    this.#failingKinds = failingKinds;
+    this.#failingKinds = failingKindsOf(options);
+    this.#isIdempotent = options.guarantee?.includes("idempotent") === true;
     this.#onChange = onChange;
   }
 
@@ -81,12 +84,13 @@ export class LikelyFindings implements EventReader {
 
   /** Rule `learned-shape`. No guarantee covers the outputs of an invalid input, so the count ends with the first. */
   #countDuplicates({ sink: name, arrived, arrivalCount }: SinkReadEvent): number {
-    const { sinks, irregular } = this.#deliveries;
+    const { sinks, irregular, repeated } = this.#deliveries;
     const sink = sinks.find((each) => each.name === name);
     if (sink === undefined || irregular.all.length > 0) return 0;
     const owed = arrived.filter((input) => sink.seenCount(input) <= (sink.shape ?? Infinity));
     const count = (this.#firstOutputCounts.get(name) ?? 0) + owed.length;
     this.#firstOutputCounts.set(name, count);
-    return arrivalCount - count;
+    // Only an idempotent application must deliver an input once that the feed has supplied twice.
+    return arrivalCount - count - (this.#isIdempotent ? 0 : repeated.size * sink.owedCount);
   }
 }

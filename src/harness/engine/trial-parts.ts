@@ -11,7 +11,6 @@ import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { processesOf, type Routes, sharedEnvironmentOf } from "../application/processes/spec.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
-import { failingKindsOf } from "../checks/findings/doubts.ts";
 import { LikelyFindings } from "../checks/likely-findings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { Reporter, RunPhase } from "../report/reporter.ts";
@@ -152,7 +151,7 @@ function likelyFindingsOf(
   { sinks }: Recovery,
 ): LikelyFindings {
   return timeline.follow(
-    new LikelyFindings(sinks, failingKindsOf(config.options), (finding) =>
+    new LikelyFindings(sinks, config.options, (finding) =>
       announcer.reporters.emit((each) => each.onLikelyFinding?.(finding)),
     ),
   );

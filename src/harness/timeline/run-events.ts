@@ -104,6 +104,11 @@ export type WaitGoal =
   | { readonly goal: "recovery" | "catch-up" | "left-behind" | "input" | "check" | "end" }
   | FailoverGoal;
 
+/** Whether an event begins a wait for the input so far. The wait for `left-behind` is only for older input. */
+export function beginsWaitForInput(event: RunEvent): boolean {
+  return event.kind === "wait-begin" && event.goal !== "left-behind";
+}
+
 /** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
 export interface FailoverGoal {
   readonly goal: "failover";

@@ -1,4 +1,5 @@
 import type { RunEvent } from "../../timeline/run-events.ts";
+import { hasFailed } from "../calls.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Starts } from "./starts.ts";
 
@@ -68,6 +69,8 @@ export class LeftBehind {
     if (this.#deliveries.justArrived.length > 0) this.#readArrivals(event.timeMs);
     // A process may look for such inputs on a timer, which begins anew with each start.
     if (this.#starts.open.size > 0) this.#sinceMs = event.timeMs;
+    // The call may have been a retry, after which the process waits for its timer again.
+    if (event.kind === "dependency-call" && hasFailed(event)) this.#sinceMs = event.timeMs;
   }
 
   /** The application works again, and has had the inputs before `inputCount` since before it did. */
@@ -79,7 +82,7 @@ export class LeftBehind {
     this.#mayBeExcused = false;
     if (inputs.length === 0) return;
     this.all = [...this.all, { steps, timeMs, inputs, mayBeExcused, isOverdue: false }];
-    // The fault that has left these behind may also have spoilt a retry of the earlier ones.
+    // The fault that has left these behind may also have spoiled a retry of the earlier ones.
     this.#sinceMs = timeMs;
   }
 
@@ -95,8 +98,11 @@ export class LeftBehind {
     if (this.#deliveries.justArrived.every((input) => input >= this.#recoveredCount)) return;
     for (const each of this.all) {
       const inputs = each.inputs.filter((input) => this.#deliveries.isPending(input));
-      if (inputs.length < each.inputs.length) this.#sinceMs = this.lastArrivalMs = timeMs;
+      if (inputs.length === each.inputs.length) continue;
       each.inputs = inputs;
+      this.#sinceMs = this.lastArrivalMs = timeMs;
+      // The application has only been slower than the timeout, so the others get their time again.
+      if (each.isOverdue) for (const other of this.all) other.isOverdue = false;
     }
     this.all = this.all.filter(({ inputs }) => inputs.length > 0);
   }

@@ -3,8 +3,21 @@ import {
   type LikelyFinding,
   LikelyFindings,
 } from "../../../../src/harness/checks/likely-findings.ts";
-import type { FindingKind } from "../../../../src/harness/checks/types.ts";
+import type { AuditOptions } from "../../../../src/harness/checks/types.ts";
 import { ScriptedRun } from "./support/scripted-run.ts";
+
+const FAILED_CALL = {
+  kind: "dependency-call",
+  endpoint: "payments",
+  protocol: "http",
+  operation: "POST",
+  inputs: [],
+  clientPort: 40_001,
+  startMs: 0,
+  status: "503",
+  fault: "error",
+  effect: "none",
+} as const;
 
 /** A pipeline on one partition whose recovery timeout is 30 seconds. It delivers all input but that in `held`. */
 class Pipeline extends ScriptedRun {
@@ -12,9 +25,9 @@ class Pipeline extends ScriptedRun {
   readonly likely: (LikelyFinding | null)[] = [];
   readonly #findings: LikelyFindings | undefined;
 
-  constructor(failingKinds: readonly FindingKind[] = []) {
+  constructor(options: AuditOptions = {}) {
     super();
-    this.#findings = new LikelyFindings(this.liveness, failingKinds, (each) => {
+    this.#findings = new LikelyFindings(this.liveness, options, (each) => {
       this.likely.push(each);
     });
     this.sendSteadily("Fetch");
@@ -85,6 +98,7 @@ describe("left-behind", () => {
       },
     ],
     ["another input that is left behind", (run) => run.lose("dependency-error")],
+    ["a failed call, which may have been a retry,", (run) => run.append(FAILED_CALL)],
     ["an input that no recovery has followed", (run) => run.accept(0)],
   ])("%s gives it the whole timeout again", ([, then]) => {
     expect(drainAfter(then)).toBe(31);
@@ -98,6 +112,25 @@ describe("left-behind", () => {
     run.held.delete(1);
     run.work();
     expect(run.drain()).toBe(31);
+  });
+
+  test("the arrival of one gives the others the timeout again, even after it has run out", () => {
+    const run = new Pipeline();
+    run.lose();
+    run.lose();
+    run.wait({ goal: "left-behind" }, run.work);
+    run.held.delete(1);
+    run.work();
+    expect(run.drain()).toBe(31);
+  });
+
+  test("a wait for them does not settle the input that has come since the recovery began", () => {
+    const run = new Pipeline();
+    run.lose();
+    run.held.clear();
+    run.wait({ goal: "left-behind" }, run.work);
+    run.append({ kind: "input", id: "9", partition: 0, variant: "empty" });
+    expect(run.liveness.deliveries.irregular.all).toMatchObject([{ firstUnsettled: 2 }]);
   });
 
   test("a group that lags gets the whole timeout", () => {
@@ -152,17 +185,30 @@ describe("a likely finding", () => {
     expect(run.likely).toEqual([]);
   });
 
-  test.for<[FindingKind[], string[]]>([
+  test.for<[AuditOptions["failOn"], string[]]>([
     [[], []],
     [["duplicated"], ["duplicated"]],
-  ])("is a duplicate only if that fails the run: %j", ([failingKinds, kinds]) => {
-    const run = new Pipeline(failingKinds);
+  ])("is a duplicate only if that fails the run: %j", ([failOn, kinds]) => {
+    const run = new Pipeline({ failOn });
     run.deliver(() => true, { repeatCount: 2 });
     expect(run.likely.map((each) => each?.kind)).toEqual(kinds);
   });
 
+  test.for([
+    ["exactly-once", []],
+    ["idempotent", ["duplicated"]],
+  ] as const)(
+    "is the second output of a repeated input only if idempotent: %s",
+    ([name, kinds]) => {
+      const run = new Pipeline({ guarantee: [name] });
+      run.append({ kind: "input-repeat", input: 0 });
+      run.deliver(() => true, { repeatCount: 1 });
+      expect(run.likely.map((each) => each?.kind)).toEqual(kinds);
+    },
+  );
+
   test("is an aborted input that arrives under exactly-once", () => {
-    const run = new Pipeline(["aborted-read"]);
+    const run = new Pipeline({ guarantee: ["exactly-once"] });
     run.append({ kind: "input", id: "1", partition: 0, variant: "aborted" });
     run.append({ kind: "sink-read", sink: "sink", arrived: [1], arrivalCount: 2, error: null });
     expect(run.likely).toEqual([{ kind: "aborted-read", count: 1, steps: [] }]);
