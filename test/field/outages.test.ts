@@ -29,7 +29,7 @@ describe("a producer", () => {
       "long-outage",
       "long-below-min-isr",
     ];
-    const report = await run({ ...forwarder(), faults, outageMs: 2_000 });
+    const report = await run({ ...forwarder(), faults, outageMs: 2_000, jobs: 1 });
     expect(report).toMatchObject({ doubts: [], verdict: "passed" });
     expect(report.run.scenarios).toMatchObject(faults.map((name) => ({ name, metTraffic: true })));
   });

@@ -15,6 +15,7 @@ async function runApp(words: string, options: RunOptions = {}) {
   const report = await run({
     command,
     seed: SEED,
+    jobs: 1,
     topics: { orders: { partitions: 3 } },
     ...options,
   });

@@ -50,7 +50,7 @@ async function audit(options: Options): Promise<void> {
   const report =
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
-      : await auditSavedRun(options.from, given);
+      : await auditSaved(options.from, given);
   const pointers =
     options.report === undefined ? [] : [["Report", await save(report, options.report)] as const];
   const text = formatScreen(summaryOf(report), pointers, hasColor());
@@ -58,13 +58,9 @@ async function audit(options: Options): Promise<void> {
   process.exitCode = exitCodeOfVerdict(report.verdict, breakdownsIn(report).length > 0);
 }
 
-/** The options of the run's own audit apply, unless others are given. */
-async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {
-  const { openSavedEvidence } = await import("../../harness/engine/saved-run.ts");
-  const { auditCluster } = await import("../../harness/report/audit.ts");
-  const { source, request } = openSavedEvidence(directory);
-  const { failOn = request?.failOn, guarantee = request?.guarantee } = given;
-  return auditCluster(source, { failOn, guarantee });
+async function auditSaved(directory: string, given: AuditOptions): Promise<AuditReport> {
+  const { auditSavedRun } = await import("../../harness/engine/saved-audit.ts");
+  return auditSavedRun(directory, given);
 }
 
 /** Resolves with the path of the HTML report. */

@@ -20,6 +20,8 @@ export class Coverage implements EventReader {
   #named: readonly string[] = [];
   #fromSets: readonly string[] = [];
   #skipped: readonly string[] = [];
+  /** Whether the trial is one of several jobs, whose `union` decides what is owed. */
+  #isShared = false;
   /** The names of the planned steps, by id. */
   readonly #planned = new Map<string, string>();
   /** The steps that have ended with each outcome: their names, by id. A later round plays an id again. */
@@ -29,11 +31,25 @@ export class Coverage implements EventReader {
     "nothing-to-test": new Map(),
   };
 
+  /** Returns the coverage of a run in several jobs: a step that any of them has planned must hit in one of them. */
+  static union(jobs: readonly Coverage[]): Coverage {
+    const union = new Coverage();
+    for (const job of jobs) {
+      [union.#named, union.#fromSets, union.#skipped] = [job.#named, job.#fromSets, job.#skipped];
+      for (const [id, name] of job.#planned) union.#planned.set(id, name);
+      for (const outcome of ["hit", "missed", "nothing-to-test"] as const)
+        for (const [id, name] of job.#ended[outcome]) union.#ended[outcome].set(id, name);
+    }
+    return union;
+  }
+
   read(event: RunEvent): void {
     if (event.kind === "faults-chosen") {
       this.#named = event.named;
       this.#fromSets = event.fromSets;
       this.#skipped = event.skipped;
+    } else if (event.kind === "plan-shared") {
+      this.#isShared = true;
     } else if (event.kind === "step-planned") {
       this.#planned.set(event.id, event.name);
     } else if (event.kind === "step-withdrawn") {
@@ -50,6 +66,7 @@ export class Coverage implements EventReader {
   /** A planned step must hit unless it had nothing to test. A name that the user has given must hit in any case. */
   get result(): FaultCoverage {
     const hit = new Set(this.#ended.hit.values());
+    if (this.#isShared) return { hit: [...hit], missed: [], untested: [], skipped: this.#skipped };
     const missed = new Set([...this.#named.filter((name) => !hit.has(name)), ...this.#owed()]);
     return {
       hit: [...hit],

@@ -1,13 +1,24 @@
 // The directory of a run: its report files, run.json, plan.json and evidence/. README.md describes them.
 import { existsSync } from "node:fs";
-import { chmod, mkdir, readFile, rm, stat, writeFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import {
+  chmod,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  rmdir,
+  stat,
+  writeFile,
+} from "node:fs/promises";
+import { basename, join, resolve } from "node:path";
 import * as z from "zod";
 import type { Environment } from "../application/processes/spec.ts";
 import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
 import { openTimeline, type SavedTimeline } from "../timeline/saved.ts";
 import { PRIVATE_DIRECTORY_MODE } from "../../base/disk.ts";
+import { ignore } from "../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { holdfastCommand } from "../report/command.ts";
@@ -46,7 +57,8 @@ export class RunDirectory {
   readonly #path: string;
   readonly #config: RunConfig;
 
-  private constructor(path: string, config: RunConfig) {
+  /** For a directory that `prepare` has created. */
+  constructor(path: string, config: RunConfig) {
     this.#path = path;
     this.#config = config;
   }
@@ -92,13 +104,14 @@ export class RunDirectory {
 
   /**
    * Writes the plan, and then the options. A directory without run.json is not a saved run. `project` has the variables
-   * of the Compose project.
+   * of the Compose project. `jobs` has the numbers of the jobs that hold the evidence of a run in several.
    */
-  async save(plan: Plan, project: Environment = {}): Promise<void> {
+  async save(plan: Plan, project: Environment = {}, jobs?: readonly number[]): Promise<void> {
     const files = filesOf(this.#path);
     const saved = {
       format: FORMAT,
       version: VERSION,
+      jobs,
       ...savedOptionsOf(this.#config, project),
     };
     try {
@@ -113,6 +126,45 @@ export class RunDirectory {
 /** Returns the file with the application's output in a saved run. */
 export function outputPathOf(directory: string): string {
   return join(filesOf(directory).evidence, "output.log");
+}
+
+/** Returns the directory of one job of a run. It is a saved run itself. */
+export function jobPathOf(directory: string, job: number | "*"): string {
+  return join(directory, "jobs", String(job));
+}
+
+/** Returns the numbers of the jobs of a saved run, or undefined if it has a timeline of its own. */
+export function savedJobsIn(directory: string): readonly number[] | undefined {
+  return existsSync(filesOf(directory).evidence) || !existsSync(filesOf(directory).run)
+    ? undefined
+    : readRunFile(directory).jobs;
+}
+
+/** Moves a finished run to the directory of job 1. Rejects with INVALID_ARGUMENT if it cannot. */
+export async function moveToFirstJob(directory: string): Promise<void> {
+  const destination = jobPathOf(directory, 1);
+  try {
+    await createDirectories(destination);
+    await checkOwnership(destination);
+    await checkReportsAreOwn(destination);
+    for (const path of pathsOf(directory)) await rename(path, join(destination, basename(path)));
+  } catch (cause) {
+    throw unwritable(destination, cause);
+  }
+}
+
+/** Removes the saved runs of the jobs, except those to keep. It leaves all files that no run has written. */
+export async function removeJobs(directory: string, kept: readonly number[] = []): Promise<void> {
+  const parent = join(directory, "jobs");
+  let hasRemoved = false;
+  for (const job of (await readdir(parent).catch(() => [])).map(Number)) {
+    const path = jobPathOf(directory, job);
+    if (kept.includes(job) || !(await isRunDirectory(path))) continue;
+    for (const each of pathsOf(path)) await rm(each, { recursive: true, force: true });
+    await rmdir(path).catch(ignore);
+    hasRemoved = true;
+  }
+  if (hasRemoved) await rmdir(parent).catch(ignore);
 }
 
 /** Returns the shell command line that repeats a saved run. */
@@ -174,13 +226,24 @@ function filesOf(directory: string) {
   };
 }
 
+function pathsOf(directory: string): string[] {
+  const { run, plan, evidence } = filesOf(directory);
+  return [run, plan, evidence, ...Object.values(reportPathsOf(directory))];
+}
+
+/** A run that broke has no run.json, and a CI artifact may have no hidden file. */
+async function isRunDirectory(directory: string): Promise<boolean> {
+  const { run, gitignore } = filesOf(directory);
+  const textOf = (path: string) => readFile(path, "utf8").catch(() => "");
+  return (
+    (await textOf(gitignore)) === GITIGNORE || (await textOf(run)).includes(`"format": "${FORMAT}"`)
+  );
+}
+
 /** Throws if the names that a run uses are taken by files that no run has written, as with `--report .`. */
 async function checkOwnership(directory: string): Promise<void> {
-  const { run, plan, evidence, gitignore } = filesOf(directory);
-  const textOf = (path: string) => readFile(path, "utf8").catch(() => "");
-  // A run that broke has no run.json, and a CI artifact may have no hidden file.
-  if ((await textOf(gitignore)) === GITIGNORE) return;
-  if ((await textOf(run)).includes(`"format": "${FORMAT}"`)) return;
+  const { run, plan, evidence } = filesOf(directory);
+  if (await isRunDirectory(directory)) return;
   for (const path of [run, plan, evidence]) {
     if ((await stat(path).catch(() => null)) === null) continue;
     throw new Error(`it would replace ${path}, which no run has written`);
@@ -201,6 +264,7 @@ function readRunFile(directory: string) {
   const body = z.object({
     options: z.looseObject({}),
     omitted: z.array(z.string()),
+    jobs: z.array(z.int().min(1)).min(1).optional(),
   });
   return withRemedy(() => parse(path, body, value));
 }

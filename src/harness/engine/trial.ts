@@ -1,9 +1,9 @@
 import { constants } from "node:os";
 import { SystemClock } from "../../base/clock.ts";
-import type { ApplicationExit } from "../application/processes/application.ts";
+import type { ApplicationExit, Resources } from "../application/processes/application.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import type { Capability } from "../faults/faults.ts";
-import { PLAN_VERSION } from "../faults/plan.ts";
+import { PLAN_VERSION, type PlanStep } from "../faults/plan.ts";
 import { writeReports } from "../report/files.ts";
 import type { Reporter, RunDetails, RunProgress, RunReport } from "../report/reporter.ts";
 import type { AuditReport } from "../report/types.ts";
@@ -34,12 +34,18 @@ export interface TrialContext {
   readonly replay?: Replay | undefined;
   /** The reasons why the run cannot pass that are known before it starts. */
   readonly obstacles?: readonly Obstacle[];
+  /** It is awaited between the start of the cluster and that of the application. If it rejects, so does the trial. */
+  readonly beforeApplication?: () => Promise<void>;
+  /** Called when the application has passed its baseline, with what it has open then. */
+  readonly afterBaseline?: (resources: Resources) => void;
 }
 
 export interface TrialResult {
   readonly report: RunReport;
   /** The faults that the trial's cluster could do. */
   readonly capabilities: readonly Capability[];
+  /** The steps that have begun. As a plan, they repeat the trial. */
+  readonly played: readonly PlanStep[];
 }
 
 /** How the application has ended, and whether a signal has ended the trial before its time. */
@@ -50,6 +56,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   const { strategy, readers = [] } = context;
   const reporters = reportersOf(config.options);
   const result = await withTrialCluster(config, reporters, async (cluster) => {
+    await context.beforeApplication?.();
     const { owned, directory, clientEnvironment, stack } = cluster;
     const variables = { ...process.env, ...clientEnvironment };
     const redact = redactorOf(cluster.config.options, variables, stack?.variables);
@@ -63,13 +70,17 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       for (const reader of [strategy, ...readers]) timeline.follow(reader);
       const announcer = new Announcer(timeline, reporters);
       const parts = partsOf(cluster, { timeline, announcer, redact, outputLog }, strategy);
-      const exit = await exercise(cluster, parts);
+      const exit = await exercise(cluster, parts, context);
       const audit = await check(cluster, parts, context);
       const report = {
         ...audit,
         run: detailsOf(cluster, parts, { audit, exit, replay: context.replay }),
       };
-      return { report, capabilities: await owned.target.capabilities() };
+      return {
+        report,
+        capabilities: await owned.target.capabilities(),
+        played: parts.faults.played,
+      };
     } finally {
       outputLog?.close();
       writer.close();
@@ -89,7 +100,11 @@ export function reportersOf({ report: path, reporters = [] }: RunOptions): Repor
 }
 
 /** Takes the application through all phases. Resolves when the cluster is healthy and the application has ended. */
-async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Ending> {
+async function exercise(
+  cluster: TrialCluster,
+  parts: TrialParts,
+  { afterBaseline }: TrialContext,
+): Promise<Ending> {
   const { options, durationMs } = cluster.config;
   const { application, announcer, faults, tracker } = parts;
   const { signal: interrupted = new AbortController().signal } = options;
@@ -108,7 +123,10 @@ async function exercise(cluster: TrialCluster, parts: TrialParts): Promise<Endin
     timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
     interrupted.addEventListener("abort", onInterruption);
     if (interrupted.aborted) onInterruption();
-    else await parts.phases.run(interrupted);
+    else
+      await parts.phases.run(interrupted, async () =>
+        afterBaseline?.(await application.resources()),
+      );
   } finally {
     timer.cancel();
     announcer.enter("stopping");

@@ -33,7 +33,6 @@ const MAX_LISTED_ITEMS = 20;
 export function renderHtml(report: AuditReport, run?: RunDetails): string {
   const conclusion = conclusionOf(report, run);
   const groups = groupFindings(report.findings);
-  const timeline = markup`${renderTimeline(report.timeline, report.findings)}${faultTable(report.timeline)}`;
   return renderPage({
     title: `${conclusion.headline} - Holdfast audit`,
     body: markup`${renderVerdict(conclusion, groups, report, run)}
@@ -42,7 +41,7 @@ ${section(
   "Findings",
   groups.map((group, index) => renderGroup(group, index, report)),
 )}
-${section("Timeline", report.timeline.endMs > report.timeline.startMs ? [card(timeline)] : [])}
+${section("Timeline", timelineCards(report))}
 ${section("Warnings", report.warnings.map(renderWarning))}
 ${renderUnsupported(report.target, run?.unsupportedScenarios ?? [])}
 ${section("About this audit", [card(renderAbout(report, run))])}
@@ -126,6 +125,19 @@ export function tiles(values: Readonly<Record<string, string>>): Markup {
     ([name, value]) => markup`<div><dt>${name}</dt><dd>${value}</dd></div>`,
   );
   return markup`<dl class="totals">${entries}</dl>`;
+}
+
+/** The findings of a run in several jobs are marked in the reports of the jobs. */
+function timelineCards({ timeline, findings, jobs }: AuditReport): Markup[] {
+  if (jobs !== undefined) {
+    return jobs.map((job) =>
+      card(
+        markup`<h3>Job ${job.number}</h3>${renderTimeline(job.timeline, [])}${faultTable(job.timeline)}`,
+      ),
+    );
+  }
+  if (timeline.endMs <= timeline.startMs) return [];
+  return [card(markup`${renderTimeline(timeline, findings)}${faultTable(timeline)}`)];
 }
 
 function faultTable({ faults, startMs }: Timeline): Content {

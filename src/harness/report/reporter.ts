@@ -27,7 +27,7 @@ export interface RunDetails {
   readonly exitCode: number;
   /** Whether the option `signal` ended the run before its time. */
   readonly isInterrupted: boolean;
-  /** The file with the application's output, if the run was saved with its evidence. */
+  /** The file with the application's output, if the run was saved with its evidence. For several jobs, a pattern with `*`. */
   readonly outputPath?: string | undefined;
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
@@ -76,9 +76,9 @@ export interface RunProgress {
 export interface Reporter {
   /** A phase begins. `finished` comes last, also if the run rejects. */
   onPhase?(phase: RunPhase): void;
-  /** A sentence about slow work before the cluster starts, such as the download of Apache Kafka. */
+  /** A sentence about the start of a cluster, such as the download of Apache Kafka, or why the run goes on in one job. */
   onStartProgress?(sentence: string): void;
-  /** The cluster is healthy and the plan is valid. The command starts next. */
+  /** The cluster is healthy and the plan is valid. The command starts next. It is called for job 1, and if the run starts again. */
   onBegin?(run: { readonly seed: number | null; readonly bootstrapServers: string }): void;
   /** These scenarios or faults follow next, without a pause between them. */
   onNextSteps?(names: readonly string[]): void;

@@ -62,19 +62,21 @@ export function breakageOf({
 
 /** Returns what several runs have broken together. */
 export function mergeBreakages(all: readonly Breakage[]): Breakage {
-  const namesOf = (key: keyof DependencyScope, except: readonly string[] = []): string[] =>
-    [...new Set(all.flatMap(({ dependencies }) => dependencies[key]))].filter(
-      (name) => !except.includes(name),
-    );
-  const broken = namesOf("broken");
-  const spared = namesOf("spared", broken);
-  const unused = namesOf("unused", [...broken, ...spared]);
   return {
     kafka: all.some(({ kafka }) => kafka),
     process: all.some(({ process }) => process),
     ...(all.some(({ input }) => input) && { input: true }),
-    dependencies: { broken, spared, unused, undescribed: namesOf("undescribed") },
+    dependencies: mergeDependencies(all.map(({ dependencies }) => dependencies)),
   };
+}
+
+export function mergeDependencies(all: readonly DependencyScope[]): DependencyScope {
+  const namesOf = (key: keyof DependencyScope, except: readonly string[] = []): string[] =>
+    [...new Set(all.flatMap((each) => each[key]))].filter((name) => !except.includes(name));
+  const broken = namesOf("broken");
+  const spared = namesOf("spared", broken);
+  const unused = namesOf("unused", [...broken, ...spared]);
+  return { broken, spared, unused, undescribed: namesOf("undescribed") };
 }
 
 export function describeBreakage(

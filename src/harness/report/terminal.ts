@@ -55,6 +55,7 @@ export function terminalReporter(
   const log = new ProgressLog(terminal, clock);
   const tail = new OutputTail();
   const warnings = new Set<string>();
+  let hasBegun = false;
   let endActivity: (() => void) | undefined;
   return {
     onPhase(phase) {
@@ -66,7 +67,8 @@ export function terminalReporter(
     },
     onStartProgress: (sentence) => log.say(sentence),
     onBegin({ seed, bootstrapServers }) {
-      log.startMs = clock.nowMs();
+      if (!hasBegun) log.startMs = clock.nowMs();
+      hasBegun = true;
       log.say(
         `${seed === null ? "" : `Seed ${seed}, `}KAFKA_BOOTSTRAP_SERVERS=${bootstrapServers}`,
       );

@@ -36,7 +36,10 @@ export interface AuditReport {
   /** The broker profile of the cluster. It has a meaning only if the target is Holdfast. */
   readonly profile: "durable" | "kafka";
   readonly totals: AuditTotals;
+  /** For a run in several jobs, it has the faults and acknowledgements of all of them, and no partition changes. */
   readonly timeline: Timeline;
+  /** Set for a run in several jobs, each of which had its own cluster. A job's saved run is in `jobs/NUMBER`. */
+  readonly jobs?: readonly { readonly number: number; readonly timeline: Timeline }[] | undefined;
 }
 
 /** Records of one partition and one client that met the same fate for the same reason. */
@@ -121,6 +124,8 @@ export interface Warning {
   readonly topics?: readonly string[] | undefined;
   readonly clientIds?: readonly string[] | undefined;
   readonly fix?: Advice | undefined;
+  /** For `redelivery`, the number of records. */
+  readonly count?: number | undefined;
 }
 
 /** The parts of a system that have got faults. */

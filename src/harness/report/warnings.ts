@@ -43,7 +43,8 @@ export function describeWarning(warning: CodedWarning): Warning {
   const words = { code: warning.code, message: wordsOf(WORDS, warning) };
   if (!("fix" in warning)) return words;
   const { topics, clientIds, fix } = warning;
-  return { ...words, topics, clientIds, ...(fix && { fix: describeFix(fix) }) };
+  const count = "count" in warning && { count: warning.count };
+  return { ...words, topics, clientIds, ...count, ...(fix && { fix: describeFix(fix) }) };
 }
 
 /** Adds to a warning about the run how often it was given. */

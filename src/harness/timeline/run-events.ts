@@ -24,6 +24,7 @@ export type RunFact =
   | ApplicationExitEvent
   | OutputEvent
   | FaultsChosenEvent
+  | PlanSharedEvent
   | StepPlannedEvent
   | StepWithdrawnEvent
   | StepBeginEvent
@@ -217,6 +218,11 @@ export interface FaultsChosenEvent {
   readonly fromSets: readonly string[];
   /** Those that the option `skip` leaves out. */
   readonly skipped: readonly string[];
+}
+
+/** Other jobs of the run have been started, and may play the steps that this one plans. */
+export interface PlanSharedEvent {
+  readonly kind: "plan-shared";
 }
 
 /** Identifies a step. Each round plays the same ids. */

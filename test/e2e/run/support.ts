@@ -32,9 +32,10 @@ function remembered(report: RunReport): RunReport {
   return report;
 }
 
-/** The library's `run` with a fixed seed. If the test fails, its log has the report. */
+/** The library's `run` with a fixed seed and one job. If the test fails, its log has the report. */
 export async function run(options: RunOptions): Promise<RunReport> {
-  return remembered(await plainRun(options.plan === undefined ? { seed: 1, ...options } : options));
+  const defaults = options.plan === undefined ? { seed: 1, jobs: 1 } : {};
+  return remembered(await plainRun({ ...defaults, ...options }));
 }
 
 /** The command of the sample producer, as words and as a line. */

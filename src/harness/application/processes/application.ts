@@ -57,6 +57,14 @@ export interface ApplicationDependencies {
   readonly expireClients?: Target["expireClients"] | undefined;
 }
 
+/** What processes have open, and a second copy of them could not have for itself. */
+export interface Resources {
+  /** The TCP ports on which they listen. */
+  readonly ports: readonly number[];
+  /** The paths of the files in which they may keep state. */
+  readonly files: readonly string[];
+}
+
 /** The user's processes. It starts and restarts them, as their orchestrator would. */
 export class Application {
   /**
@@ -181,6 +189,14 @@ export class Application {
     return ofTargets.flatMap(({ localPort, remote }) =>
       remote === null || ownPorts.has(localPort) || ownPorts.has(remote.port) ? [] : remote,
     );
+  }
+
+  async resources(): Promise<Resources> {
+    const sockets = (await Promise.all(this.#instances.map((each) => each.sockets()))).flat();
+    return {
+      ports: sockets.flatMap(({ localPort, remote }) => (remote === null ? localPort : [])),
+      files: this.#instances.flatMap((each) => each.stateFiles()),
+    };
   }
 
   /** Writes a line to the stdin of the running instances in rotation. Resolves with whether it was written. */

@@ -66,6 +66,8 @@ export class FaultPhase {
   readonly #playing: ReturnType<typeof identifiedStepsOf> = [];
   /** The steps that have ended, each with its id. A second try or a later round has the same id. */
   readonly #ended = new Map<PlanStep, { readonly id: string; readonly outcome: StepOutcome }>();
+  /** Whether the timeline says that other jobs share the plan. */
+  #isShared = false;
   #endMs: number | undefined;
   #hasBailed = false;
 
@@ -222,6 +224,9 @@ export class FaultPhase {
     for (const [id, name] of this.#planned)
       if (!planned.has(id)) timeline.append({ kind: "step-withdrawn", id, name });
     this.#planned = planned;
+    if (this.#isShared || this.#rounds?.claims.isShared !== true) return;
+    this.#isShared = true;
+    timeline.append({ kind: "plan-shared" });
   }
 
   /** Whether a step has not hit, and the run can pass even so. A plan that names such a step is inconclusive. */
@@ -229,6 +234,7 @@ export class FaultPhase {
     const end = this.#ended.get(step);
     if (end?.outcome !== "missed") return end?.outcome === "nothing-to-test";
     return (
+      this.#isShared ||
       !this.#planned.has(end.id) ||
       [...this.#ended.values()].some(({ id, outcome }) => id === end.id && outcome !== "missed")
     );

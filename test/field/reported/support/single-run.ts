@@ -23,7 +23,8 @@ export async function runChecked(
 ): Promise<CheckedRun> {
   writeFileSync(logFile, "");
   const truth = new TruthReporter(description, logFile);
-  await holdfast.run({ ...options, reporters: [truth] });
+  // The truth is read from one cluster.
+  await holdfast.run({ ...options, jobs: 1, reporters: [truth] });
   return truth.result!;
 }
 

@@ -159,6 +159,7 @@ class World {
         dependencies: this.#model.dependencies?.(history),
       },
       capabilities: TARGET_CAPABILITIES[target.kind],
+      played: [],
     };
   }
 
