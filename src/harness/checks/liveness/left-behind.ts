@@ -3,7 +3,7 @@ import { hasFailed } from "../calls.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Starts } from "./starts.ts";
 
-/** An application that delivers nothing for longer than this is not at work, so that time does not count. */
+/** An application that delivers nothing for longer than this is disturbed, and a retry of these inputs may fail. */
 const MAX_GAP_MS = 3_000;
 
 /** The inputs that one recovery has left behind. An input is known by its number. */
@@ -92,9 +92,8 @@ export class LeftBehind {
   }
 
   #readArrivals(timeMs: number): void {
-    const gapMs = timeMs - this.#lastOutputMs;
+    if (timeMs - this.#lastOutputMs > MAX_GAP_MS) this.#sinceMs = timeMs;
     this.#lastOutputMs = timeMs;
-    if (gapMs > MAX_GAP_MS) this.#sinceMs = Math.min(timeMs, this.#sinceMs + gapMs);
     if (this.#deliveries.justArrived.every((input) => input >= this.#recoveredCount)) return;
     for (const each of this.all) {
       const inputs = each.inputs.filter((input) => this.#deliveries.isPending(input));

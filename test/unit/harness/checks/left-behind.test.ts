@@ -81,20 +81,19 @@ describe("left-behind", () => {
     expect(drainAfter((run) => run.workFor(20))).toBe(4);
   });
 
-  test("the time in which it has delivered nothing does not", () => {
-    const outage = (run: Pipeline): void => {
-      run.tick(100);
-      run.work();
-    };
-    expect(drainAfter(outage)).toBe(11);
-  });
-
   test.for<[string, (run: Pipeline) => void]>([
     [
       "a start",
       (run) => {
         run.restart();
         run.send("Fetch");
+      },
+    ],
+    [
+      "an outage",
+      (run) => {
+        run.tick(5);
+        run.work();
       },
     ],
     ["another input that is left behind", (run) => run.lose("dependency-error")],
