@@ -23,6 +23,8 @@ import type { HeldRequest } from "../target.ts";
 import type { Hold, Scenario, ScenarioRun } from "../types.ts";
 
 const REBALANCE_COUNT = 2;
+/** A commit may queue up behind the held heartbeat, and block the application before it writes. */
+const MAX_HOLD_ATTEMPTS = 4;
 /** The interval of most clients' heartbeats. No client's default is more than twice as long. */
 const HEARTBEAT_MS = 3_000;
 /** A member commits as soon as it loses its partitions, so this need only cover the reads of the offsets and the sinks. */
@@ -69,8 +71,15 @@ export const REVOCATION: Scenario = {
   appliesTo: isPipeline,
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
-    const isStable = await (canHoldOutput(run) ? revoke(run, group) : rebalance(run, group));
-    if (isStable && !(await run.isCancelled())) await rebalance(run, group);
+    let [count, needsHold] = [0, canHoldOutput(run)];
+    for (; count < REBALANCE_COUNT || (needsHold && count < MAX_HOLD_ATTEMPTS); count += 1) {
+      const [hasHeld, isStable] = needsHold
+        ? await revoke(run, group)
+        : [true, await rebalance(run, group)];
+      if (!isStable || (await run.isCancelled())) return;
+      needsHold = !hasHeld;
+    }
+    if (needsHold) run.log("No output came that could be held.");
   },
 };
 
@@ -90,28 +99,31 @@ export const TRANSACTION_COORDINATOR_LOADING: Scenario = {
   apis: ["EndTxn"],
 };
 
-/** Makes the group rebalance, and holds the output from just before a member learns of it. Resolves like `rebalance`. */
-async function revoke(run: ScenarioRun, group: string): Promise<boolean> {
+/** Makes the group rebalance, and holds the output from just before a member learns of it. */
+async function revoke(
+  run: ScenarioRun,
+  group: string,
+): Promise<[hasHeld: boolean, isStable: boolean]> {
   const commit = await periodicCommit(run);
   const pause = commit && (await run.keepHeld(commit));
   // The wait for a heartbeat begins first, so that the rebalance does not release it.
-  const [, isStable] = await Promise.all([revokeAfter(run, pause), rebalance(run, group)]);
-  return isStable;
+  return await Promise.all([revokeAfter(run, pause), rebalance(run, group)]);
 }
 
 /** The commit stays held until the heartbeat with the news is due. That usually waits behind it on one connection. */
-async function revokeAfter(run: ScenarioRun, commit: Hold | null): Promise<void> {
+async function revokeAfter(run: ScenarioRun, commit: Hold | null): Promise<boolean> {
   const overtaking = await run.next(HEARTBEATS, HEARTBEAT_MS);
   await commit?.end("release");
   const heartbeat = overtaking ?? (await run.next(HEARTBEATS, HEARTBEAT_MS));
-  if (heartbeat === null) return run.allowTraffic();
+  if (heartbeat === null) return run.allowTraffic().then(() => false);
   const news = await run.keepHeld(heartbeat);
-  await withHeldOutput(run, WRITE_WAIT_MS, async (hold) => {
+  return await withHeldOutput(run, WRITE_WAIT_MS, async (hold) => {
     await news.end("release");
-    if (hold === null) return;
+    if (hold === null) return false;
     const early = await waitForEarlyCommit(run, REVOCATION_HOLD_MS);
     if (early === null) run.log(describeHold(hold, "release"));
     else await crashAndDiscard(run, hold, early);
+    return true;
   });
 }
 

@@ -184,6 +184,13 @@ test.for<[Partial<OutputView>, string]>([
   },
 );
 
+test("revocation tries again if no output has come to hold", async () => {
+  const target = new FakeTarget(Array.from({ length: 9 }, () => "Heartbeat" as const));
+  const { calls, sentences } = await play("revocation", target);
+  expect(calls.match(/rebalance/g)).toHaveLength(4);
+  expect(sentences.at(-1)).toBe("No output came that could be held.");
+});
+
 test.for<[string, Partial<OutputView>, string, number]>([
   ["kills at one", EARLY, KILL, 0],
   ["watches for the rest of its time", { watchedMs: 20_000 }, "skip", 10],
