@@ -1,5 +1,5 @@
 // Frameworks whose default setup stops at a record that it cannot deserialize.
-import { appendFileSync, cpSync, readFileSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { observePipeline, setProperty } from "./support/application.ts";
@@ -37,8 +37,12 @@ for (const { name, configFile, prefix, complaint, ownConfigs } of APPLICATIONS) 
     });
   const runStrictly = (config: string) => runWith(config, "guarantee: [skips-invalid]\n");
   const expectBlocked = (outcome: Outcome, severities: readonly string[]) => {
-    const log = readFileSync(join(outcome.folder, "holdfast-report/evidence/output.log"));
-    expect(log.includes(complaint), "whether it has stopped").toBe(severities.length > 0);
+    // A run in several jobs has a file for each.
+    const directory = join(outcome.folder, "holdfast-report");
+    const hasStopped = readdirSync(directory, { recursive: true, encoding: "utf8" })
+      .filter((path) => path.endsWith("output.log"))
+      .some((path) => readFileSync(join(directory, path)).includes(complaint));
+    expect(hasStopped, "whether it has stopped").toBe(severities.length > 0);
     expect([...new Set(blockedIn(outcome).map(({ severity }) => severity))]).toEqual(severities);
   };
 

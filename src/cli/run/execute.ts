@@ -24,6 +24,7 @@ import { type Replay, retargeted } from "../../harness/engine/replay.ts";
 import { replayRun } from "../../harness/engine/run.ts";
 import { processesOf } from "../../harness/application/processes/spec.ts";
 import { readSavedRun } from "../../harness/engine/saved-run.ts";
+import { type Redact, redactorOf } from "../../harness/engine/secrets.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
@@ -59,7 +60,7 @@ export async function runInTerminal(
   replay?: Replay,
 ): Promise<void> {
   const reporters = [
-    terminalReporter(terminalOf(flags.json === true), {
+    terminalReporter(terminalOf(flags.json === true, options), {
       htmlPath: reportPathsOf(options.report).html,
       isVerbose: flags.verbose === true,
     }),
@@ -78,7 +79,9 @@ export async function exploreInTerminal(
   isJson: boolean,
 ): Promise<void> {
   const { explore } = await import("../../harness/engine/explore/explore.ts");
-  const reporters = [explorationReporter(terminalOf(isJson), reportPathsOf(options.report).html)];
+  const reporters = [
+    explorationReporter(terminalOf(isJson, options), reportPathsOf(options.report).html),
+  ];
   await runUntilSignal(async (signal) => {
     const { verdict, end } = await explore({ ...options, reporters, signal });
     return { verdict, isInterrupted: end === "interrupted", isBroken: end === "broke" };
@@ -156,8 +159,11 @@ function stdioOf({ json, verbose }: OutputFlags): RunOptions["stdio"] {
   return isatty(0) ? "pipe" : "stdin";
 }
 
-function terminalOf(isJson: boolean): Terminal {
+function terminalOf(isJson: boolean, options: RunOptions = {}): Terminal {
+  // The redactor is created on first use, when the run has validated the options.
+  let redact: Redact | undefined;
   return {
+    redact: (text) => (redact ??= redactorOf(options, process.env))(text),
     hasColor: hasColor(),
     printResult: (result) => printResult(result, isJson),
     printDiagnostic,

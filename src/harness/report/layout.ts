@@ -43,16 +43,16 @@ const BLANK: Line = { text: "" };
 
 /** Formats the verdict, and then every entry in full. The verdict is one line, because it may become a heading. */
 export function formatWhole(summary: Summary, hasColor = false): string {
-  const { conclusion, reasons, warnings } = summary;
-  const paragraphs = [
-    [{ text: verdictOf(conclusion), style: conclusion.verdict }, ...contextOf(summary, "  ")],
-    ...reasons.map(([whole = []]) => whole),
-    warnings.flatMap(([whole = []]) => whole),
-  ];
-  return formatLines(paragraphs.flatMap(spaced).slice(0, -1), hasColor);
+  const { conclusion } = summary;
+  const verdict = { text: verdictOf(conclusion), style: conclusion.verdict };
+  const lines = [...spaced([verdict, ...contextOf(summary, "  ")]), ...inFull(summary)];
+  return formatLines(lines.slice(0, -1), hasColor);
 }
 
-/** Formats the entries that fit on one screen, then the pointers, and the verdict last. */
+/**
+ * Formats the entries that fit on one screen, then the pointers, and the verdict last. Without a pointer there is no
+ * report that has the rest, so every entry is shown in full.
+ */
 export function formatScreen(
   summary: Summary,
   pointers: readonly Pointer[],
@@ -65,11 +65,19 @@ export function formatScreen(
     ...wrap("", verdictOf(conclusion), conclusion.verdict),
   ];
   // A blank line separates the screen from the progress, and another one the entries from the footer.
-  const entries = fit(summary, SCREEN.lines - footer.length - 2);
+  const entries =
+    pointers.length === 0 ? inFull(summary) : fit(summary, SCREEN.lines - footer.length - 2);
   return formatLines(
     [...(entries.at(-1) === BLANK ? entries : spaced(entries)), ...footer],
     hasColor,
   );
+}
+
+function inFull({ reasons, warnings }: Summary): Line[] {
+  return [
+    ...reasons.flatMap(([whole = []]) => spaced(whole)),
+    ...spaced(warnings.flatMap(([whole = []]) => whole)),
+  ];
 }
 
 /** Takes the longest form of each reason that fits, and the shortest of each warning. Counts the entries that remain. */

@@ -19,6 +19,8 @@ import { breakdownsIn } from "./verdict.ts";
 /** The output of the terminal reporter. */
 export interface Terminal {
   readonly hasColor: boolean;
+  /** Hides the secrets of the run in the application's output, because a terminal may be the log of a CI job. */
+  readonly redact?: (text: string) => string;
   /** Prints the result, as text or as JSON. */
   printResult(result: { readonly json: unknown; readonly text: string }): void;
   /** Prints a line of progress. */
@@ -167,7 +169,9 @@ export class OutputTail {
   print(terminal: Terminal): void {
     const text = stripVTControlCharacters(this.#text).trimEnd();
     if (text === "") return;
-    const lines = text.split(/\r?\n|\r/).flatMap((line) => wrap("  ", line));
+    const lines = text
+      .split(/\r?\n|\r/)
+      .flatMap((line) => wrap("  ", terminal.redact?.(line) ?? line));
     const heading = { text: "The application's last output:" };
     terminal.printDiagnostic(formatLines([heading, ...lines.slice(-MAX_TAIL_LINES)]));
   }

@@ -98,3 +98,13 @@ test("a consumer has no count of the records that it has sent", () => {
   const totals = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 7 };
   expect(formatScreen(summaryOf(auditReport({ totals })), [])).toContain("Records: 7 delivered.");
 });
+
+test("without a report to point to, every cause and warning is shown in full", () => {
+  const report = withRunWarnings(auditReport({ findings: [WORDY, ...OTHER_CAUSES] }), [
+    `Careful. ${"The reason is long. ".repeat(10)}Do this instead.`,
+  ]);
+  const text = formatScreen(summaryOf(report), []);
+  expect(text.match(/Fix: /g)).toHaveLength(1 + OTHER_CAUSES.length);
+  expect(unwrapped(text)).toContain("Do this instead.");
+  expect(text).toMatch(/\nFAILED: .*$/);
+});

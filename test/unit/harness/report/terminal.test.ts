@@ -17,6 +17,7 @@ function setUp(hasStatusLine: boolean, isVerbose = false) {
   const screen = { status: "", lines: [] as string[], nowMs: 0 };
   const terminal = {
     hasColor: false,
+    redact: (text: string) => text.replaceAll("hunter2", "[hidden]"),
     printResult: ({ text }: { text: string }) => void screen.lines.push(text),
     printDiagnostic: (line: string) => void screen.lines.push(line),
     showStatus: hasStatusLine ? (line: string) => void (screen.status = line) : null,
@@ -88,3 +89,11 @@ test.for([
     expect(screen.lines.slice(0, -1)).toEqual(lines);
   },
 );
+
+test("the application's last output hides a secret, also one that is split or colored", async () => {
+  const { screen, reporter } = setUp(true);
+  reporter.onOutput!("Cannot log in with \u001B[31mhun", "stderr");
+  reporter.onOutput!("\u001B[0mter2\n", "stderr");
+  await reporter.onEnd!({ ...auditReport(), run: { ...RUN, exitCode: 1 } });
+  expect(screen.lines[0]).toBe("The application's last output:\n  Cannot log in with [hidden]");
+});
