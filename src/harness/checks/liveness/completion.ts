@@ -33,14 +33,13 @@ export class Completion {
 
   /** The reasons why the run broke come first. */
   doubts(): LivenessDoubt[] {
-    const [exit, { run, traffic, deliveries }] = [this.#exit, this.#work];
+    const [exit, { run, traffic }] = [this.#exit, this.#work];
     const breakdowns = [...this.#breakdowns];
     const doubts = traffic.unusedGroups.map(({ name }): LivenessDoubt => ({
       code: "unused-group",
       group: name,
     }));
-    // A blocked application may be in a crash loop when it is stopped.
-    if (exit !== null && exit.code !== 0 && deliveries.irregular.givenUpAt === null)
+    if (exit !== null && exit.code !== 0 && !this.#isExitExcused())
       breakdowns.push({ cause: "application-failed", status: exit.status });
     // Running out of time to start is inconclusive (rule `slow-is-not-stalled`).
     if (this.#notReady !== null) doubts.push({ code: "not-ready", problem: this.#notReady });
@@ -53,6 +52,16 @@ export class Completion {
       ...breakdowns.map((breakdown) => ({ code: "run-broke", breakdown }) as const),
       ...doubts,
     ];
+  }
+
+  /**
+   * A blocked application may be in a crash loop when it is stopped. Many services answer a stop with an error, and the
+   * sinks show whether that has done harm.
+   */
+  #isExitExcused(): boolean {
+    const { run, deliveries } = this.#work;
+    if (deliveries.irregular.givenUpAt !== null) return true;
+    return run.isService && !this.hasEndedByItself && deliveries.sinks.length > 0;
   }
 
   #idleness(): Idleness {

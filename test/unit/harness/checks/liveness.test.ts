@@ -536,6 +536,18 @@ describe("a run", () => {
   });
 
   test.for([
+    { isService: true, isStopped: true, codes: [] },
+    { isService: true, isStopped: false, codes: ["run-broke"] },
+    { isService: false, isStopped: true, codes: ["run-broke"] },
+  ])("that exits with an error: %o", ({ isService, isStopped, codes }) => {
+    const run = pipeline({ isService });
+    if (isStopped) run.append({ kind: "phase", phase: "stopping" });
+    run.append({ ...EXIT, code: 1 });
+    const doubts = run.finish().doubts.map(({ code }) => code);
+    expect(doubts.filter((code) => code === "run-broke")).toEqual(codes);
+  });
+
+  test.for([
     { isService: false, code: "run-broke" },
     { isService: true, code: "not-started" },
   ])("whose application never connects has the doubt $code", ({ isService, code }) => {
