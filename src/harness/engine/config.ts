@@ -64,6 +64,8 @@ export interface RunConfig {
   readonly jobs: Jobs;
   /** A sample, until `configOfJob` has made this the configuration of a trial. */
   readonly job: Job & { readonly isAlone: boolean };
+  /** Whether the trial repeats the harm of several jobs alone. It then ends as with the option `bail`. */
+  readonly isConfirmation?: boolean;
   readonly spec: ClusterSpec;
   /** The target as the options name it. The cluster knows more once it has started, such as its version. */
   readonly target: TargetInfo;

@@ -9,6 +9,7 @@ import type { Reporter, RunReport } from "../report/reporter.ts";
 import { describeSharing } from "../report/sharing.ts";
 import { errorsIn } from "../report/verdict.ts";
 import { withRunWarnings } from "../report/warnings.ts";
+import type { RunEvent } from "../timeline/run-events.ts";
 import type { RunConfig } from "./config.ts";
 import { configOfJob } from "./jobs.ts";
 import type { Reporters } from "./reporters.ts";
@@ -34,6 +35,8 @@ const SUSPECT_TRY_COUNT = 3;
 interface LoneResult {
   readonly report: RunReport;
   readonly hadLikely: boolean;
+  /** Whether it has left out scenarios, although the user has not asked for that. */
+  readonly isCutShort: boolean;
 }
 
 /** Returns how a run is split into jobs, or null if it has one. Only a single round of a service can be split. */
@@ -87,19 +90,26 @@ export class ParallelRun {
     const { first, jobs, suspect, isShared } = this.#team;
     if (!isShared) return resultOf(first).report;
     await this.#saveFirstJob();
-    const isInterrupted = this.#config.options.signal?.aborted === true;
-    if (isInterrupted || suspect === null) {
-      const report = mergedReportOf(jobs, this.#config.options.report);
-      if (isInterrupted || report.ok) return await this.#accept(report);
-    }
-    this.#inform(JOB_WORDS.startingAlone(suspect?.number ?? null));
-    return await this.#confirm();
+    const { signal, report: path } = this.#config.options;
+    const isInterrupted = signal?.aborted === true;
+    const merged = isInterrupted || suspect === null ? mergedReportOf(jobs, path) : null;
+    const report =
+      merged !== null && (isInterrupted || merged.ok)
+        ? await this.#accept(merged)
+        : await this.#confirm();
+    // Only now is it known that no further trial follows.
+    const { exitStatus, exitCode } = report.run;
+    this.#stream.advanceTo("stopping");
+    this.#reporters.emit((each) => each.onExit?.({ exitStatus, exitCode }));
+    this.#stream.advanceTo("auditing");
+    return report;
   }
 
   async #saveFirstJob(): Promise<void> {
     const [{ report: path }, { result }] = [this.#config.options, this.#team.first];
-    if (path === undefined || result === null) return;
+    if (path === undefined) return;
     await moveToFirstJob(path);
+    if (result === null) return;
     const [destination, { run }] = [jobPathOf(path, 1), result.report];
     await writeReports(destination, result.report, {
       ...run,
@@ -112,8 +122,8 @@ export class ParallelRun {
   async #accept(report: RunReport): Promise<RunReport> {
     const [{ options, scenarios }, { jobs }] = [this.#config, this.#team];
     this.#kept = jobs.map(({ number }) => number);
-    const { shared } = this.#config.jobs;
-    if (shared.length > 0) this.#warn(describeSharing(shared));
+    const shared = [...this.#config.jobs.shared, ...this.#team.shared];
+    if (shared.length > 0 && jobs.length > 1) this.#warn(describeSharing(shared));
     if (report.verdict === "failed") this.#warn(JOB_WORDS.interrupted);
     const lastNames = [...scenarios].flatMap(([name, { isLast }]) => (isLast === true ? name : []));
     const rankOf = (step: PlanStep): number => lastNames.indexOf(stepNameOf(step));
@@ -122,16 +132,13 @@ export class ParallelRun {
       const directory = new RunDirectory(options.report, this.#config);
       await directory.save({ version: PLAN_VERSION, steps }, {}, this.#kept);
     }
-    const { exitStatus, exitCode } = report.run;
-    this.#stream.advanceTo("stopping");
-    this.#reporters.emit((each) => each.onExit?.({ exitStatus, exitCode }));
-    this.#stream.advanceTo("auditing");
     return report;
   }
 
-  /** Plays the run again in one job, beginning with the scenarios that have done harm. */
+  /** Plays the run again in one job, beginning with the scenarios that have done harm, until it fails. */
   async #confirm(): Promise<RunReport> {
-    const { options, scenarios } = this.#config;
+    this.#inform(JOB_WORDS.startingAlone(this.#team.suspect?.number ?? null));
+    const [{ options, scenarios }, { names }] = [this.#config, this.#split];
     const harmed = this.#team.jobs.filter((job) => job.likely !== null || errorsOf(job).length > 0);
     const suspects = harmed.flatMap((job) => [
       ...(job.likely?.steps ?? []),
@@ -141,9 +148,14 @@ export class ParallelRun {
     let alone: LoneResult | undefined;
     // Nothing can follow these in a trial, and it would take long to get to them.
     if (suspects.length > 0 && suspects.every((name) => scenarios.get(name)?.isLast === true))
-      alone = await this.#playAlone(suspects, [], false);
-    if (alone?.report.verdict !== "failed" && alone?.report.run.isInterrupted !== true)
-      alone = await this.#playAlone(this.#split.names, suspects, true);
+      alone = await this.#playAlone(suspects, [], { isConfirmation: true });
+    if (alone === undefined || !isFinal(alone.report))
+      alone = await this.#playAlone(names, suspects, { isConfirmation: true });
+    // The audit has not upheld the likely finding, and a pass needs the scenarios that were left out.
+    if (alone.isCutShort && !isFinal(alone.report)) {
+      this.#inform(JOB_WORDS.playingAll);
+      alone = await this.#playAlone(names, suspects, { isConfirmation: false });
+    }
     const { report, hadLikely } = alone;
     // A finding that was likely in both trials has been settled by the second.
     const unconfirmed = harmed.filter(
@@ -152,7 +164,12 @@ export class ParallelRun {
     this.#kept = unconfirmed.map(({ number }) => number);
     for (const job of unconfirmed) {
       const path = options.report && jobPathOf(options.report, job.number);
-      this.#warn(JOB_WORDS.notConfirmed(job.number, job.likely, errorsOf(job), path));
+      this.#warn(
+        JOB_WORDS.notConfirmed(
+          { number: job.number, likely: job.likely, errors: errorsOf(job), path },
+          report,
+        ),
+      );
     }
     return report;
   }
@@ -160,12 +177,12 @@ export class ParallelRun {
   async #playAlone(
     names: readonly string[],
     suspects: readonly string[],
-    isOnly: boolean,
+    { isConfirmation }: { readonly isConfirmation: boolean },
   ): Promise<LoneResult> {
     const config = await configOfJob(this.#config, 1, { isAlone: true });
     const strategy = new Rounds(names, this.#split.seed, config);
     strategy.suspect(suspects, SUSPECT_TRY_COUNT);
-    let hadLikely = false;
+    let [hadLikely, isCutShort] = [false, false];
     const own: Reporter = {
       onLikelyFinding() {
         hadLikely = true;
@@ -173,10 +190,14 @@ export class ParallelRun {
       },
     };
     this.#stream.reset();
-    const reporters = [this.#stream.reporterOf({ isOnly: () => isOnly, isShown: () => true }), own];
+    const reporters = [this.#stream.reporterOf({ isOnly: () => false, isShown: () => true }), own];
     const options = { ...config.options, reporters };
-    const { report } = await this.#trial({ ...config, options }, { strategy });
-    return { report, hadLikely };
+    const read = (event: RunEvent): void => {
+      isCutShort ||= event.kind === "obstacle" && event.code === "confirmed";
+    };
+    const context = { strategy, readers: [{ read }] };
+    const { report } = await this.#trial({ ...config, options, isConfirmation }, context);
+    return { report, hadLikely, isCutShort };
   }
 
   #inform(sentence: string): void {
@@ -205,6 +226,11 @@ function mergedReportOf(jobs: readonly Job[], path: string | undefined): RunRepo
     isInterrupted: runs.some(({ isInterrupted }) => isInterrupted),
   };
   return { ...mergeJobs(audited), run };
+}
+
+/** Whether no further trial may follow the one with this report. */
+function isFinal({ verdict, run }: RunReport): boolean {
+  return verdict === "failed" || run.isInterrupted;
 }
 
 /** Throws the error with which the job's trial has rejected. */

@@ -140,14 +140,15 @@ export function savedJobsIn(directory: string): readonly number[] | undefined {
     : readRunFile(directory).jobs;
 }
 
-/** Moves a finished run to the directory of job 1. Rejects with INVALID_ARGUMENT if it cannot. */
+/** Moves what a run has written to the directory of job 1. Rejects with INVALID_ARGUMENT if it cannot. */
 export async function moveToFirstJob(directory: string): Promise<void> {
   const destination = jobPathOf(directory, 1);
   try {
     await createDirectories(destination);
     await checkOwnership(destination);
     await checkReportsAreOwn(destination);
-    for (const path of pathsOf(directory)) await rename(path, join(destination, basename(path)));
+    for (const path of pathsOf(directory))
+      if (existsSync(path)) await rename(path, join(destination, basename(path)));
   } catch (cause) {
     throw unwritable(destination, cause);
   }

@@ -50,10 +50,18 @@ export class Job {
   /** Null until its trial has ended, and if that has rejected with `error`. */
   result: TrialResult | null = null;
   error: unknown;
+  /** Whether it was stopped for a reason that makes its result useless. */
+  isDiscarded = false;
 
   constructor(number: number) {
     this.number = number;
     this.hasJoined = number === 1;
+  }
+
+  /** Ends its trial without a grace period or an audit. */
+  discard(): void {
+    this.isDiscarded = true;
+    this.stop.abort("SIGKILL");
   }
 }
 
@@ -62,6 +70,8 @@ export class Team {
   readonly first = new Job(1);
   /** The job that has made all stop. */
   suspect: Job | null = null;
+  /** What the copies share although the description does not name it. Only the option `jobs` allows that. */
+  shared: readonly string[] = [];
   readonly #dependencies: TeamDependencies;
   readonly #config: RunConfig;
   readonly #split: Split;
@@ -89,7 +99,9 @@ export class Team {
 
   /** The jobs that count for the verdict. */
   get jobs(): Job[] {
-    return [this.first, ...this.#copies].filter(({ hasJoined }) => hasJoined);
+    return [this.first, ...this.#copies].filter(
+      ({ hasJoined, isDiscarded, result }) => hasJoined && (!isDiscarded || result !== null),
+    );
   }
 
   /** Resolves when all trials have ended. Never rejects. */
@@ -115,6 +127,9 @@ export class Team {
         afterBaseline: (resources) => {
           job.hasJoined ||= !signal.aborted;
           if (job === this.first && !signal.aborted) this.#decide(resources);
+        },
+        beforeAudit: () => {
+          if (job.isDiscarded) throw new Error(`Job ${job.number} was discarded`);
         },
       });
     } catch (error) {
@@ -160,12 +175,18 @@ export class Team {
   }
 
   #decide(resources: Resources): void {
-    const shared = unnamedResourceOf(this.#config, resources, this.#servers.scope?.undescribed);
-    if (shared === undefined) {
+    const { options, jobs } = this.#config;
+    const servers = (this.#servers.scope?.undescribed ?? []).map((each) => `the server at ${each}`);
+    // A user of `{job}` has given each copy its own ports and files, and with the option `jobs` also its own database.
+    const usesJob = JSON.stringify(jobs.description).includes("{job}");
+    const local = usesJob ? [] : localResourcesOf(this.#config, resources);
+    const [obstacle] = options.jobs === undefined ? [...servers, ...local] : [];
+    if (obstacle === undefined) {
+      if (!usesJob) this.shared = [...servers, ...local];
       this.#claims.isShared = true;
       this.#onDecision();
     } else {
-      this.#dependencies.inform(JOB_WORDS.stayingAlone(shared));
+      this.#dependencies.inform(JOB_WORDS.stayingAlone(obstacle));
       this.#dismissCopies();
     }
   }
@@ -179,7 +200,7 @@ export class Team {
 
   /** Stops the copies that have not passed their baseline. */
   #dismissCopies(): void {
-    for (const job of this.#copies) if (!job.hasJoined) job.stop.abort();
+    for (const job of this.#copies) if (!job.hasJoined) job.discard();
     this.#onDecision();
   }
 
@@ -187,26 +208,21 @@ export class Team {
   #stopAll(suspect: Job): boolean {
     if (!this.isShared || this.suspect !== null) return false;
     this.suspect = suspect;
-    for (const job of [this.first, ...this.#copies]) job.stop.abort();
+    suspect.stop.abort();
+    for (const job of [this.first, ...this.#copies]) if (job !== suspect) job.discard();
     return true;
   }
 }
 
-/**
- * Returns a server, port or file that the application has used in its baseline, and that its copies would share. A user
- * who passes the option `jobs` accepts that, and one who uses `{job}` has given each copy its own ports and files.
- */
-function unnamedResourceOf(
-  { options, job, jobs }: RunConfig,
-  { ports, files }: Resources,
-  servers: readonly string[] = [],
-): string | undefined {
-  if (options.jobs !== undefined) return undefined;
-  if (servers[0] !== undefined) return `the server at ${servers[0]}`;
-  if (JSON.stringify(jobs.description).includes("{job}")) return undefined;
+/** Names the fixed ports and the files that the application has used in its baseline. */
+function localResourcesOf({ options, job }: RunConfig, { ports, files }: Resources): string[] {
   const ownCount = Math.max(...processesOf(options).map(([, { instances = 1 }]) => instances));
   const fixed = ports.filter(
     (port) => port < FIRST_EPHEMERAL_PORT && (port < job.port || port >= job.port + ownCount),
   );
-  return [...fixed.map((port) => `port ${port}`), ...files.map((path) => `the file ${path}`)][0];
+  const names = [
+    ...fixed.map((port) => `port ${port}`),
+    ...files.map((path) => `the file ${path}`),
+  ];
+  return [...new Set(names)];
 }

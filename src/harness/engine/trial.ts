@@ -38,6 +38,8 @@ export interface TrialContext {
   readonly beforeApplication?: () => Promise<void>;
   /** Called when the application has passed its baseline, with what it has open then. */
   readonly afterBaseline?: (resources: Resources) => void;
+  /** Called when the application has ended. If it throws, the trial rejects without an audit. */
+  readonly beforeAudit?: () => void;
 }
 
 export interface TrialResult {
@@ -71,6 +73,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       const announcer = new Announcer(timeline, reporters);
       const parts = partsOf(cluster, { timeline, announcer, redact, outputLog }, strategy);
       const exit = await exercise(cluster, parts, context);
+      context.beforeAudit?.();
       const audit = await check(cluster, parts, context);
       const report = {
         ...audit,

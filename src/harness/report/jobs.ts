@@ -133,6 +133,14 @@ function distinct(names: readonly string[]): string[] {
   return [...new Set(names)].sort();
 }
 
+/** A job that has shown harm. `path` is its saved run. */
+interface HarmedJob {
+  readonly number: number;
+  readonly likely: LikelyFinding | null;
+  readonly errors: readonly Finding[];
+  readonly path: string | undefined;
+}
+
 /** The sentences about the jobs of a run. */
 export const JOB_WORDS = {
   stayingAlone: (resource: string): string =>
@@ -141,18 +149,18 @@ export const JOB_WORDS = {
     `A second copy of the application did not work, so the run has fewer jobs. ${reason} Give each copy its own files and ports with {job} and {port}, or pass --jobs 1.`,
   startingAlone: (job: number | null): string =>
     `${job === null ? "A planned fault has hit in no job" : `Job ${job} may not pass`}. The run starts again in one job, where no copy can disturb the application.`,
-  notConfirmed(
-    job: number,
-    likely: LikelyFinding | null,
-    errors: readonly Finding[],
-    path: string | undefined,
-  ): string {
+  playingAll: "The likely finding was no failure. The run starts again, and plays the whole plan.",
+  /** `alone` is the report of the trial that has followed the job. */
+  notConfirmed({ number, likely, errors, path }: HarmedJob, alone: AuditReport): string {
     const harm =
       errors.length > 0
         ? `failed: ${titlesOf(errors)}.`
         : `was stopped. ${describeLikelyFinding(likely)}`;
     const pointer = path === undefined ? "" : ` See ${path}.`;
-    return `Job ${job} ${harm} That did not happen again in one job, so it depends on timing, or the copies of the application share a file or a server.${pointer}`;
+    const sequel = alone.ok
+      ? "That did not happen again in one job, so it depends on timing, or the copies of the application share a file or a server."
+      : "The run in one job could neither confirm that nor rule it out.";
+    return `Job ${number} ${harm} ${sequel}${pointer}`;
   },
   interrupted: "The run was interrupted before it could confirm this failure in one job.",
 } as const;

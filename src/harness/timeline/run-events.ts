@@ -148,6 +148,7 @@ export interface EngineErrorEvent {
 export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
 export type Obstacle =
   | { readonly code: "bailed" }
+  | { readonly code: "confirmed" }
   | {
       readonly code: "steps-left-out";
       readonly count: number;

@@ -55,7 +55,6 @@ describe.concurrent("a run in two jobs", () => {
       command: [...wrapper, ...PIPELINE_WORDS, "--fire-and-forget"],
       faults: ["application-crash", "lost-ack", "retriable-errors"],
       recoveryTimeoutMs: 3_000,
-      bail: true,
       report: directory,
     });
     expect([report.verdict, report.jobs]).toEqual(["failed", undefined]);

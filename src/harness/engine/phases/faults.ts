@@ -274,11 +274,12 @@ export class FaultPhase {
   /** The option `bail`: waits for the inputs that were left behind, and resolves with whether the faults end here. */
   async #bails(signal: AbortSignal): Promise<boolean> {
     const { recovery, likely, timeline } = this.#dependencies;
-    if (this.#config.options.bail !== true) return false;
+    const { options, isConfirmation } = this.#config;
+    if (options.bail !== true && isConfirmation !== true) return false;
     if (recovery.sinks.leftBehind.awaited.some(({ mayBeExcused }) => !mayBeExcused))
       await recovery.waitForLeftBehind(signal);
     if (likely.current === null) return false;
-    timeline.append({ kind: "obstacle", code: "bailed" });
+    timeline.append({ kind: "obstacle", code: options.bail === true ? "bailed" : "confirmed" });
     this.#hasBailed = true;
     return true;
   }

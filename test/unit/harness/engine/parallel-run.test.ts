@@ -42,7 +42,8 @@ interface Model {
   /** Returns the effect of the last of the steps that a trial has played. */
   readonly effect?: (name: string, place: Place, played: readonly string[]) => Effect | undefined;
 }
-type Effect = "loses" | "misses" | "crashes";
+/** `seems-to-lose` is a likely finding that the audit does not uphold. */
+type Effect = "loses" | "seems-to-lose" | "misses" | "crashes";
 
 async function runModel(model: Model, options: RunOptions = {}) {
   const [played, clusters] = [new Map<Place, string[]>(), new Set<Place>()];
@@ -53,13 +54,15 @@ async function runModel(model: Model, options: RunOptions = {}) {
     onStartProgress: (sentence: string) => notes.push(sentence),
   };
   const config = configOf({ ...PIPELINE, faults: FAULTS, reporters: [reporter], ...options });
+  const signals = new Map<Place, AbortSignal | undefined>();
   const trial = (each: RunConfig, context: TrialContext) => {
     const place = context.beforeApplication === undefined ? "alone" : each.job.number;
+    signals.set(place, each.options.signal);
     return new ModelTrial(model, place, each, context).play(played, clusters);
   };
   const split = { names: options.faults ?? FAULTS, seed: 1, jobCount: JOB_COUNT };
   const report = await new ParallelRun(trial, config, split).run();
-  return { report, played, phases, output, notes };
+  return { report, played, phases, output, notes, signals };
 }
 
 class ModelTrial {
@@ -70,6 +73,7 @@ class ModelTrial {
   readonly #reporters: ReturnType<typeof reportersOf>;
   readonly #steps: PlanStep[] = [];
   #hasLost = false;
+  #hasBailed = false;
 
   constructor(model: Model, place: Place, config: RunConfig, context: TrialContext) {
     [this.#model, this.#place, this.#config, this.#context] = [model, place, config, context];
@@ -89,7 +93,9 @@ class ModelTrial {
       await until(() => clusters.size === JOB_COUNT, "all clusters have started");
     const starts = this.#model.starts?.(this.#place) ?? true;
     if (starts) await this.#playFaults(played);
-    for (const phase of ["stopping", "auditing"] as const) this.#enter(phase);
+    this.#enter("stopping");
+    this.#context.beforeAudit?.();
+    this.#enter("auditing");
     await directory?.save({ version: 1, steps: this.#steps });
     this.#enter("finished");
     const report = this.#reportOf(starts);
@@ -109,7 +115,7 @@ class ModelTrial {
     afterBaseline?.({ ports: [], files: [], ...this.#model.resources });
     played.set(this.#place, names);
     this.#enter("faults");
-    while (this.#config.options.signal?.aborted !== true) {
+    while (this.#config.options.signal?.aborted !== true && !this.#hasBailed) {
       for (const api of ["Produce", "Fetch"]) this.#append(requestOf(api));
       const [first] = strategy.next(1_000).flatMap(identifiedStepsOf);
       if (first === undefined) break;
@@ -122,10 +128,12 @@ class ModelTrial {
       const outcome = effect === "misses" ? "missed" : "hit";
       this.#append({ kind: "step-end", name, steps: [{ id, name }], outcome });
       this.#hasLost ||= effect === "loses";
-      if (effect === "loses")
-        this.#reporters.emit((each) =>
-          each.onLikelyFinding?.({ kind: "missing", count: 1, steps: [name] }),
-        );
+      if (effect !== "loses" && effect !== "seems-to-lose") continue;
+      this.#reporters.emit((each) =>
+        each.onLikelyFinding?.({ kind: "missing", count: 1, steps: [name] }),
+      );
+      this.#hasBailed = this.#config.isConfirmation === true;
+      if (this.#hasBailed) this.#append({ kind: "obstacle", code: "confirmed" });
     }
     this.#enter("recovery");
   }
@@ -137,13 +145,13 @@ class ModelTrial {
       { target: this.#config.target, profile: "durable" },
       0,
     );
-    const doubts = hasStarted && !isInterrupted ? [] : base.doubts;
+    const doubts = hasStarted && !isInterrupted && !this.#hasBailed ? [] : base.doubts;
     const ok = doubts.length === 0 && !this.#hasLost;
     const run = {
       ...{ command: ["app"], seed: 1, faults: FAULTS, unsupportedScenarios: [], scenarios: [] },
       ...{ exitStatus: "was stopped", exitCode: 0, isInterrupted },
     };
-    const verdict = doubts.length > 0 ? "inconclusive" : "failed";
+    const verdict = this.#hasLost && !isInterrupted ? "failed" : "inconclusive";
     const totals = { ...base.totals, sent: 10 };
     return { ...base, doubts, ok, verdict: ok ? "passed" : verdict, warnings: [], totals, run };
   }
@@ -225,7 +233,14 @@ describe("a copy", () => {
     const { report, played, notes, phases } = await runModel(model);
     expect([report.jobs, [...played]]).toEqual([undefined, [[1, FAULTS]]]);
     expect([notes, phases]).toEqual([[expect.stringContaining(resource)], PHASES]);
-    expect((await runModel(model, { jobs: 3 })).report.jobs).toHaveLength(3);
+    const forced = (await runModel(model, { jobs: 3 })).report;
+    expect(forced.jobs).toHaveLength(3);
+    expect(warningsOf(forced)).toContain(`The jobs shared ${resource}.`);
+  });
+
+  test("that shares a described database is the subject of a warning", async () => {
+    const { report } = await runModel({}, { jobs: 3, dependencies: ["DB=localhost:5432"] });
+    expect(warningsOf(report)).toContain("The jobs shared the dependency DB.");
   });
 
   test("is not started if job 1 fails its baseline", async () => {
@@ -258,9 +273,34 @@ describe("a trial alone", () => {
     const effect: Model["effect"] = (name, place, played) =>
       name === "throttling" && (place !== "alone" || played.length === 2) ? "loses" : undefined;
     const { report, played, phases } = await runModel({ effect }, { report: folder });
-    expect(played.get("alone")?.slice(0, 3)).toEqual(["throttling", "throttling", "lost-ack"]);
+    expect(played.get("alone")).toEqual(["throttling", "throttling"]);
     expect([report.verdict, report.warnings, phases]).toEqual(["failed", [], PHASES]);
     expect(readdirSync(folder)).not.toContain("jobs");
+  });
+
+  test("is followed by the whole plan if it has ended at a finding that was none", async () => {
+    const effect = (name: string) => (name === "lost-ack" ? "seems-to-lose" : undefined);
+    const { report, played, phases } = await runModel({ effect });
+    expect([report.verdict, played.get("alone"), phases]).toEqual(["passed", FAULTS, PHASES]);
+  });
+
+  test("follows jobs that were killed, except the suspect", async () => {
+    const { signals } = await runModel({
+      effect: (_, place) => (place === 2 ? "loses" : undefined),
+    });
+    const killed = [1, 2, 3].filter((job) => signals.get(job)?.reason === "SIGKILL");
+    expect(killed).toEqual([1, 3]);
+  });
+
+  test("leaves the suspect as the saved run if an interruption prevents it", async () => {
+    const [folder, interruption] = [temporaryFolder(), new AbortController()];
+    const reporters = [{ onLikelyFinding: () => queueMicrotask(() => interruption.abort()) }];
+    const { report } = await runModel(
+      { effect: (_, place) => (place === 2 ? "loses" : undefined) },
+      { signal: interruption.signal, report: folder, reporters },
+    );
+    expect([report.verdict, savedJobsIn(folder)]).toEqual(["inconclusive", [2]]);
+    expect(readdirSync(join(folder, "jobs"))).toEqual(["2"]);
   });
 
   test("decides, but keeps the job whose harm it has not seen in three tries", async () => {

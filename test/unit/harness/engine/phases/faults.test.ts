@@ -71,13 +71,18 @@ test.for([
 });
 
 test.for([
-  [true, false, ["lost-ack"]],
-  [true, true, ["lost-ack", "leader-move"]],
-  [false, false, ["lost-ack", "leader-move"]],
+  ["bailed", false, ["lost-ack"]],
+  ["bailed", true, ["lost-ack", "leader-move"]],
+  ["confirmed", false, ["lost-ack"]],
+  [null, false, ["lost-ack", "leader-move"]],
 ] as const)(
   "bail: %s, and the input that was left behind arrives: %s",
-  async ([bail, arrives, names]) => {
-    const config = configOf({ command: ["app"], service: true, bail });
+  async ([code, arrives, names]) => {
+    const config = {
+      ...configOf({ command: ["app"], service: true, bail: code === "bailed" }),
+      isConfirmation: code === "confirmed",
+    };
+    const codes: string[] = [];
     const begun: string[] = [];
     const points = ["lost-ack", "leader-move"].map((id): Point => ({
       id,
@@ -91,7 +96,7 @@ test.for([
       }),
       target: new FakeTarget([]),
       application: null,
-      timeline: { append: ignore },
+      timeline: { append: (fact: { code?: string }) => fact.code && codes.push(fact.code) },
       state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
       likely,
       recovery: {
@@ -106,5 +111,6 @@ test.for([
     await faults.play(new AbortController().signal);
     // With more to play, the run of a command would return to the faults.
     expect([begun, faults.hasMore]).toEqual([names, false]);
+    expect(codes).toEqual(names.length === 1 ? [code] : []);
   },
 );
