@@ -5,7 +5,7 @@ import { failingKindsOf } from "./findings/doubts.ts";
 import type { LeftBehind } from "./liveness/left-behind.ts";
 import type { AuditOptions, FindingKind } from "./types.ts";
 
-/** How long inputs that were left behind may take to follow, before their loss is likely. */
+/** How long inputs that were left behind may take to follow before their loss is likely, unless others took longer. */
 const GRACE_MS = 3_000;
 
 /** Harm that a run has seen while it goes on. Only the audit decides whether it is a finding. */
@@ -49,7 +49,7 @@ export class LikelyFindings implements EventReader {
 
   read(event: RunEvent): void {
     if (event.kind === "step-begin") this.#steps = event.names;
-    if (event.kind !== "sink-read" || event.error !== null) return;
+    if (event.kind !== "sink-read") return;
     const previous = this.current;
     // An output cannot be taken back, but a missing input may still arrive.
     if (previous !== null && previous.kind !== "missing") return;
@@ -61,9 +61,10 @@ export class LikelyFindings implements EventReader {
 
   /** An input that its group has not committed yet will be delivered again. */
   #findMissing(nowMs: number): LikelyFinding | null {
-    const { all, lastArrivalMs } = this.#leftBehind;
-    for (const { steps, timeMs, inputs, mayBeExcused } of all) {
-      if (mayBeExcused || nowMs < Math.max(timeMs, lastArrivalMs) + GRACE_MS) continue;
+    const { all, lastArrivalMs, maxDelayMs } = this.#leftBehind;
+    for (const { steps, timeMs, inputs, mayBeExcused, isOverdue } of all) {
+      const dueMs = Math.max(timeMs + 2 * maxDelayMs, Math.max(timeMs, lastArrivalMs) + GRACE_MS);
+      if (mayBeExcused || (nowMs < dueMs && !isOverdue)) continue;
       const passed = inputs.filter(
         (input) => this.#deliveries.irregular.isCommitted(input) !== false,
       );

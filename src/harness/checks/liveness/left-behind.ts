@@ -29,6 +29,8 @@ export class LeftBehind {
   all: readonly Stragglers[] = [];
   /** When one of them last arrived. */
   lastArrivalMs = -Infinity;
+  /** The longest time after its recovery at which one of them has arrived. */
+  maxDelayMs = 0;
   readonly #deliveries: Deliveries;
   readonly #starts: Starts;
   /** The inputs before this one have been through a recovery. */
@@ -99,6 +101,7 @@ export class LeftBehind {
       const inputs = each.inputs.filter((input) => this.#deliveries.isPending(input));
       if (inputs.length === each.inputs.length) continue;
       each.inputs = inputs;
+      this.maxDelayMs = Math.max(this.maxDelayMs, timeMs - each.timeMs);
       this.#sinceMs = this.lastArrivalMs = timeMs;
       // The application has only been slower than the timeout, so the others get their time again.
       if (each.isOverdue) for (const other of this.all) other.isOverdue = false;

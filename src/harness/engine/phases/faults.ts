@@ -276,8 +276,7 @@ export class FaultPhase {
     const { recovery, likely, timeline } = this.#dependencies;
     const { options, isConfirmation } = this.#config;
     if (options.bail !== true && isConfirmation !== true) return false;
-    if (recovery.sinks.leftBehind.awaited.some(({ mayBeExcused }) => !mayBeExcused))
-      await recovery.waitForLeftBehind(signal);
+    await recovery.waitForLeftBehind(signal, ({ mayBeExcused }) => !mayBeExcused);
     if (likely.current === null) return false;
     timeline.append({ kind: "obstacle", code: options.bail === true ? "bailed" : "confirmed" });
     this.#hasBailed = true;

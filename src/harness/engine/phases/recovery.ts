@@ -1,4 +1,5 @@
 import { ignore } from "../../../base/ignore.ts";
+import type { Stragglers } from "../../checks/liveness/left-behind.ts";
 import { Liveness } from "../../checks/liveness/liveness.ts";
 import type { Block, WaitStatus } from "../../checks/liveness/types.ts";
 import { type HeldRequest, TRIGGER_APIS } from "../../faults/target.ts";
@@ -77,10 +78,13 @@ export class Recovery {
     return this.hasRecovered;
   }
 
-  /** Waits until the inputs that faults have left behind have arrived, or have had their time. */
-  async waitForLeftBehind(signal: AbortSignal): Promise<void> {
-    if (this.#liveness.leftBehind.awaited.length > 0)
-      await this.#wait({ goal: "left-behind" }, signal);
+  /** Waits until the inputs that faults have left behind have arrived, or have had their time. `matters` selects among them. */
+  async waitForLeftBehind(
+    signal: AbortSignal,
+    matters: (stragglers: Stragglers) => boolean = () => true,
+  ): Promise<void> {
+    const isCalledOff = (): boolean => !this.#liveness.leftBehind.awaited.some(matters);
+    if (!isCalledOff()) await this.#wait({ goal: "left-behind" }, signal, { isCalledOff });
   }
 
   /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */

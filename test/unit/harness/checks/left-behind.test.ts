@@ -177,6 +177,27 @@ describe("a likely finding", () => {
     expect(run.likely).toEqual([{ kind: "missing", count: 1, steps: ["application-crash"] }, null]);
   });
 
+  test("comes later once such an input has arrived late", () => {
+    const run = new Pipeline();
+    run.lose();
+    run.workFor(10);
+    run.held.clear();
+    run.work();
+    run.lose();
+    run.workFor(19);
+    expect(run.likely).toHaveLength(2);
+    run.workFor(1);
+    expect(run.likely).toHaveLength(3);
+  });
+
+  test("is no output that a failed read has found", () => {
+    const run = new Pipeline({ guarantee: ["exactly-once"] });
+    run.accept(0);
+    run.deliver(() => true, { error: "Cannot connect." });
+    run.work();
+    expect(run.likely).toEqual([]);
+  });
+
   test("is no record that may be dropped for its size", () => {
     const run = new Pipeline();
     run.lose("record-too-large", () => run.send("Produce", { errors: ["MESSAGE_TOO_LARGE"] }));

@@ -101,7 +101,6 @@ test.for([
       likely,
       recovery: {
         waitAfterFault: () => Promise.resolve(true),
-        sinks: { leftBehind: { awaited: [{ mayBeExcused: false }] } },
         waitForLeftBehind: () => arrives && (likely.current = null),
       },
       onNext: (next: readonly string[]) => begun.push(...next),
