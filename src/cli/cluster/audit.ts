@@ -8,7 +8,7 @@ import { summaryOf } from "../../harness/report/summary.ts";
 import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags } from "../common/flags.ts";
-import { hasColor, printResult, withProgress } from "../common/output.ts";
+import { hasColor, print, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
@@ -51,10 +51,19 @@ async function audit(options: Options): Promise<void> {
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
       : await auditSaved(options.from, given);
-  const pointers =
-    options.report === undefined ? [] : [["Report", await save(report, options.report)] as const];
-  const text = formatScreen(summaryOf(report), pointers, hasColor());
-  printResult({ json: report, text }, options.json === true);
+  const screen = (...pointers: [string, string][]): string =>
+    formatScreen(summaryOf(report), pointers, hasColor());
+  try {
+    const text =
+      options.report === undefined
+        ? screen()
+        : screen(["Report", await save(report, options.report)]);
+    printResult({ json: report, text }, options.json === true);
+  } catch (error) {
+    // The verdict does not depend on the files. With --json, the error is the only document.
+    if (options.json !== true) print(screen());
+    throw error;
+  }
   process.exitCode = exitCodeOfVerdict(report.verdict, breakdownsIn(report).length > 0);
 }
 

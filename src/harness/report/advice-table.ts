@@ -9,6 +9,8 @@ export interface Recipe {
   readonly configs?: Readonly<Record<string, string>>;
   /** Sentences that follow the configs, or replace them. */
   readonly text?: string;
+  /** When the configs are needed, if the requests do not show it. They then follow the text. */
+  readonly condition?: string;
 }
 
 /** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. A framework's words come first. */
@@ -22,7 +24,8 @@ type ConfigRow = Row & Record<Library, Recipe>;
 
 const FIVE_MINUTES_MS = "300000";
 const MAX_INT = "2147483647";
-const COMMIT_LATER = "Commit an offset only after its record has been processed.";
+const COMMIT_LATER =
+  "Commit only after the output is acknowledged, and only up to the lowest unfinished offset.";
 const WAIT_FOR_EACH = "Wait for each send to a partition before you start the next.";
 /** Older versions reject a config that they do not know. */
 const NEEDS_KAFKA_PYTHON_2_2 = "That needs kafka-python 2.2 or later.";
@@ -52,6 +55,11 @@ function java(scope: Row["scope"], configs: Record<string, string>, text = "") {
 
 function set(name: string, value: string, text = ""): Recipe {
   return { configs: { [name]: value }, text };
+}
+
+/** An application's own timer looks the same on the wire as auto-commit. */
+function noAutoCommit(name: string, value: string, text = COMMIT_LATER): Recipe {
+  return { ...set(name, value, text), condition: "If auto-commit is on" };
 }
 
 const RETRY_OR_STOP =
@@ -94,7 +102,7 @@ const COMMIT_AFTER_PROCESSING = {
   streams: { text: "Finish the work on a record before its processor returns." },
   connect: { text: "Let the task's preCommit return only the offsets that it has written." },
   librdkafka: {
-    text: `${COMMIT_LATER} With enable.auto.offset.store=false, store its offset when the work is done.`,
+    text: `${COMMIT_LATER} With enable.auto.offset.store=false, store an offset when the work is done.`,
   },
   "franz-go": {
     text: `${COMMIT_LATER} With kgo.DisableAutoCommit and kgo.BlockRebalanceOnPoll, commit after each poll's work.`,
@@ -246,15 +254,15 @@ export const CLIENT_CHANGES = {
   /** Replaces `commit-after-processing` for a consumer that commits on a timer. */
   "no-auto-commit": {
     ...COMMIT_AFTER_PROCESSING,
-    unknown: set("enable.auto.commit", "false", COMMIT_LATER),
-    java: set("enable.auto.commit", "false", COMMIT_LATER),
-    librdkafka: set("enable.auto.commit", "false", COMMIT_LATER),
+    unknown: noAutoCommit("enable.auto.commit", "false"),
+    java: noAutoCommit("enable.auto.commit", "false"),
+    librdkafka: noAutoCommit("enable.auto.commit", "false"),
     "franz-go": {
       text: `${COMMIT_LATER} With kgo.AutoCommitMarks, call MarkCommitRecords when the work is done.`,
     },
-    "kafka-python": set("enable_auto_commit", "False", COMMIT_LATER),
-    aiokafka: set("enable_auto_commit", "False", COMMIT_LATER),
-    spring: set("enable.auto.commit", "false", SPRING_WAITS),
+    "kafka-python": noAutoCommit("enable_auto_commit", "False"),
+    aiokafka: noAutoCommit("enable_auto_commit", "False"),
+    spring: noAutoCommit("enable.auto.commit", "false", SPRING_WAITS),
     camel: { configs: CAMEL_MANUAL_COMMIT, text: CAMEL_COMMITS },
     faststream: {
       configs: FASTSTREAM_NACKS,
@@ -381,7 +389,9 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "wait-for-transaction":
     "Accept an input only after its transaction has committed. After an abort, send the records again, " +
     "or seek the consumer back to its committed offsets.",
-  "no-commit-past-failure": "Commit only after the output is acknowledged.",
+  "flush-at-shutdown": "At shutdown, flush the output and wait for it before the last commit.",
+  "flush-at-revocation":
+    "When partitions are revoked, flush the output and wait for it before you commit them.",
   "mark-after-ack":
     "If the application skips records that it has seen before, mark a record as seen only after its output is acknowledged.",
   "check-assignment":

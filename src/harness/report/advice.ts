@@ -22,11 +22,14 @@ export function describeFix(fix: Fix): Advice {
   const configs = recipes.flatMap(({ scope, configs: values = {} }) =>
     Object.entries(values).map(([name, value]) => ({ scope, name, value })),
   );
-  const sentences = [
-    describeConfigs(configs, CONFIG_PLACES[fix.framework ?? library]),
+  const condition = recipes.find((recipe) => recipe.condition !== undefined)?.condition;
+  const verb = condition === undefined ? "Set" : `${condition}, set`;
+  const settings = [
+    describeConfigs(verb, configs, CONFIG_PLACES[fix.framework ?? library]),
     library === "unknown" && configs.some(({ scope }) => scope !== "topic") ? UNKNOWN_LIBRARY : "",
-    ...recipes.map(({ text = "" }) => text),
   ];
+  const texts = recipes.map(({ text = "" }) => text);
+  const sentences = condition === undefined ? [...settings, ...texts] : [...texts, ...settings];
   const text = sentences.filter((sentence) => sentence !== "").join(" ");
   return { ...fix, text: text || UNKNOWN_CAUSE, configs };
 }
@@ -37,11 +40,15 @@ export function keyOfFix({ changes, library, framework }: Fix): string {
 }
 
 /** `clientPlace` replaces "on the producer" and "on the consumer". */
-function describeConfigs(configs: Advice["configs"], clientPlace: string | undefined): string {
+function describeConfigs(
+  verb: string,
+  configs: Advice["configs"],
+  clientPlace: string | undefined,
+): string {
   const parts = [...new Set(configs.map(({ scope }) => scope))].map((scope) => {
     const changes = configs.filter((config) => config.scope === scope);
     const place = (scope === "topic" ? undefined : clientPlace) ?? `on the ${scope}`;
     return `${list(changes.map(({ name, value }) => `${name}=${value}`))} ${place}`;
   });
-  return parts.length === 0 ? "" : `Set ${parts.join(", and ")}.`;
+  return parts.length === 0 ? "" : `${verb} ${parts.join(", and ")}.`;
 }

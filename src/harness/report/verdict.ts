@@ -121,7 +121,7 @@ function totalOf(findings: readonly Finding[]): number {
 }
 
 function passingHeadline({ findings, totals, scope }: AuditReport): string {
-  const but = findings.length > 0 ? `, but ${titlesOf(findings)}` : "";
+  const but = findings.length > 0 ? `, but with ${titlesOf(findings)}` : "";
   const missing = findings.filter(({ kind }) => kind === "missing");
   if (missing.some(({ causeCode }) => causeCode === "dropped-too-large"))
     return `No loss other than what may be on purpose${but}`;

@@ -51,15 +51,11 @@ export function clientFix(
 }
 
 /** Returns the fix for a group that has committed records before it had processed them. */
-export function commitFix(
-  evidence: Evidence,
-  progress: GroupProgress,
-  ...general: GeneralChange[]
-): Fix {
+export function commitFix(evidence: Evidence, progress: GroupProgress): Fix {
   const clientId = consumerOf(progress);
   const isEager = EAGER_COMMITTERS.has(libraryOf(evidence, clientId)) && commitsOnTimer(progress);
   const change = isEager ? "no-auto-commit" : "commit-after-processing";
-  return clientFix(evidence, clientId, [change], ...general);
+  return clientFix(evidence, clientId, [change]);
 }
 
 /** The results of `groupFix`, which is called for each missing record. */
@@ -73,8 +69,8 @@ export function groupFix(evidence: Evidence, log: LogIndex, group: string | null
     const all = evidence.consumers.progressOn(log, evidence.transactions);
     const progress = all.find((each) => each.group === group);
     return progress === undefined
-      ? clientFix(evidence, null, ["commit-after-processing"], "no-commit-past-failure")
-      : commitFix(evidence, progress, "no-commit-past-failure");
+      ? clientFix(evidence, null, ["commit-after-processing"])
+      : commitFix(evidence, progress);
   });
 }
 

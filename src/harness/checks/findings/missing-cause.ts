@@ -8,6 +8,7 @@ import type { Explanation } from "./findings.ts";
 import type { StoredSighting } from "./last-seen.ts";
 import {
   faultNear,
+  handoverAt,
   hasExitedBetween,
   interruptionAfter,
   isInterruption,
@@ -66,6 +67,12 @@ export function explainUnreadable(evidence: Evidence, send: Send): Explanation {
   return { fault, cause: { code: "transaction-not-repeated" }, fix };
 }
 
+/** Begins a fix with the flush that a handover lacked. A framework makes that commit itself. */
+function withFlush(fix: Fix, handover: "shutdown" | "revocation" | null): Fix {
+  if (handover === null || fix.framework !== undefined) return fix;
+  return { ...fix, changes: [`flush-at-${handover}`, ...fix.changes] };
+}
+
 export function explainUnconsumed(
   evidence: Evidence,
   { lastSeen, commit, nextCommit, log, offset, group }: StoredSighting,
@@ -95,7 +102,11 @@ export function explainUnconsumed(
   const fix = groupFix(evidence, log, group);
   const interruption = interruptionAfter(evidence, commit.timeMs);
   if (interruption !== null)
-    return { fault: interruption, cause: { code: "committed-before-interruption" }, fix };
+    return {
+      fault: interruption,
+      cause: { code: "committed-before-interruption" },
+      fix: withFlush(fix, handoverAt(evidence, commit.timeMs, interruption)),
+    };
   return {
     fault,
     cause: { code: "committed-without-result" },

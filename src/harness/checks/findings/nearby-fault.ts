@@ -29,6 +29,18 @@ export function interruptionAfter({ cluster }: Evidence, timeMs: number): Ledger
   return cluster.faults.find((fault) => isSoon(fault) && isInterruption(fault)) ?? null;
 }
 
+/** Tells why the application was giving up its partitions at `timeMs`, if the scenario of `interruption` made it. */
+export function handoverAt(
+  { cluster }: Evidence,
+  timeMs: number,
+  interruption: LedgerFault,
+): "shutdown" | "revocation" | null {
+  const last = cluster.faults.findLast((fault) => fault.startMs <= timeMs && isInterruption(fault));
+  if (last?.scenario !== interruption.scenario) return null;
+  if (last.kind === "application-restart") return last === interruption ? "shutdown" : null;
+  return last.kind === "rebalance" && timeMs <= last.startMs + REACH_MS ? "revocation" : null;
+}
+
 /** Returns the first kill or shutdown of the application that began after `fromMs`, and was over by `toMs`. */
 export function restartBetween(
   { cluster }: Evidence,

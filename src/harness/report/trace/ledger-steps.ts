@@ -1,6 +1,7 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { TraceStep } from "../types.ts";
-import { acksConfig, quote } from "../text.ts";
+import { acksConfig, formatSeconds, quote } from "../text.ts";
+import { type ClusterHistory, FAULT_TIME_SLACK_MS } from "../../checks/evidence/cluster-history.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Copy } from "../../checks/evidence/histories.ts";
@@ -57,9 +58,7 @@ class StepReader {
 
   /** Returns the lists of a journey's steps, which `read` completes. */
   watch({ attempts, copies }: Journey): TraceStep[][] {
-    const steps = attempts.flatMap((attempt) =>
-      stepsOfAttempt(attempt, this.#evidence.cluster.isSampled),
-    );
+    const steps = attempts.flatMap((attempt) => stepsOfAttempt(attempt, this.#evidence.cluster));
     const places = copies.map((copy) => ({ ...copy, isDisplaced: false }));
     for (const { send, index, isMissing } of attempts) {
       if (send.transactionalId !== null) this.#openSends.push({ send, steps });
@@ -163,7 +162,7 @@ class StepReader {
   }
 }
 
-function stepsOfAttempt({ send, index }: IdentifiedAttempt, isProxied: boolean): TraceStep[] {
+function stepsOfAttempt({ send, index }: IdentifiedAttempt, cluster: ClusterHistory): TraceStep[] {
   const { clientId, nodeId, acks, transactionalId, arrivalMs, resultMs } = send;
   const sender = clientId === FEED_CLIENT_ID ? "The feed" : `Client ${quote(clientId)}`;
   const mode = transactionalId === null ? `with ${acksConfig(acks)}` : "in a transaction";
@@ -171,10 +170,17 @@ function stepsOfAttempt({ send, index }: IdentifiedAttempt, isProxied: boolean):
     {
       kind: "attempt",
       timeMs: arrivalMs,
-      text: `${sender} sent it to ${nameOf(send)} on node ${nodeId}, ${mode}.`,
+      text: `${sender} sent it to ${nameOf(send)} on node ${nodeId}, ${mode}.${describeHold(send, cluster)}`,
     },
-    { kind: "response", timeMs: resultMs, text: describeResponse(send, index, isProxied) },
+    { kind: "response", timeMs: resultMs, text: describeResponse(send, index, cluster.isSampled) },
   ];
+}
+
+/** A request waits between its arrival and the start of its own fault only if the run holds it. */
+function describeHold({ faultId, arrivalMs, resultMs }: Send, { faults }: ClusterHistory): string {
+  const fault = faults.find(({ id }) => id !== null && id === faultId);
+  const heldMs = Math.min(fault?.startMs ?? arrivalMs, resultMs) - arrivalMs;
+  return heldMs > FAULT_TIME_SLACK_MS ? ` Holdfast held it for ${formatSeconds(heldMs)}.` : "";
 }
 
 function describeResponse(

@@ -38,12 +38,14 @@ export class OutputSelector {
     }
   }
 
-  /** Returns the first lines that name the id with this index, and the trouble closest to `timeMs` but after `fromMs`. */
-  select(index: number | undefined, timeMs: number, fromMs: number): OutputLine[] {
+  /** Returns the first lines that name the id with this index, and the trouble closest to `timeMs` between `fromMs` and `toMs`. */
+  select(index: number | undefined, timeMs: number, fromMs: number, toMs: number): OutputLine[] {
     const withId = this.#byId.get(index ?? -1) ?? [];
     const distanceOf = (line: OutputLine): number => Math.abs(line.timeMs - timeMs);
     const nearby = this.#remarkable
-      .filter((line) => line.timeMs >= fromMs && distanceOf(line) <= NEARBY_MS)
+      .filter(
+        (line) => fromMs <= line.timeMs && line.timeMs <= toMs && distanceOf(line) <= NEARBY_MS,
+      )
       .sort((a, b) => distanceOf(a) - distanceOf(b));
     const selected = new Set([
       ...withId.slice(0, MAX_LINES_WITH_ID),

@@ -17,6 +17,8 @@ import { findSubjects, type Subject } from "./subjects.ts";
 const MAX_CLUSTER_STEPS = 4;
 /** A new leader this soon after a write may be the reason why the write is gone. */
 const FAILOVER_MS = 30_000;
+/** A shorter fault is a single event, whose duration says nothing. */
+const BRIEF_MS = 250;
 
 const SLOT_REMARKS = {
   committed: "",
@@ -52,9 +54,7 @@ export function traceFindings(
       ...checkSteps(subject.tally),
       ...neighbourSteps(subject.tally, deliveries, index),
     ].sort(byTime);
-    // Whatever the application wrote before an id existed is not about it.
-    const fromMs = index === undefined ? 0 : (own[0]?.timeMs ?? 0);
-    const lines = output.select(index, own.at(-1)?.timeMs ?? subject.tally.startMs, fromMs);
+    const lines = selectLines(output, subject, index, own);
     const { code } = subject.tally.incident.explanation.cause;
     const steps = [
       ...own,
@@ -82,6 +82,20 @@ export function traceFindings(
       outcome,
     },
   }));
+}
+
+function selectLines(
+  output: OutputSelector,
+  { tally }: Subject,
+  index: number | undefined,
+  own: readonly TraceStep[],
+): OutputLine[] {
+  const { fault, cause } = tally.incident.explanation;
+  const lastMs = own.at(-1)?.timeMs ?? tally.startMs;
+  // Whatever the application wrote before an id existed, or after it had resumed past it, is not about it.
+  const fromMs = index === undefined ? 0 : (own[0]?.timeMs ?? 0);
+  const resumedMs = cause.code === "committed-before-interruption" ? fault?.endMs : null;
+  return output.select(index, lastMs, fromMs, Math.max(lastMs, resumedMs ?? Infinity));
 }
 
 function stallSteps({ incident, endMs }: Tally): TraceStep[] {
@@ -168,7 +182,8 @@ function faultSteps(
     ({ description, startMs, endMs }) => {
       const duration =
         endMs === null ? "until the audit" : `for ${((endMs - startMs) / 1000).toFixed(1)} s`;
-      const text = endMs === startMs ? `${description}.` : `${description} (${duration}).`;
+      const isBrief = (endMs ?? Infinity) - startMs < BRIEF_MS;
+      const text = isBrief ? `${description}.` : `${description} (${duration}).`;
       return { kind: "fault", timeMs: startMs, text };
     },
   );

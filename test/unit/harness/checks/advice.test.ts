@@ -187,7 +187,11 @@ describe("what the requests show", () => {
     }
     const evidence = new Evidence(script.source());
     const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
-    expect(configsOf(describeFix(commitFix(evidence, progress!)))).toEqual(configs);
+    const advice = describeFix(commitFix(evidence, progress!));
+    expect(configsOf(advice)).toEqual(configs);
+    expect(advice.text).toMatch(/^Commit only after .* lowest unfinished offset\./);
+    for (const config of configs)
+      expect(advice.text).toContain(`If auto-commit is on, set ${config}`);
   });
 });
 

@@ -261,6 +261,26 @@ describe("missing", () => {
     },
   );
 
+  test.each([
+    ["application-restart", 100, /^At shutdown, flush/],
+    ["application-restart", 5_000, /^Commit only after/],
+    ["rebalance", 100, /^When partitions are revoked, flush/],
+    ["rebalance", 20_000, /^Commit only after/],
+  ] as const)("after %s, a commit %d ms later gets the fix %s", async (kind, delayMs, fix) => {
+    const script = new Script();
+    script.send(IDS, FED);
+    script.join();
+    script.fault(kind, [], { durationMs: 1_000 });
+    const acceptedMs = IDS.map(() => script.nowMs + 1);
+    script.wait(delayMs);
+    script.fetch(0, 3);
+    script.commit(4);
+    script.wait(2_000);
+    script.fault("application-crash");
+    const { findings } = await script.audit(delivered([0, 2, 3], { input: { acceptedMs } }));
+    expect(findings[0]?.fix.text).toMatch(fix);
+  });
+
   test("finds a record that a request without a response has stored", async () => {
     const script = new Script();
     script.send(["104"], { result: "no-response", isStored: true });
@@ -458,6 +478,32 @@ describe("traces", () => {
     expect(outcome).toBe(
       "orders-0 has it at offset 1. It did not arrive in file:out. The commit had passed it before its output was acknowledged.",
     );
+  });
+
+  test("quote nothing that the application wrote after it had resumed past the record", async () => {
+    const script = pipeline();
+    script.fault("application-crash");
+    const line = { kind: "output", process: "worker", stream: "stderr" } as const;
+    const runEvents: RunEvent[] = [
+      ...eventsOfRun(),
+      { ...line, timeMs: script.nowMs, text: "before" },
+      { ...line, timeMs: script.nowMs + 1_000, text: "after" },
+    ];
+    const { findings } = await script.audit(delivered([0, 2, 3], { runEvents }));
+    expect(findings[0]!.trace.steps.filter(({ kind }) => kind === "output")).toMatchObject([
+      { text: "worker (stderr): before" },
+    ]);
+  });
+
+  test("say that a write was held, and give no duration for its discarding", async () => {
+    const script = new Script();
+    script.send(["104"], { result: "no-response", faultId: 1, latencyMs: 7_000 });
+    script.wait(7_000);
+    script.fault("drop-request", [1], { id: 1, durationMs: 20 });
+    const { steps } = (await script.audit(delivered([0, 1, 2]))).findings[0]!.trace;
+    const texts = steps.map(({ text }) => text);
+    expect(texts.join(" ")).toContain("Holdfast held it for 7.0 s.");
+    expect(texts).toContain("drop-request 1.");
   });
 
   test("follow a lost record without a run, and not the record that took its offset", async () => {

@@ -64,7 +64,7 @@ describe("the summary", () => {
       undefined,
     ],
     [
-      "PASSED: No acknowledged record lost (at the brokers only), but 1 record duplicated",
+      "PASSED: No acknowledged record lost (at the brokers only), but with 1 record duplicated",
       auditReport({ findings: [DUPLICATED] }),
       RUN,
     ],
