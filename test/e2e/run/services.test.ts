@@ -32,7 +32,8 @@ function withPidIn(file: string, command: readonly string[]): string[] {
 }
 
 function pidsIn(file: string): number[] {
-  return existsSync(file) ? readFileSync(file, "utf8").trim().split("\n").map(Number) : [];
+  // A signal may end the shell after it has created the file, and before it has written to it.
+  return existsSync(file) ? (readFileSync(file, "utf8").match(/\d+/g) ?? []).map(Number) : [];
 }
 
 describe.concurrent("a described service", () => {
