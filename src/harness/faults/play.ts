@@ -79,6 +79,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     timeouts: () => context.application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
+    wallMs: () => clock.wallMs(),
     wait: (durationMs) => delay(clock, durationMs),
     next: (apis, timeoutMs = stepTimeoutMs, only) =>
       session.next({ apis, topic, group, timeoutMs, ...only }),

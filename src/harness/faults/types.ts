@@ -103,6 +103,8 @@ export interface ScenarioRun extends SessionSteps {
   choose(bound: number): number;
   /** Returns the time since the scenario began to wait for its first request, in milliseconds. */
   elapsedMs(): number;
+  /** Returns the time in milliseconds since the epoch, to compare with the times in `output`. */
+  wallMs(): number;
   /** Resolves after `durationMs`. The requests that are held stay so. */
   wait(durationMs: number): Promise<void>;
   /**

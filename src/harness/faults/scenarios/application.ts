@@ -1,5 +1,4 @@
 // Scenarios that restart, kill or freeze an instance of the application.
-import { SystemClock } from "../../../base/clock.ts";
 import {
   canHoldOutput,
   crashAndDiscard,
@@ -40,8 +39,6 @@ const LATE_OUTPUT = { commitCount: 4, spanMs: 4_500, waitMs: 500 };
 const WATCH_MS = 30_000;
 /** The number of commits at which their sender is frozen, and the max time until the offsets and the sinks are read again. */
 const FROZEN_COMMITS = { count: 3, waitMs: 4_000 };
-
-const clock = new SystemClock();
 
 export const APPLICATION_RESTART: Scenario = {
   description:
@@ -178,7 +175,7 @@ async function crashAtBriefEarlyCommit(run: ScenarioRun): Promise<boolean> {
     if (commit === null) break;
     const hasKilled = await run.crashApplicationIf(commit.clientPort, async () => {
       await run.allowTrafficUntilServed(commit);
-      const servedMs = clock.wallMs();
+      const servedMs = run.wallMs();
       const isCleared = (): boolean => (run.output?.clearedMs ?? 0) > servedMs;
       const early = await waitForEarlyCommit(run, FROZEN_COMMITS.waitMs, isCleared);
       return early !== null && (early.clientPort ?? commit.clientPort) === commit.clientPort;
