@@ -215,5 +215,7 @@ function spellingsOf(secret: string): string[] {
   const inProperties = (text: string): string => propertiesText({ "": text }).slice(1);
   const inJaas = quoted(secret);
   const inUrl = new URLSearchParams({ "": secret }).toString().slice(1);
-  return [secret, inJaas, quoted(inJaas), inProperties(secret), inProperties(inJaas), inUrl];
+  const whole = [secret, inJaas, quoted(inJaas), inProperties(secret), inProperties(inJaas), inUrl];
+  // Output is hidden line by line, and a key in PEM has many.
+  return [...whole, ...secret.split(/\r?\n/).filter(({ length }) => length >= MIN_SECRET_LENGTH)];
 }

@@ -153,3 +153,8 @@ test("two sinks whose names differ only in a hidden part stay apart", () => {
     { sink: `${shown} (2)` },
   ]);
 });
+
+test("hides each line of a secret that has several", () => {
+  const hide = redactorOf({ env: { SIGNING_SECRET: "first-line\nsecond-line" } }, {});
+  expect(hide("read second-line")).toBe("read [hidden]");
+});
