@@ -62,7 +62,7 @@ export const REBALANCE_STORM: Scenario = {
 
 export const REVOCATION: Scenario = {
   description:
-    "The group rebalances twice, first with the output held. If a commit passes the output, it is discarded as the instance is killed.",
+    "The group rebalances two to four times, until its output has been held once. If a commit passes the output, it is discarded as the instance is killed.",
   estimatedMs: 12_000,
   apis: HEARTBEATS,
   needs: ["admin", "application"],
