@@ -134,6 +134,7 @@ export type Cause =
       "late-unexplained": object;
       // aborted-read
       "read-uncommitted": object;
+      "aborted-not-dropped": object;
       // overloaded
       "exit-under-backlog": ProcessError;
       "eviction-under-backlog": ProcessError;
@@ -213,6 +214,7 @@ export type GeneralChange =
   | "report-rejected"
   | "find-wait"
   | "follow-failover"
+  | "replace-client"
   | "shorten-pause"
   | "verify-transactions";
 

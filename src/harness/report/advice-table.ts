@@ -436,6 +436,8 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "follow-failover":
     "After a lost connection, refresh the metadata and look up the coordinator again, from any broker. If the client " +
     "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",
+  "replace-client":
+    "Use a client library that drops aborted records. If no transaction writes your input, pass --skip aborted-input.",
   "shorten-pause":
     "If such a pause is too long for you, shorten the client's timeouts and its retry backoff.",
   "verify-transactions": "Keep transaction.partition.verification.enable=true on the brokers.",

@@ -218,6 +218,9 @@ const WORDS: WordsByCode<Cause, string> = {
   "read-uncommitted": () =>
     "The consumer fetches with the isolation level read_uncommitted. It receives the records of a " +
     "transaction whether or not the transaction commits.",
+  "aborted-not-dropped": () =>
+    "The consumer fetches with read_committed, so its client library must drop the records of aborted transactions, " +
+    "and has not. kafkajs 2.2 fails to if the transactions of several producers overlap.",
 
   "exit-under-backlog": (cause) =>
     `No fault hit it: it only had more input than usual.${printed(cause)}`,

@@ -31,6 +31,8 @@ export function describeMutants({ file, output, guarantee, mutants }: Subject): 
     command: [extname(file) === ".py" ? "software/bin/python" : process.execPath, file],
     env: { NODE_PATH: "software/node_modules" },
     guarantee: [guarantee ?? "at-least-once"],
+    // kafkajs delivers some records of aborted transactions that overlap, which breaks exactly-once.
+    ...(guarantee !== undefined && extname(file) === ".cjs" && { skip: ["aborted-input"] }),
     ...output.description,
   };
   const run = (source: string) =>
@@ -45,7 +47,8 @@ export function describeMutants({ file, output, guarantee, mutants }: Subject): 
     test("correct", async () => {
       const outcome = await run(correct);
       expectPass(outcome);
-      if (guarantee === "exactly-once") expect(outcome.truth.duplicated).toBe(0);
+      if (guarantee === "exactly-once")
+        expect(outcome.truth).toMatchObject({ duplicated: 0, aborted: 0 });
     });
 
     for (const [name, { edits, harm = "missing" }] of Object.entries(mutants)) {

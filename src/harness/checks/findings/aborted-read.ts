@@ -1,9 +1,9 @@
 import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { clientFix } from "./fix.ts";
+import { clientFix, generalFix } from "./fix.ts";
 import { isReadable, journeysOf } from "../evidence/journeys.ts";
 import type { RunEvidence } from "./check.ts";
-import type { Findings } from "./findings.ts";
+import type { Findings, Incident } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 
 /** Finds the records of aborted transactions that were delivered to a read_uncommitted consumer. */
@@ -35,12 +35,14 @@ export function findAbortedOutputs(
   const isForbidden = failingKinds.includes("aborted-read");
   if (!isForbidden) excuseAbortedInput(evidence, deliveries, findings);
   const hasAbortedRead = (log: LogIndex) => findings.talliesOf(log, "aborted-read").length > 0;
-  if (arrivals === null || !evidence.logs.all.some(hasAbortedRead)) return;
+  if (arrivals === null) return;
   const { ids, acceptedMs, variants } = deliveries;
+  const isAborted = (input: number): boolean => variants.get(input) === "aborted";
+  const mayBeAborted = evidence.logs.all.some(hasAbortedRead);
   const arrived = new Set(
     arrivals.sinks
       .flatMap(({ inputs }) => inputs)
-      .filter((input) => isForbidden || variants.get(input) !== "aborted"),
+      .filter((input) => (isAborted(input) ? isForbidden : mayBeAborted)),
   );
   for (const [index, { copies }] of journeysOf(evidence, arrivals, [...arrived])) {
     for (const { log, offset } of copies) {
@@ -48,13 +50,28 @@ export function findAbortedOutputs(
       const isCommittedToo = copies.some(
         (copy) => copy.log.topic === log.topic && isReadable(copy),
       );
-      if (read === undefined || isCommittedToo) continue;
-      read.replaced.add(offset);
+      const isAbortedInput = isAborted(index) && log === evidence.logs.ofInput(deliveries, index);
+      if (isCommittedToo || (read === undefined && !isAbortedInput)) continue;
+      read?.replaced.add(offset);
       findings
-        .tally({ ...read.incident, isEndToEnd: true })
+        .tally({ ...(read?.incident ?? unfilteredIn(log)), isEndToEnd: true })
         .addId(ids[index], offset, acceptedMs[index] ?? 0);
     }
   }
+}
+
+/** Under read_committed, the broker returns aborted records too, and the client must drop them (KIP-98). */
+function unfilteredIn(log: LogIndex): Incident {
+  const cause = { code: "aborted-not-dropped" } as const;
+  const explanation = { fault: null, cause, fix: generalFix("replace-client") };
+  return {
+    kind: "aborted-read",
+    severity: "warning",
+    log,
+    clientId: null,
+    group: null,
+    explanation,
+  };
 }
 
 /** The run has aborted these inputs itself, so they do not show that the application's real input has transactions. */

@@ -13,19 +13,22 @@ async function linesOf(script: Script, runEvents: RunEvent[], guarantee: Guarant
 }
 
 describe("no-aborted-output", () => {
-  test.for<[Guarantee, number[], string[]]>([
+  test.for<[Guarantee, number[], string[], boolean?]>([
+    ["exactly-once", [0, 1, 2, 3], ["error aborted-not-dropped"], true],
+    ["exactly-once", [1, 2, 3], [], true],
+    ["at-least-once", [0, 1, 2, 3], [], true],
     ["exactly-once", [0, 1, 2, 3], ["error read-uncommitted"]],
     ["exactly-once", [1, 2, 3], ["warning read-uncommitted"]],
     ["at-least-once", [0, 1, 2, 3], []],
     ["ordered", [1, 2, 0, 3], []],
   ])(
-    "under %s, the outputs %j of which 0 was aborted give %j",
-    async ([guarantee, arrived, lines]) => {
+    "under %s, the outputs %j of which 0 was aborted give %j (case %#)",
+    async ([guarantee, arrived, lines, isReadCommitted = false]) => {
       const script = new Script();
       script.send(IDS.slice(0, 1), { ...FED, isTransactional: true });
       script.endTransaction("aborted");
       script.send(IDS.slice(1), FED);
-      script.fetch(0, 4, { isReadCommitted: false });
+      script.fetch(0, 4, { isReadCommitted });
       const events = delivered(arrived, { input: { isTopic: true } }).runEvents.map(
         (event): RunEvent =>
           event.kind === "input" && event.id === IDS[0]
