@@ -38,6 +38,8 @@ export function findAbortedOutputs(
   if (arrivals === null) return;
   const { ids, acceptedMs, variants } = deliveries;
   const isAborted = (input: number): boolean => variants.get(input) === "aborted";
+  const isAbortedIn = (log: LogIndex, input: number): boolean =>
+    isAborted(input) && log === evidence.logs.ofInput(deliveries, input);
   const mayBeAborted = evidence.logs.all.some(hasAbortedRead);
   const arrived = new Set(
     arrivals.sinks
@@ -50,8 +52,7 @@ export function findAbortedOutputs(
       const isCommittedToo = copies.some(
         (copy) => copy.log.topic === log.topic && isReadable(copy),
       );
-      const isAbortedInput = isAborted(index) && log === evidence.logs.ofInput(deliveries, index);
-      if (isCommittedToo || (read === undefined && !isAbortedInput)) continue;
+      if (isCommittedToo || (read === undefined && !isAbortedIn(log, index))) continue;
       read?.replaced.add(offset);
       findings
         .tally({ ...(read?.incident ?? unfilteredIn(log)), isEndToEnd: true })
