@@ -153,7 +153,7 @@ function describeReplay(directory: string, options: RunOptions): string[] {
   return lines;
 }
 
-/** A command whose output is hidden gets piped input, but no terminal: nobody would see its prompt or its watch mode. */
+/** A command whose output is hidden gets piped input, but no terminal: the user could not see its prompts. */
 function stdioOf({ json, verbose }: OutputFlags): RunOptions["stdio"] {
   if (verbose === true) return json === true ? "stderr" : "inherit";
   return isatty(0) ? "pipe" : "stdin";

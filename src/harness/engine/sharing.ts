@@ -13,11 +13,11 @@ import { redactorOf } from "./secrets.ts";
 
 const MAX_DEFAULT_JOBS = 4;
 
-/** What all trials of a run or an exploration have in common. */
+/** The job settings that are common to all trials of a run or an exploration. */
 export interface Jobs {
   /** The max number of trials at a time. */
   readonly count: number;
-  /** The names of what they share, such as "the dependency DATABASE_URL". Only the option `jobs` allows that. */
+  /** The names of the resources that they share, such as "the dependency DATABASE_URL". Only the option `jobs` allows that. */
   readonly shared: readonly string[];
   /** The options as they were given, with their placeholders. */
   readonly description: Description;
@@ -39,8 +39,9 @@ const USE_PLACEHOLDER = ", or give each job its own with {job} or {port}";
 
 /** `options` still have their placeholders. Throws INVALID_ARGUMENT if that many jobs would be in each other's way. */
 export function jobsOf(options: RunOptions): Jobs {
-  const count = jobCountOf(options.jobs, options);
-  const names = count === 1 ? [] : sharedResourcesOf(options).map(({ name }) => name);
+  const resources = sharedResourcesOf(options);
+  const count = jobCountOf(options, resources);
+  const names = count === 1 ? [] : resources.map(({ name }) => name);
   const sharedReset = names.includes(RESET) ? {} : null;
   const shared = names.map(redactorOf(options, process.env));
   return { count, shared, description: descriptionOf(options), sharedReset };
@@ -56,8 +57,8 @@ export function defaultJobsOf(
   return Math.max(1, Math.min(count, MAX_DEFAULT_JOBS));
 }
 
-function jobCountOf(requested: number | undefined, options: RunOptions): number {
-  const shared = sharedResourcesOf(options);
+function jobCountOf(options: RunOptions, shared: readonly Resource[]): number {
+  const { jobs: requested } = options;
   if (requested === undefined) {
     // The limit of a container is 0 or undefined if there is none.
     const bytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);

@@ -70,7 +70,7 @@ export class Team {
   readonly first = new Job(1);
   /** The job that has made all stop. */
   suspect: Job | null = null;
-  /** What the copies share although the description does not name it. Only the option `jobs` allows that. */
+  /** The undescribed servers, ports and files that the copies share. Only the option `jobs` allows that. */
   shared: readonly string[] = [];
   readonly #dependencies: TeamDependencies;
   readonly #config: RunConfig;

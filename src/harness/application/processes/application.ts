@@ -57,7 +57,7 @@ export interface ApplicationDependencies {
   readonly expireClients?: Target["expireClients"] | undefined;
 }
 
-/** What processes have open, and a second copy of them could not have for itself. */
+/** The open ports and files for which a second copy of the application would compete. */
 export interface Resources {
   /** The TCP ports on which they listen. */
   readonly ports: readonly number[];

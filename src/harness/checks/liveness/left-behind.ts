@@ -69,7 +69,7 @@ export class LeftBehind {
     if (event.kind === "step-begin") this.#steps = event.names;
     this.#mayBeExcused ||= isExcuse(event);
     if (this.#deliveries.justArrived.length > 0) this.#readArrivals(event.timeMs);
-    // A process may look for such inputs on a timer, which begins anew with each start.
+    // A process may look for such inputs on a timer, which restarts with the process.
     if (this.#starts.open.size > 0) this.#sinceMs = event.timeMs;
     // The call may have been a retry, after which the process waits for its timer again.
     if (event.kind === "dependency-call" && hasFailed(event)) this.#sinceMs = event.timeMs;

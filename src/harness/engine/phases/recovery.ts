@@ -35,7 +35,7 @@ export class Recovery {
     return this.#liveness.timeoutMs;
   }
 
-  /** What the sinks show so far. It is current for each reader that follows the timeline after this. */
+  /** The inputs that have arrived or were left behind. They are updated before any later reader of the timeline gets an event. */
   get sinks(): Pick<Liveness, "deliveries" | "leftBehind"> {
     return this.#liveness;
   }
