@@ -1,4 +1,4 @@
-import type { CallSummary } from "../faults/traffic-summary.ts";
+import type { CallSummary, OperationSummary } from "../faults/traffic-summary.ts";
 import type { DependencyCallEvent, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { Starts } from "./liveness/starts.ts";
@@ -27,7 +27,7 @@ export function isDelayed({ fault }: Call): boolean {
 }
 
 /** The calls with one operation to one dependency. */
-class OperationTraffic {
+class OperationTraffic implements OperationSummary {
   readonly name: string;
   readonly all = new Occurrences();
   carriesInput = false;
@@ -36,6 +36,10 @@ class OperationTraffic {
 
   constructor(name: string) {
     this.name = name;
+  }
+
+  get isSteady(): boolean {
+    return this.all.isSteady;
   }
 }
 
@@ -61,7 +65,7 @@ class DependencyTraffic implements CallSummary {
     const seen = [...this.byOperation.values()].sort((a, b) => b.all.count - a.all.count);
     const working = seen.filter(({ carriesInput, workCount }) => carriesInput || workCount > 1);
     // Before the first step, only their span shows that calls without an id recur.
-    return working.length > 0 ? working : seen.filter(({ all }) => all.isSteady);
+    return working.length > 0 ? working : seen.filter(({ isSteady }) => isSteady);
   }
 }
 

@@ -4,19 +4,17 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { FLUSH_DELAY_MS, restartApplication } from "./application-faults.ts";
 import type { ActiveRule, CallFilter, CallRule, DependencyCall } from "./dependency.ts";
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
-import type { DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
+import type { CallTrigger, DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
 import { scenarioRunOf } from "./play.ts";
 import { playRegistryFault } from "./schema-registry-steps.ts";
-import type { DependencyScenario } from "./selection.ts";
-import type { CallSummary } from "./traffic-summary.ts";
+import { type DependencyScenario, importanceOf } from "./selection.ts";
+import type { CallSummary, OperationSummary } from "./traffic-summary.ts";
 import type { StepContext } from "./step-context.ts";
 import { rebalance } from "./steps.ts";
 import { definitionOf, protocolOfError } from "./table.ts";
 
 /** How often a wait for a call checks whether the run is ending, and whether input is in flight. */
 const POLL_MS = 100;
-/** The HTTP methods and SQL statements that store nothing by themselves. */
-const NON_WRITES = /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK)$/;
 /** The SQL statements that take row locks as a rule. */
 const ROW_LOCKERS = /^(INSERT|UPDATE|DELETE|MERGE|WITH|COPY|CALL)$/;
 /** The faults that change nothing but a response. */
@@ -38,7 +36,7 @@ interface Hit {
 /** Plays the outcome that a scenario has for the protocol of the step's dependency. Resolves like `playDependencyStep`. */
 export async function playDependencyScenario(
   { outcomes, isForSchemaRegistry }: DependencyScenario,
-  { endpoint, timeoutMs }: ScenarioStep,
+  { endpoint, operation, timeoutMs }: ScenarioStep,
   context: StepContext,
 ): Promise<boolean> {
   const { application, log } = context;
@@ -48,7 +46,10 @@ export async function playDependencyScenario(
     const outcome = outcomes[protocol];
     if (outcome === undefined || name !== (endpoint ?? name)) continue;
     const trigger = { endpoint: name, timeoutMs };
-    return playOutcome({ trigger, ...outcome }, outcomes.tcp, context);
+    const play = (aim?: { operation: string }): Promise<boolean> =>
+      playOutcome({ trigger: { ...trigger, ...aim }, ...outcome }, outcomes.tcp, context);
+    // A write may have ceased since the step was planned, as one that recovers from an earlier fault does.
+    return (operation !== undefined && (await play({ operation }))) || play();
   }
   log(`The scenario is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`, true);
   return true;
@@ -64,7 +65,7 @@ async function playOutcome(
   if (!isDeadlock(fault) || forTcp === undefined) return playDependencyStep(step, context);
   const calls = context.application?.calls?.get(trigger.endpoint);
   const mayLock =
-    calls === undefined || calls.operations.some(({ name }) => ROW_LOCKERS.test(name));
+    calls === undefined || operationsOf(trigger, calls).some(({ name }) => ROW_LOCKERS.test(name));
   if (mayLock && (await playDependencyStep(step, context))) return true;
   return playDependencyStep({ trigger, ...forTcp }, context);
 }
@@ -135,16 +136,16 @@ function obstacleTo(
  */
 function filtersOf({ trigger, fault }: DependencyStep, calls?: CallSummary): CallFilter[] {
   const any = { endpoint: trigger.endpoint, operation: trigger.operation };
-  const rankOf = ({ name, carriesInput }: CallSummary["operations"][number]): number => {
-    // Inside a transaction, only COMMIT has an effect that outlasts its connection.
-    const isDecisive = name === "COMMIT" && fault.kind === "dependency-lost-response";
-    return (carriesInput ? 4 : 0) + (isDecisive ? 2 : 0) + (NON_WRITES.test(name) ? 0 : 1);
-  };
-  const [best] = (calls?.operations ?? [])
-    .filter(({ name }) => name === (trigger.operation ?? name))
-    .sort((a, b) => rankOf(b) - rankOf(a));
-  if (best === undefined) return [any];
+  const rankOf = ({ name, carriesInput }: OperationSummary): number =>
+    (carriesInput ? 4 : 0) + importanceOf(name, fault);
+  const [best] = operationsOf(trigger, calls).sort((a, b) => rankOf(b) - rankOf(a));
+  if (best === undefined || (best.name === any.operation && !best.carriesInput)) return [any];
   return [{ ...any, operation: best.name, input: best.carriesInput ? "any" : undefined }, any];
+}
+
+/** Returns the operations so far that a trigger can select. */
+function operationsOf({ operation }: CallTrigger, calls?: CallSummary): OperationSummary[] {
+  return (calls?.operations ?? []).filter(({ name }) => name === (operation ?? name));
 }
 
 /** Returns the filters for the calls that make the application's work durable, and then for any call. */

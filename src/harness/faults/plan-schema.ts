@@ -95,6 +95,7 @@ const wait = z.union(
 const scenarioStep: z.ZodType<ScenarioStep> = input({
   scenario: name,
   endpoint: name.optional(),
+  operation: name.optional(),
   process: name.optional(),
   ...aim,
   seed: z.int().optional(),

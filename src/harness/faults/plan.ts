@@ -32,6 +32,8 @@ export interface ScenarioStep extends ScenarioAim {
   readonly scenario: string;
   /** For a scenario on a dependency, the name of that dependency. Default: the first one to which it applies. */
   readonly endpoint?: string | undefined;
+  /** For a scenario on a dependency, the {@link CallTrigger.operation} to hit. If no such call comes in time, another is hit. */
+  readonly operation?: string | undefined;
   /** For `application-crash`, the process or Compose service to kill. Default: the sender of a request. */
   readonly process?: string | undefined;
   /** The time without faults after the step. Without a pause, no request slips through before the next step. */

@@ -1,7 +1,7 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
 import { type DependencyProtocol, SCHEMA_REGISTRY } from "./dependency.ts";
-import { type DependencyStep, isFaultStep, type PlanStep } from "./plan.ts";
+import { type DependencyFault, type DependencyStep, isFaultStep, type PlanStep } from "./plan.ts";
 import type { CallSummary, Interval } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
@@ -39,6 +39,8 @@ const FIRST_FOR_SERVICES: readonly string[] = [
 
 /** The shortest wait for a request. Clients commit offsets automatically every 5 seconds. */
 const MIN_REQUEST_TIMEOUT_MS = 12_000;
+/** The HTTP methods and SQL statements that store nothing by themselves. */
+const NON_WRITES = /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK)$/;
 
 /** A scenario that is played for each dependency whose protocol has an outcome in it. It holds no Kafka request. */
 export interface DependencyScenario extends Omit<Scenario, "play"> {
@@ -70,6 +72,12 @@ export interface TrafficView {
 export interface Writer {
   readonly isAcksAll: boolean;
   readonly topic: string;
+}
+
+/** A dependency at which a scenario aims, and perhaps one of its operations. */
+export interface CallAim {
+  readonly calls: CallSummary;
+  readonly operation?: string;
 }
 
 /** A scenario that a run is to play. */
@@ -160,13 +168,29 @@ export function isForWrites({ apis }: AnyScenario): boolean {
   return apis.join() === "Produce";
 }
 
-/** Returns the dependencies at which a scenario aims: those that have had a call, in a protocol for which it has an outcome. */
-export function dependenciesFor(scenario: AnyScenario, traffic: TrafficView): CallSummary[] {
+/**
+ * Returns the aims of a scenario on dependencies: each one that has had a call, in a protocol for which it has an
+ * outcome. One with several kinds of write has an aim for each, so that a careful write cannot hide a careless one.
+ */
+export function callsFor(scenario: AnyScenario, traffic: TrafficView): CallAim[] {
   if (!("outcomes" in scenario)) return [];
-  return [...traffic.calls.values()].filter(
-    ({ name, protocol }) =>
-      protocol in scenario.outcomes && (name === SCHEMA_REGISTRY) === isForSchemaRegistry(scenario),
-  );
+  return [...traffic.calls.values()].flatMap((calls): CallAim[] => {
+    const outcome = scenario.outcomes[calls.protocol];
+    const isRegistry = calls.name === SCHEMA_REGISTRY;
+    if (outcome === undefined || isRegistry !== isForSchemaRegistry(scenario)) return [];
+    const writes = calls.operations.filter(
+      ({ name, isSteady }) => isSteady && importanceOf(name, outcome.fault) > 0,
+    );
+    if (isRegistry || writes.length <= 1) return [{ calls }];
+    return writes.map(({ name }) => ({ calls, operation: name }));
+  });
+}
+
+/** Returns 0 for an operation that stores nothing, 1 for a write, and 2 for the one at which a fault does the most harm. */
+export function importanceOf(operation: string, { kind }: DependencyFault): number {
+  // Inside a transaction, only COMMIT has an effect that outlasts its connection.
+  if (operation === "COMMIT" && kind === "dependency-lost-response") return 2;
+  return NON_WRITES.test(operation) ? 0 : 1;
 }
 
 export function isForSchemaRegistry(scenario: AnyScenario | undefined): boolean {

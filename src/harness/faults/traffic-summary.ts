@@ -8,7 +8,16 @@ export interface CallSummary {
   /** Whether the server has responded to no call, as one that collects logs or metrics. */
   readonly isSilent: boolean;
   /** Those that recur while input flows, unlike the ones of a start-up. The most frequent first. */
-  readonly operations: readonly { readonly name: string; readonly carriesInput: boolean }[];
+  readonly operations: readonly OperationSummary[];
+}
+
+/** The calls to a dependency that have one HTTP method, or one first keyword of SQL. */
+export interface OperationSummary {
+  readonly name: string;
+  /** Whether one of them has carried the id of an input. */
+  readonly carriesInput: boolean;
+  /** Whether there have been many over some time, unlike those with which the application handles one error. */
+  readonly isSteady: boolean;
 }
 
 /** When and how often the application sends some kind of request. */

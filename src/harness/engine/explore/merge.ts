@@ -130,7 +130,8 @@ function mergeSurveys(surveys: readonly Survey[]): Survey | null {
     ),
     scenarios: distinctBy(
       surveys.flatMap((each) => each.scenarios),
-      ({ name, topic, endpoint, process }) => [name, topic, endpoint, process].join(),
+      ({ name, topic, endpoint, operation, process }) =>
+        [name, topic, endpoint, operation, process].join(),
     ),
   };
 }

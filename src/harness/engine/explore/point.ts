@@ -112,6 +112,7 @@ export function scenarioPointOf(
     description,
     topic,
     endpoint,
+    operation,
     process,
     isOptional = false,
     isDefault,
@@ -121,7 +122,8 @@ export function scenarioPointOf(
   }: SurveyedScenario,
   { seed, outageMs }: Settings,
 ): SearchPoint {
-  const aim = endpoint ?? process ?? topic;
+  const aim =
+    operation === undefined ? (endpoint ?? process ?? topic) : `${operation} at ${endpoint}`;
   const subject = aim === undefined ? "Scenario" : `Scenario for ${aim}`;
   const [id, isRoutine] = [`${subject}: ${name}`, name === "application-restart"];
   const pauseMs = isRoutine ? LONG_PAUSE_MS : PAUSE_MS;
@@ -132,7 +134,9 @@ export function scenarioPointOf(
     description,
     source: null,
     faultCount: 1,
-    steps: [{ scenario: name, topic, endpoint, process, seed, outageMs, timeoutMs, pauseMs }],
+    steps: [
+      { scenario: name, topic, endpoint, operation, process, seed, outageMs, timeoutMs, pauseMs },
+    ],
     traits: null,
     group: id,
     rank: scenarioRankOf(name, isDefault),

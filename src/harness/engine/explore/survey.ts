@@ -10,7 +10,7 @@ import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
 import {
   type AnyScenario,
-  dependenciesFor,
+  callsFor,
   isDefaultIn,
   isForSchemaRegistry,
   programsFor,
@@ -70,6 +70,8 @@ export interface SurveyedScenario {
   readonly topic?: string | undefined;
   /** The name of the dependency, for a scenario on one. */
   readonly endpoint?: string | undefined;
+  /** One of several kinds of write to that dependency. */
+  readonly operation?: string | undefined;
   /** The name of the program, for a crash of one among several. */
   readonly process?: string | undefined;
   /** Whether the calls that it aims at may be those of a start, so that it need not hit. */
@@ -232,8 +234,9 @@ function aimsOf(
       process,
       timeoutMs: requestTimeoutOf(traffic, apis),
     })),
-    ...dependenciesFor(scenario, traffic).map((calls) => ({
+    ...callsFor(scenario, traffic).map(({ calls, operation }) => ({
       endpoint: calls.name,
+      operation,
       isOptional: !calls.interval.isSteady && !isForSchemaRegistry(scenario),
       timeoutMs: timeoutOf(calls.interval),
     })),

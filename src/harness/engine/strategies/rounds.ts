@@ -4,7 +4,7 @@ import { Traffic } from "../../checks/traffic.ts";
 import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
 import {
   type AnyScenario,
-  dependenciesFor,
+  callsFor,
   isForSchemaRegistry,
   isForWrites,
   programsFor,
@@ -121,7 +121,9 @@ export class Rounds implements Strategy {
     const isOwed = (point: ScenarioPoint): boolean =>
       (!hasSink && point.steps[0].endpoint === undefined) || this.#recurs(point);
     return this.#selected.flatMap((selected) =>
-      this.#pointsOf(selected).filter((point) => selected.isNamed || isOwed(point)),
+      this.#pointsOf(selected).filter(
+        (point) => (selected.isNamed && point.steps[0].operation === undefined) || isOwed(point),
+      ),
     );
   }
 
@@ -249,9 +251,9 @@ export class Rounds implements Strategy {
     const scenario = this.#scenarioOf(name);
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
     if ("outcomes" in scenario) {
-      return dependenciesFor(scenario, this.#traffic).map(({ name: endpoint }) => ({
-        id: `${name} at ${endpoint}`,
-        steps: [{ scenario: name, endpoint }],
+      return callsFor(scenario, this.#traffic).map(({ calls: { name: endpoint }, operation }) => ({
+        id: `${name} at ${endpoint}${operation === undefined ? "" : ` on ${operation}`}`,
+        steps: [{ scenario: name, endpoint, operation }],
       }));
     }
     return [

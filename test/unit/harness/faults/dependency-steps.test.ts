@@ -55,6 +55,7 @@ function setUp({
     operations: operations.map((each) => ({
       name: each.replace("+", ""),
       carriesInput: each.endsWith("+"),
+      isSteady: true,
     })),
   };
   const player = new PlanPlayer({
@@ -88,6 +89,20 @@ describe("the call that gets a fault", () => {
     const { rules, play } = setUp({ operations });
     await play({ scenario });
     expect(rules[0]).toMatchObject(expected);
+  });
+
+  test("is the write that the step names, although another is more frequent", async () => {
+    const { rules, play } = setUp({ operations: ["INSERT+", "WITH"] });
+    await play({ scenario: "dependency-error", operation: "WITH" });
+    expect(new Set(rules.map(({ operation }) => operation))).toEqual(new Set(["WITH"]));
+  });
+
+  test("is another write if the one that the step names has ceased", async () => {
+    const isHit = ({ operation }: CallRule) => operation === "INSERT";
+    const { rules, results, play } = setUp({ operations: ["INSERT+", "UPDATE"], isHit });
+    await play({ scenario: "dependency-reset", operation: "UPDATE", timeoutMs: 1 });
+    expect(rules.map(({ operation }) => operation)).toEqual(["UPDATE", "INSERT"]);
+    expect(results).toMatchObject([{ metTraffic: true }]);
   });
 
   test("is any call if none with an id comes", async () => {

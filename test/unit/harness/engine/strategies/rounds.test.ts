@@ -272,6 +272,35 @@ describe("a dependency", () => {
     expect(finishRound()).toEqual(names);
   });
 
+  /** Returns calls to PostgreSQL with one operation, a second apart. */
+  const statements = (operation: string, count: number) =>
+    Array.from({ length: count }, (_, input) => {
+      const call = { protocol: "postgresql", operation, startMs: 1_000 * input };
+      return { ...callTo("db", [input]), ...call } as RunFact;
+    });
+
+  test.for([
+    ["dependency-error", ["INSERT", "WITH"]],
+    ["dependency-lost-response", ["INSERT", "COMMIT", "WITH"]],
+  ] as const)("gets %s at each write that recurs", ([name, operations]) => {
+    const { append, rounds, next } = setUp(name, options);
+    const counts = { SELECT: 9, INSERT: 8, COMMIT: 7, WITH: 6, DELETE: 1 };
+    for (const [operation, count] of Object.entries(counts))
+      statements(operation, count).forEach(append);
+    expect(rounds.planned()).toHaveLength(operations.length);
+    expect(operations.map(() => next()[0]?.operation)).toEqual(operations);
+    expect(next()).toEqual([]);
+  });
+
+  test("is not owed a step for a write that begins to recur after the last round", () => {
+    const { append, rounds, finishRound } = setUp("dependency-error", options);
+    for (const operation of ["INSERT", "UPDATE"]) statements(operation, 5).forEach(append);
+    finishRound();
+    rounds.beginLast();
+    statements("DELETE", 5).forEach(append);
+    expect(rounds.planned().map(({ id }) => id.split(" ").at(-1))).toEqual(["INSERT", "UPDATE"]);
+  });
+
   test("that is the schema registry has its own scenario, which is not mentioned before a call", () => {
     const { append, rounds, finishRound } = setUp("default", options);
     expect([...rounds.fromSets, ...finishRound()].join()).not.toContain("schema-registry");
