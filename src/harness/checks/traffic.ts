@@ -53,7 +53,7 @@ export class Traffic implements TrafficView {
   readonly fetchedPartitions = new Map<string, Set<number>>();
   /** The configs of the written topics, as far as they have been read. */
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
-  /** The longest timeout that a client has announced. */
+  /** The longest session or transaction timeout that a client has announced. */
   maxTimeoutMs = 0;
   /** The shortest that a member of a group has announced, or 0. */
   readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
@@ -225,7 +225,7 @@ export class Traffic implements TrafficView {
     process: ProcessTraffic,
   ): void {
     this.#addOccurrence(api, timestampMs);
-    this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
+    if (api !== "Produce") this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
     if (sender.pollIntervalMs !== undefined) {
       const known = this.memberTimeouts;
       known.sessionMs = Math.min(known.sessionMs || Infinity, sender.timeoutMs);

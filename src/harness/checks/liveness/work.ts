@@ -4,6 +4,7 @@ import { Aggregate } from "../aggregate.ts";
 import { Deliveries } from "../deliveries.ts";
 import { Traffic } from "../traffic.ts";
 import { LeftBehind } from "./left-behind.ts";
+import { RequestTimeout } from "./request-timeout.ts";
 import { Starts } from "./starts.ts";
 
 /** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
@@ -23,6 +24,7 @@ export class Work {
   readonly leftBehind = new LeftBehind(this.deliveries, this.starts);
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
+  readonly #requestTimeout = new RequestTimeout();
   #run: RunBeginEvent | undefined;
   #hasHadFault = false;
   /** The longest time that an input took to arrive before the first fault. */
@@ -72,7 +74,8 @@ export class Work {
       run.isClusterShared && traffic.intervalOf(["ConsumerGroupHeartbeat"]) !== null
         ? BROKER_SESSION_TIMEOUT_MS
         : 0;
-    const clientMs = Math.max(traffic.maxTimeoutMs, sessionMs) + marginMs;
+    const clientMs =
+      Math.max(traffic.maxTimeoutMs, this.#requestTimeout.timeoutMs, sessionMs) + marginMs;
     const ownMs = Math.max(
       minMs,
       clientMs,
@@ -84,6 +87,7 @@ export class Work {
   read(event: RunEvent): void {
     const { traffic, deliveries, aggregate, starts, leftBehind } = this;
     for (const reader of [traffic, deliveries, aggregate, starts, leftBehind]) reader.read(event);
+    this.#requestTimeout.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
     else if (event.kind === "input")

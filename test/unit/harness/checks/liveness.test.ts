@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { verdictOf } from "../../../../src/harness/checks/verdict.ts";
 import { LIVENESS_WORDS } from "../../../../src/harness/report/liveness.ts";
 import type { FailoverGoal, RunFact } from "../../../../src/harness/timeline/run-events.ts";
-import { type RunChanges, ScriptedRun } from "./support/scripted-run.ts";
+import { requestFacts, type RunChanges, ScriptedRun } from "./support/scripted-run.ts";
 
 const RECOVERED = { state: "recovered" };
 const HELD = { stalls: [], doubts: [], hasRecoveryEnded: true };
@@ -293,6 +293,61 @@ describe("slow-is-not-stalled", () => {
     run.accept(0);
     run.wait("recovery", (second) => (second < 100 ? step(run, second) : work(run)));
     expect([run.liveness.lastStatus, run.waitedMs]).toEqual([RECOVERED, 100_000]);
+  });
+
+  describe("a request timeout of ten minutes", () => {
+    const IGNORED = { fault: "blackhole", errors: null } as const;
+
+    function patient(): ScriptedRun {
+      const run = pipeline();
+      run.send("Produce", { timeoutMs: 600_000 });
+      return run;
+    }
+
+    test("counts as a minute if no client waits for a response", () => {
+      const run = patient();
+      run.send("Produce", { fault: "drop-response", errors: null });
+      run.send("Produce", { ...IGNORED, acks: 0 });
+      run.accept(0);
+      expect([run.wait("end").state, run.waitedMs]).toEqual(["overdue", 76_000]);
+    });
+
+    test.for(["Produce", "Metadata"])("counts in full if a %s request is ignored", (api) => {
+      const run = patient();
+      run.send(api, IGNORED);
+      expect(run.wait("recovery", (second) => work(run, () => second > 100))).toEqual(RECOVERED);
+    });
+
+    test("counts for as long as a response was delayed", () => {
+      const run = patient();
+      const [arrival, response] = requestFacts("Produce", run.nowMs, { fault: "delay-response" });
+      run.append(arrival!);
+      run.tick(100);
+      expect(run.liveness.timeoutMs).toBe(615_000);
+      run.append(response!);
+      expect(run.liveness.timeoutMs).toBe(175_000);
+    });
+
+    test.for([
+      ["application", 75_000],
+      ["the application", 75_000],
+      ["other", 615_000],
+    ] as const)("after an exit, for a request of %s, gives %i ms", ([process, timeoutMs]) => {
+      const run = patient();
+      const facts = requestFacts("Produce", run.nowMs, { ...IGNORED, process });
+      run.restart();
+      for (const fact of facts) run.append(fact);
+      expect(run.liveness.timeoutMs).toBe(timeoutMs);
+    });
+
+    test("counts in full while the node of a request is down", () => {
+      const run = patient();
+      const request = { api: "Produce", server: "leader", topic: "orders", partition: 0 };
+      const goal = { downNode: 2, groups: [], transactionalIds: [], isAcksAll: true, ...request };
+      const retry = (second: number) => second === 600 && run.send("Produce");
+      expect(run.wait({ goal: "failover", ...goal }, retry)).toEqual(RECOVERED);
+      expect(run.liveness.timeoutMs).toBe(75_000);
+    });
   });
 
   test("on a shared cluster, the timeout exceeds the session of a member of the consumer protocol", () => {

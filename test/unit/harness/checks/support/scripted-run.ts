@@ -3,6 +3,7 @@ import {
   type LivenessResult,
 } from "../../../../../src/harness/checks/liveness/liveness.ts";
 import type { WaitStatus } from "../../../../../src/harness/checks/liveness/types.ts";
+import type { ActionName } from "../../../../../src/intercept/faults/actions.ts";
 import type {
   DescriptionEvent,
   RunBeginEvent,
@@ -21,6 +22,8 @@ export interface RequestOptions {
   readonly pollIntervalMs?: number;
   /** The errors of the response, or null for none. Default: a success. */
   readonly errors?: readonly string[] | null;
+  /** The action of the fault that it gets. */
+  readonly fault?: ActionName;
   readonly clientId?: string;
   readonly process?: string;
 }
@@ -43,7 +46,7 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
     clientId,
     correlationId: 1,
     timestampMs,
-    fault: null,
+    fault: options.fault === undefined ? null : { id: 1, action: options.fault },
     errors: null,
     topics: [{ topic, partitions: [partition] }],
     groups: group === undefined ? [] : [group],
