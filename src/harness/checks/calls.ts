@@ -8,8 +8,11 @@ import { Occurrences } from "./occurrences.ts";
 export type Call = Extract<RunEvent, DependencyCallEvent>;
 
 /** Whether the application got an error or no response. A status such as 404 is a regular result. */
-export function hasFailed({ protocol, status, fault, effect, abandonedMs }: Call): boolean {
+export function hasFailed(call: Call): boolean {
+  const { protocol, operation, status, fault, effect, abandonedMs } = call;
   if (abandonedMs !== undefined) return true;
+  // A connection that the server has accepted has no status. The effect of one without a response is unknown.
+  if (operation === "connect" && fault === null) return effect !== "none";
   if (protocol === "tcp")
     return fault === "drop-response" || (effect !== "applied" && effect !== "sent");
   if (status === null || fault === "error" || fault === "error-after-effect") return true;

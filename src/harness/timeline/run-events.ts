@@ -314,7 +314,7 @@ export interface DependencyCallEvent {
   /** The name of the dependency. */
   readonly endpoint: string;
   readonly protocol: "tcp" | "http" | "postgresql";
-  /** Such as `POST`, `INSERT` or `call`. It is `connect` for a connection that a fault has rejected. */
+  /** Such as `POST`, `INSERT` or `call`. It is `connect` for a connection to PostgreSQL, and for one that a fault has rejected. */
   readonly operation: string;
   /** The numbers of the inputs whose ids it carries. A `COMMIT` carries those of its transaction. */
   readonly inputs: readonly number[];

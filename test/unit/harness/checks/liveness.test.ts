@@ -256,6 +256,21 @@ describe("slow-is-not-stalled", () => {
     },
   );
 
+  test.for([
+    ["accepts is no retry", null, "none", 32_000],
+    ["closes without a response is a retry", null, "unknown", 62_000],
+    ["rejects is a retry", "down", "none", 62_000],
+  ] as const)("a connection that a database %s", ([, fault, effect, waitedMs]) => {
+    const run = pipeline();
+    const call = { endpoint: "db", protocol: "postgresql", operation: "connect" } as const;
+    const rest = { inputs: [], clientPort: 40_001, status: null, fault, effect };
+    run.wait("recovery", () => {
+      run.append({ kind: "dependency-call", startMs: run.nowMs, ...call, ...rest });
+      run.accept(0);
+    });
+    expect(run.waitedMs).toBe(waitedMs);
+  });
+
   test("a stall that ends before the application is stopped was a pause", () => {
     const run = pipeline();
     expect(run.wait("recovery", () => run.accept(0, 1, 2)).state).toBe("stalled");
