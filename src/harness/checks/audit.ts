@@ -166,7 +166,7 @@ function auditRun(
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
   const { liveness, arrivals, deliveries, wrongOutput, output } = run;
-  const { lagStall, pauses, blocks } = liveness;
+  const { lagStalls, pauses, blocks } = liveness;
   const { failOn = [], guarantee = [] } = options;
   const asked = { failOn, guarantee, failingKinds: failingKindsOf(options) };
   const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
@@ -174,7 +174,7 @@ function auditRun(
   for (const { onRun } of Object.values(CHECKS))
     onRun?.(
       evidence,
-      { stalls, lagStall, pauses, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
+      { stalls, lagStalls, pauses, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
       findings,
     );
   return [...run.doubts, ...doubts];

@@ -30,7 +30,7 @@ export interface Check {
 /** The results of the checks that read a run's events. */
 export interface RunEvidence {
   readonly stalls: readonly Stall[];
-  readonly lagStall: Stall | null;
+  readonly lagStalls: readonly Stall[];
   readonly pauses: readonly Pause[];
   readonly blocks: readonly Block[];
   readonly deliveries: Deliveries;

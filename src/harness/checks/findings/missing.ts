@@ -86,7 +86,7 @@ function withoutArrived(arrivals: Arrivals, journey: Journey): Journey {
 
 function addAbsentIds(
   evidence: Evidence,
-  { stalls, lagStall, failOn }: RunEvidence,
+  { stalls, lagStalls, failOn }: RunEvidence,
   arrivals: Arrivals,
   findings: Findings,
 ): void {
@@ -101,8 +101,8 @@ function addAbsentIds(
       const isPending = index > newestArrived || sightings.isAwaitingCommit(journey);
       return isPending ? tallyOfStall(evidence, stalls, stall, findings) : null;
     }
-    const isInLag = lagStall !== null && group === lagStall.group;
-    return isInLag && sightings.isAwaitingCommit(journey)
+    const lagStall = lagStalls.find((each) => each.group === group);
+    return lagStall !== undefined && sightings.isAwaitingCommit(journey)
       ? tallyOfStall(evidence, [lagStall], lagStall, findings)
       : null;
   };

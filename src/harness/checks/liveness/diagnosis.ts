@@ -38,11 +38,14 @@ export function findStall(wait: Progress, sinceFault: Progress, endMs: number): 
   return { state: "unknown", doubt: { code: "silent-writer", process: silent.name, waitedMs } };
 }
 
-/** `LivenessResult.lagStall` documents it. */
-export function findLagStall({ work, deadline }: Progress, endMs: number): Stall | null {
-  const lag = [...work.traffic.lags.values()].find(({ pending }) => pending > 0);
-  if (work.inputTopic !== null || lag === undefined) return null;
-  return stallOfGroup(work, { lastProgressMs: deadline.lastProgressMs, endMs }, lag.group);
+/** `LivenessResult.lagStalls` documents it. */
+export function findLagStalls({ work, deadline }: Progress, endMs: number): Stall[] {
+  if (work.inputTopic !== null) return [];
+  return [...work.traffic.lags.values()]
+    .filter(({ pending }) => pending > 0)
+    .map(({ group }) =>
+      stallOfGroup(work, { lastProgressMs: deadline.lastProgressMs, endMs }, group),
+    );
 }
 
 function stallsOf({ work, laggingGroups }: Progress, sinceFault: Progress, pause: Pause): Stall[] {

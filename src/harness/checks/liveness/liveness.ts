@@ -5,7 +5,7 @@ import type { Deliveries } from "../deliveries.ts";
 import { Blocks } from "./blocks.ts";
 import { CheckWait } from "./check-wait.ts";
 import { Completion } from "./completion.ts";
-import { findLagStall } from "./diagnosis.ts";
+import { findLagStalls } from "./diagnosis.ts";
 import { FailoverWait } from "./failover-wait.ts";
 import type { LeftBehind } from "./left-behind.ts";
 import type { Block, LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
@@ -16,10 +16,10 @@ import { Work } from "./work.ts";
 export interface LivenessResult {
   readonly stalls: readonly Stall[];
   /**
-   * The lag of the first lagging group when the last wait ended, if the input is no topic. It is a stall only if the audit finds
+   * The lag of each lagging group when the last wait ended, if the input is no topic. Each is a stall only if the audit finds
    * absent ids in it, because the timeline does not show which topic has an input.
    */
-  readonly lagStall: Stall | null;
+  readonly lagStalls: readonly Stall[];
   /** The pauses that exceeded the recovery timeout, and ended by themselves. */
   readonly pauses: readonly Pause[];
   readonly blocks: readonly Block[];
@@ -61,7 +61,7 @@ export class Liveness {
   readonly #failovers: WaitStatus[] = [];
   /** The status of the wait after all faults. */
   #atEnd: WaitStatus | null = null;
-  #lagStall: Stall | null = null;
+  #lagStalls: readonly Stall[] = [];
   #clusterProblems: readonly string[] = [];
 
   /** How long the application may make no progress. */
@@ -137,7 +137,7 @@ export class Liveness {
         ({ pending }) =>
           sinks?.arrivedCount !== 0 && !(pending === "inputs" && this.#mayHideOutput(sinks)),
       ),
-      lagStall: this.#lagStall,
+      lagStalls: this.#lagStalls,
       pauses: excuses.length > 0 ? [] : this.#pauses,
       blocks: excuses.length > 0 ? [] : this.#lastingBlocks(),
       doubts: [...general, ...excuses, ...doubts],
@@ -201,7 +201,7 @@ export class Liveness {
     // `Aggregate` decides what follows from it.
     if (wait instanceof CheckWait) return;
     this.#pauses.push(...wait.pauses);
-    if (wait instanceof DrainWait) this.#lagStall = findLagStall(wait, timeMs);
+    if (wait instanceof DrainWait) this.#lagStalls = findLagStalls(wait, timeMs);
     if (wait === this.#afterFault?.wait) this.#endRecovery(this.#afterFault, status, timeMs);
     else if (wait instanceof LeftBehindWait) {
       if (status.state === "overdue") this.leftBehind.onOverdue();

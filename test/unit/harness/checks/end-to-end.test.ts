@@ -385,6 +385,8 @@ describe("stalled", () => {
   ])("of a group behind an HTTP feed %s", async ([, arrived, lines]) => {
     const run = new ScriptedRun({ source: { name: "http://shop", topic: null } }, 1_100);
     run.send("Fetch", { process: "forwarder", group: "billing" });
+    // Another group lags too, and is measured first.
+    run.lags.set("metrics", { pending: 1, committed: 0 });
     run.lags.set("billing", { pending: 2, committed: 2 });
     run.accept(0, 0, 0, 0);
     run.wait("end", () => run.deliver((_, input) => arrived.includes(input)));
