@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { IrregularVariant } from "../../../../src/harness/timeline/variants.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
 import { Script } from "./support/script.ts";
+import type { RunChanges } from "./support/scripted-run.ts";
 
 /** A run that has had a fault and a recovery, and whose scenario has then sent an irregular input to partition 0. */
 class IrregularRun extends PipelineRun {
@@ -11,8 +12,8 @@ class IrregularRun extends PipelineRun {
   readonly irregular: number;
   readonly after: number;
 
-  constructor(variant: IrregularVariant = "truncated", sinks?: string[]) {
-    super(sinks);
+  constructor(variant: IrregularVariant = "truncated", sinks?: string[], changes: RunChanges = {}) {
+    super(sinks, {}, changes);
     const write = (inputs: number[]) => sinks?.length === 0 || this.write(inputs);
     write(this.feed(0, 1));
     this.endBaseline();
@@ -115,6 +116,56 @@ describe("blocked", () => {
   test("the exits that the run has requested are no crash loop", () => {
     const run = new IrregularRun();
     expect(run.waitForInput(() => run.restart(), 5).state).toBe("recovered");
+  });
+
+  describe("a consumer that is replaced", () => {
+    const TURN = ["JoinGroup", "Fetch", "LeaveGroup"];
+
+    /** Sends these requests every few seconds. The application goes on after 30 seconds. */
+    function rejoin({
+      apis = TURN,
+      everySeconds = 4,
+      count = Infinity,
+      partition = 0,
+      afterTurn = (_run: IrregularRun, _turn: number): unknown => undefined,
+      hasCommit = true,
+    }) {
+      const run = new IrregularRun("empty", undefined, { recoveryTimeoutMs: 60_000 });
+      if (hasCommit) run.commitUpTo([0]);
+      const status = run.waitForInput((second) => {
+        const turn = second / everySeconds;
+        if (!Number.isInteger(turn) || turn > count) return;
+        for (const api of apis) run.send(api, { group: "billing", partition });
+        afterTurn(run, turn);
+      }, 30);
+      return { run, status };
+    }
+
+    test("four times at one offset is blocked", () => {
+      const { run, status } = rejoin({});
+      expect(status).toMatchObject({ block: { input: run.irregular, sign: "rejoins" } });
+      expect(run.waitedMs).toBe(16_000);
+    });
+
+    test.for<[string, Parameters<typeof rejoin>[0]]>([
+      ["three times", { count: 3, everySeconds: 7, apis: [...TURN, "JoinGroup"] }],
+      ["in a quick series that ends", { count: 9, everySeconds: 1, apis: [...TURN, "JoinGroup"] }],
+      ["only by rebalances", { apis: ["JoinGroup", "Fetch"] }],
+      ["on another partition", { partition: 1 }],
+      ["without a commit that shows its offset", { hasCommit: false }],
+      ["with its process, at the request of the run", { afterTurn: (run) => run.restart() }],
+      [
+        "while its group advances",
+        { count: 6, afterTurn: (run, turn) => turn === 3 && run.commitUpTo([run.before]) },
+      ],
+      [
+        "while its output advances",
+        { count: 6, afterTurn: (run, turn) => turn === 3 && run.write([run.before]) },
+      ],
+      ["after it has committed the record", { afterTurn: (run) => run.commitUpTo([run.after]) }],
+    ])("%s is not blocked", ([, options]) => {
+      expect(rejoin(options).status.state).toBe("recovered");
+    });
   });
 
   test.for([

@@ -6,7 +6,7 @@ import type {
   SinkContentsEvent,
 } from "../../../../../src/harness/timeline/run-events.ts";
 import { Script } from "./script.ts";
-import { ScriptedRun } from "./scripted-run.ts";
+import { type RunChanges, ScriptedRun } from "./scripted-run.ts";
 
 type Output = readonly [input: number, content?: number];
 
@@ -17,12 +17,16 @@ export class PipelineRun extends ScriptedRun {
   readonly #nextOffsets: number[] = [];
 
   /** A sink whose name begins with "or " is an alternative. */
-  constructor(sinks = ["file:out"], source: Partial<DescriptionEvent["source"]> = {}) {
+  constructor(
+    sinks = ["file:out"],
+    source: Partial<DescriptionEvent["source"]> = {},
+    changes: RunChanges = {},
+  ) {
     const described = sinks.map((text) => {
       const name = text.replace("or ", "");
       return { name, topic: /^topic:(.*)/.exec(name)?.[1] ?? null, isAlternative: name !== text };
     });
-    super({ source, sinks: described, recoveryTimeoutMs: 5_000 }, 1_000);
+    super({ source, sinks: described, recoveryTimeoutMs: 5_000, ...changes }, 1_000);
     for (const { name } of described) this.#outputs.set(name, []);
     this.append({ kind: "phase", phase: "baseline" });
   }
