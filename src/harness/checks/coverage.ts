@@ -1,7 +1,8 @@
 // Rule `recorded-hit`: a fault has hit if the timeline shows that it met the application, and every planned one must hit.
-import { programOf, type RunEvent, type StepOutcome } from "../timeline/run-events.ts";
+import type { RunEvent, StepOutcome } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt } from "./doubt.ts";
+import { Programs } from "./programs.ts";
 
 /** The faults that a run has tested, as names of scenarios and kinds of fault. The lists are empty for `--faults none`. */
 export interface FaultCoverage {
@@ -32,9 +33,7 @@ export class Coverage implements EventReader {
     missed: new Map(),
     "nothing-to-test": new Map(),
   };
-  /** The processes that have run during the faults, without drivers, and those that a fault has ended. */
-  readonly #processes = { running: new Set<string>(), stopped: new Set<string>() };
-  #isStopping = false;
+  readonly #programs = new Programs();
 
   /** Returns the coverage of a run in several jobs: a step that any of them has planned must hit in one of them. */
   static union(jobs: readonly Coverage[]): Coverage {
@@ -45,7 +44,7 @@ export class Coverage implements EventReader {
       for (const outcome of ["hit", "missed", "nothing-to-test"] as const)
         for (const [id, name] of job.#ended[outcome]) union.#ended[outcome].set(id, name);
       for (const state of ["running", "stopped"] as const)
-        for (const name of job.#processes[state]) union.#processes[state].add(name);
+        for (const name of job.#programs[state]) union.#programs[state].add(name);
     }
     return union;
   }
@@ -63,7 +62,7 @@ export class Coverage implements EventReader {
       this.#planned.delete(event.id);
     } else if (event.kind === "step-end") {
       for (const { id, name } of event.steps) this.#ended[event.outcome].set(id, name);
-    } else this.#readProcess(event);
+    } else this.#programs.read(event);
   }
 
   hasHit(id: string): boolean {
@@ -75,7 +74,7 @@ export class Coverage implements EventReader {
     const hit = new Set(this.#ended.hit.values());
     if (this.#isShared) return { hit: [...hit], missed: [], untested: [], skipped: this.#skipped };
     const missed = new Set([...this.#named.filter((name) => !hit.has(name)), ...this.#owed()]);
-    const { running, stopped } = this.#processes;
+    const { running, stopped } = this.#programs;
     const spared = [...running].filter((name) => stopped.size > 0 && !stopped.has(name));
     return {
       hit: [...hit],
@@ -105,17 +104,6 @@ export class Coverage implements EventReader {
     ] as const;
     if (missed.length > 0) return doubts.filter(({ names }) => names.length > 0);
     return hit.length === 0 && untested.length > 0 ? [{ code: "no-fault-hit" }] : [];
-  }
-
-  #readProcess(event: RunEvent): void {
-    if (event.kind === "phase") this.#isStopping ||= event.phase === "stopping";
-    if (event.kind !== "process-start" && event.kind !== "process-exit") return;
-    if (event.isDriver === true || this.#isStopping) return;
-    const [{ running, stopped }, name] = [this.#processes, programOf(event.process)];
-    if (event.kind === "process-start") running.add(name);
-    else if (event.ownCode === undefined) stopped.add(name);
-    // A job has finished. A service would start again.
-    else if (event.ownCode === 0) running.delete(name);
   }
 
   /** Returns the names of the planned steps that have neither hit nor found nothing to test. */

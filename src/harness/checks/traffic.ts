@@ -2,9 +2,10 @@ import type { TrafficView, Writer } from "../faults/selection.ts";
 import type { Interval } from "../faults/traffic-summary.ts";
 import type { TopicFilter } from "../faults/types.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
-import { type GroupLagEvent, programOf, type RunEvent } from "../timeline/run-events.ts";
+import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
 import { Calls } from "./calls.ts";
 import { Occurrences } from "./occurrences.ts";
+import { Programs } from "./programs.ts";
 
 /** Stands for the instances whose connection had closed before its owner was found. */
 export const UNKNOWN_PROCESS = "the application";
@@ -45,7 +46,6 @@ export interface GroupTraffic {
 /** Learns from a timeline which processes use which APIs, topics and groups. */
 export class Traffic implements TrafficView {
   readonly processes = new Map<string, ProcessTraffic>();
-  readonly programs = new Set<string>();
   readonly groups = new Map<string, GroupTraffic>();
   /** The first Fetch request for each topic. */
   readonly firstFetchesMs = new Map<string, number>();
@@ -64,9 +64,14 @@ export class Traffic implements TrafficView {
   /** The last request that got a response, by its API and transactional id. */
   readonly #lastInTransaction = new Map<string, RequestLogEntry>();
   readonly #calls = new Calls();
+  readonly #programs = new Programs();
   readonly #apis = new Map<string, Occurrences>();
   /** The number of writes by topic, for those with acks=all and those without. */
   readonly #writtenTopics = new Map<boolean, Map<string, number>>();
+
+  get programs(): TrafficView["programs"] {
+    return this.#programs.running;
+  }
 
   get calls(): TrafficView["calls"] {
     return this.#calls.byEndpoint;
@@ -112,7 +117,7 @@ export class Traffic implements TrafficView {
 
   read(event: RunEvent): void {
     this.#calls.read(event);
-    this.#readProgram(event);
+    this.#programs.read(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
     else if (event.kind === "process-start") {
@@ -161,14 +166,6 @@ export class Traffic implements TrafficView {
 
   get #firstMs(): number {
     return Math.min(...Array.from(this.#apis.values(), ({ firstMs }) => firstMs));
-  }
-
-  #readProgram(event: RunEvent): void {
-    if (event.kind === "process-start" && event.isDriver !== true)
-      this.programs.add(programOf(event.process));
-    // A job has finished. A service would start again.
-    else if (event.kind === "process-exit" && event.ownCode === 0)
-      this.programs.delete(programOf(event.process));
   }
 
   #addRequest(request: RequestLogEntry, processName: string): void {

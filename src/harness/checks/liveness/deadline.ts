@@ -19,13 +19,13 @@ export class Deadline {
   readonly #starts: Start[] = [];
   #progressMs: number;
   #retryMs = -Infinity;
-  #resultDueMs: number;
+  #outputDueMs: number;
   #restartCount = 0;
 
   constructor(work: Work, beginMs: number) {
     this.#work = work;
     this.#progressMs = beginMs;
-    this.#resultDueMs = work.starts.resultDueMs;
+    this.#outputDueMs = work.starts.outputDueMs;
     for (const process of work.starts.open.keys()) this.#addStart(process);
   }
 
@@ -41,7 +41,7 @@ export class Deadline {
     const isRetrying = this.#retryMs > lastProgressMs + timeoutMs / 2;
     return Math.max(
       lastProgressMs + timeoutMs * (isRetrying ? RETRY_TIMEOUT_FACTOR : 1),
-      this.#resultDueMs,
+      this.#outputDueMs,
       ...this.#starts.map(({ beginMs, endMs }) => endMs ?? beginMs + starts.timeoutMs),
     );
   }
@@ -55,7 +55,7 @@ export class Deadline {
     if (event.kind === "process-start") {
       this.#addStart(event.process);
       this.#restartCount += 1;
-      if (this.#restartCount <= MAX_START_COUNT) this.#resultDueMs = this.#work.starts.resultDueMs;
+      if (this.#restartCount <= MAX_START_COUNT) this.#outputDueMs = this.#work.starts.outputDueMs;
     }
     if (event.kind === "dependency-call" && hasFailed(event)) this.#retryMs = event.timeMs;
     if (event.kind !== "request") return;
@@ -65,7 +65,7 @@ export class Deadline {
 
   onProgress(endMs: number): void {
     const { lastProgressMs } = this;
-    if (endMs > Math.max(lastProgressMs + this.#work.timeoutMs, this.#resultDueMs))
+    if (endMs > Math.max(lastProgressMs + this.#work.timeoutMs, this.#outputDueMs))
       this.pauses.push({ lastProgressMs, endMs });
     this.#progressMs = endMs;
   }

@@ -16,16 +16,16 @@ export class Starts {
   /** How long a start may take: the start timeout, and at least twice the longest start so far. */
   timeoutMs = 0;
   /**
-   * The latest restart has until then for a result: twice as long as the first start took. A process may be far from
-   * one when its start ends, as Kafka Connect is when it fetches its configs.
+   * The time by which output must reach a sink after the latest restart. A restart gets twice the time that the first start
+   * took until its first output. The first Fetch can come much earlier: Kafka Connect fetches its configs before it starts a task.
    */
-  resultDueMs = -Infinity;
+  outputDueMs = -Infinity;
   #firstBeginMs: number | null = null;
   /** The time from the first start to the first output in a sink. */
-  #untilResultMs: number | null = null;
+  #untilOutputMs: number | null = null;
 
   read(event: RunEvent): void {
-    this.#readResults(event);
+    this.#readOutputTimes(event);
     if (event.kind === "run-begin") this.timeoutMs = event.startTimeoutMs;
     else if (event.kind === "process-start") {
       const { process, timeMs: beginMs } = event;
@@ -44,12 +44,12 @@ export class Starts {
     }
   }
 
-  #readResults(event: RunEvent): void {
+  #readOutputTimes(event: RunEvent): void {
     if (event.kind === "process-start") {
       this.#firstBeginMs ??= event.timeMs;
-      if (this.#untilResultMs !== null) this.resultDueMs = event.timeMs + 2 * this.#untilResultMs;
+      if (this.#untilOutputMs !== null) this.outputDueMs = event.timeMs + 2 * this.#untilOutputMs;
     } else if (event.kind === "sink-read" && event.arrived.length > 0)
-      this.#untilResultMs ??= event.timeMs - (this.#firstBeginMs ?? event.timeMs);
+      this.#untilOutputMs ??= event.timeMs - (this.#firstBeginMs ?? event.timeMs);
   }
 
   #end(process: string, timeMs: number): void {

@@ -192,7 +192,7 @@ describe("slow-is-not-stalled", () => {
     { seconds: 160, expected: { ...HELD, pauses: [] } },
     { seconds: Infinity, expected: { stalls: [{ pending: "inputs" }] } },
   ])(
-    "a restart that fetches at once, and delivers after $seconds seconds, gets twice the time to the first result",
+    "a restart that fetches at once, and delivers after $seconds seconds, gets twice the time to the first output",
     ({ seconds, expected }) => {
       const run = new ScriptedRun();
       run.append({ kind: "process-start", process: "application" });
