@@ -1,5 +1,5 @@
 import type { Decoder } from "../codecs/decoder.ts";
-import type { Obstacle, OutputLine } from "../timeline/run-events.ts";
+import type { Obstacle, OutputEvent, OutputLine } from "../timeline/run-events.ts";
 import type { WrongOutput } from "./aggregate.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
@@ -104,7 +104,8 @@ function hasRun({ source }: Evidence): boolean {
   return false;
 }
 
-function keepRecent(lines: OutputLine[], line: OutputLine): void {
+function keepRecent(lines: OutputLine[], event: OutputEvent & OutputLine): void {
+  const line = { ...event, timeMs: event.printedMs ?? event.timeMs };
   if (lines.push(line) >= 2 * MAX_OUTPUT_LINES) lines.splice(0, MAX_OUTPUT_LINES);
 }
 

@@ -14,7 +14,7 @@ export function outputRecorderOf(
   clock: Pick<Clock, "nowMs">,
 ): (line: OutputLine) => void {
   let [allowance, lastMs] = [LINE_LIMIT.count, clock.nowMs()];
-  return ({ process, stream, text }) => {
+  return ({ timeMs, process, stream, text }) => {
     const nowMs = clock.nowMs();
     allowance = Math.min(LINE_LIMIT.count, allowance + (nowMs - lastMs) * LINE_LIMIT.perMs);
     lastMs = nowMs;
@@ -22,6 +22,6 @@ export function outputRecorderOf(
     allowance -= 1;
     // A secret that the truncation has split could not be recognized any more.
     const shown = redact(text.slice(0, MAX_REDACTED_LENGTH)).slice(0, MAX_LINE_LENGTH);
-    timeline.append({ kind: "output", process, stream, text: shown });
+    timeline.append({ kind: "output", process, stream, text: shown, printedMs: timeMs });
   };
 }

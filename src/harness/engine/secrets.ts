@@ -8,6 +8,7 @@ import type { RunOptions } from "./options.ts";
 import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
 import type { AuditReport } from "../report/types.ts";
 import { escapedInUrl } from "../application/delivery/common/request-step.ts";
+import type { Saved } from "../application/delivery/common/saved.ts";
 import { longFormOf } from "../application/dependency-option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
@@ -22,6 +23,8 @@ const NAME_VARIABLE = new RegExp(
 );
 /** A shorter value would occur in the text by chance. */
 const MIN_SECRET_LENGTH = 6;
+/** A word such as `accepted` or `PENDING`. Random letters are longer, or of mixed case. */
+const PLAIN_WORD = /^(?:[A-Za-z][a-z]{0,11}|[A-Z]{1,12})$/;
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|\\".*?\\"`;
 const SCHEME = "(?:Bearer|Basic) ";
 /** An option whose next argument is a secret. */
@@ -117,12 +120,14 @@ export function credentialRedactorOf(
  * Returns a function that hides the values that `setup` and the feed have appended to `saved` by the time of each call. A feed
  * may save thousands, so they are looked up by their beginning, and not compiled into a pattern.
  */
-export function savedRedactorOf(saved: readonly string[]): Redact {
+export function savedRedactorOf(saved: Readonly<Saved["secrets"]>): Redact {
   const [spellings, lengthsByStart] = [new Set<string>(), new Map<string, Set<number>>()];
   const startAt = (text: string, at: number): string => text.slice(at, at + MIN_SECRET_LENGTH);
   let knownCount = 0;
   return (text) => {
-    const added = saved.slice(knownCount).filter(({ length }) => length >= MIN_SECRET_LENGTH);
+    const added = saved
+      .slice(knownCount)
+      .flatMap(([name, value]) => (mayBeSecret(name, value) ? value : []));
     knownCount = saved.length;
     for (const each of added.flatMap((value) => [...spellingsOf(value), escapedInUrl(value)])) {
       spellings.add(each);
@@ -204,6 +209,12 @@ function distinctly(redact: Redact): Redact {
     if (!names.includes(name)) names.push(name);
     return name === names[0] ? shown : `${shown} (${names.indexOf(name) + 1})`;
   };
+}
+
+/** To hide a status would corrupt each sentence that has the same word. A password may be a word too, but its name tells. */
+function mayBeSecret(name: string, value: string): boolean {
+  if (value.length < MIN_SECRET_LENGTH) return false;
+  return !PLAIN_WORD.test(value) || SECRET_NAME.test(`_${name}`);
 }
 
 /** Thousands of saved serial numbers would otherwise hide a part of most ids and timestamps. */

@@ -3,6 +3,7 @@ import { parseAddress } from "../../base/address.ts";
 import { SystemClock } from "../../base/clock.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
+import type { Saved } from "../application/delivery/common/saved.ts";
 import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import { Dependencies } from "../application/dependencies/dependencies.ts";
@@ -10,7 +11,7 @@ import { SchemaRegistryRelay } from "../application/dependencies/schema-registry
 import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { processesOf, type Routes, sharedEnvironmentOf } from "../application/processes/spec.ts";
-import { type Saved, Setup } from "../application/processes/setup.ts";
+import { Setup } from "../application/processes/setup.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import { LikelyFindings } from "../checks/likely-findings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
@@ -141,7 +142,7 @@ export function partsOf(
       recovery,
       async setUp(run) {
         if (!(await setup.run(run))) return false;
-        outputs.saved.complete();
+        outputs.saved.endSetup();
         await tracker.afterSetup();
         return true;
       },
@@ -264,14 +265,15 @@ function applicationOf(
     env: { ...clientEnvironment, HOLDFAST_CONTROL_URL: controlUrl },
     onLine: (line) => {
       onLine(line);
-      saved.whenComplete(() => {
-        recordLine(line);
+      const timeMs = timeline.nowMs();
+      saved.whenKnown(() => {
+        recordLine({ ...line, timeMs });
         outputLog?.append(line);
       });
     },
     onOutput: isPrinted
       ? emit
-      : (text, stream) => saved.whenComplete(() => emit(hideSaved(text), stream)),
+      : (text, stream) => saved.whenKnown(() => emit(hideSaved(text), stream)),
     onWarning: (sentence) => announcer.notify(sentence),
     onCrash: () => timeline.append({ kind: "crash" }),
     expireClients: (expiry) => owned.target.expireClients(expiry),
@@ -297,7 +299,7 @@ function trackerOf(
     catchUp,
     env: routes.direct({ command: [], env: options.env ?? {} }).env,
     saved: saved.values,
-    secrets: saved.secrets,
+    secrets: saved,
     checkContext: commandContextOf(cluster, routes),
     mayCreateTopics: !cluster.isShared,
     schemaRegistryUrl: schemaRegistry.url,

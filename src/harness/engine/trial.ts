@@ -2,7 +2,7 @@ import { constants } from "node:os";
 import { SystemClock } from "../../base/clock.ts";
 import type { ApplicationExit, Resources } from "../application/processes/application.ts";
 import { processesOf } from "../application/processes/spec.ts";
-import { Saved } from "../application/processes/setup.ts";
+import { Saved } from "../application/delivery/common/saved.ts";
 import type { Capability } from "../faults/faults.ts";
 import { PLAN_VERSION, type PlanStep } from "../faults/plan.ts";
 import { writeReports } from "../report/files.ts";
@@ -144,7 +144,7 @@ async function exercise(
       );
   } finally {
     timer.cancel();
-    parts.saved.complete();
+    parts.saved.endSetup();
     announcer.enter("stopping");
     await tracker.stopFeed();
     await application.stop();

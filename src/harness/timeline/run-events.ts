@@ -226,10 +226,12 @@ export interface OutputEvent {
   readonly process: string;
   readonly stream: "stdout" | "stderr";
   readonly text: string;
+  /** When the line was read. It is recorded later if it may have a secret that is not known yet. Default: the time of the event. */
+  readonly printedMs?: number;
 }
 
 /** A line of the application's output, with its time. */
-export type OutputLine = Omit<OutputEvent, "kind"> & { readonly timeMs: number };
+export type OutputLine = Omit<OutputEvent, "kind" | "printedMs"> & { readonly timeMs: number };
 
 /** The options have chosen the faults of the run. The lists have names of scenarios and kinds of fault. */
 export interface FaultsChosenEvent {

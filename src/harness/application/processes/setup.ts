@@ -8,18 +8,16 @@ import {
   commandWithSaved,
   type SavedValues,
   savedFrom,
-  savedNamesOf,
   sendStep,
   withSaved,
 } from "../delivery/common/request-step.ts";
+import type { Saved } from "../delivery/common/saved.ts";
 import { reasonOf } from "../delivery/common/text.ts";
 import { runShell } from "../execution/shell.ts";
 import type { SetupStep } from "../options.ts";
 import { type Environment, type Routes, withBrokers } from "./spec.ts";
 
 const RETRY_MS = 250;
-/** Bounds the memory for an application that floods its output while it starts. */
-const MAX_DEFERRED_COUNT = 20_000;
 /** The failures that a server causes while it is starting. */
 const STILL_STARTING = [
   /\bECONNREFUSED\b|connection refused/i,
@@ -52,37 +50,6 @@ export interface SetupRun {
   readonly isUnderFaults: boolean;
   /** Called with the words that complete "waiting for". */
   readonly onWait: (subject: string) => void;
-}
-
-/** The values that the steps of a trial save. They are secrets. */
-export class Saved {
-  /** The latest value of each name. */
-  readonly values: Record<string, string> = {};
-  /** Every value so far, also one that a later step has replaced. */
-  readonly secrets: string[] = [];
-  #deferred: (() => void)[] | null;
-
-  constructor(steps: readonly SetupStep[] = []) {
-    this.#deferred = savedNamesOf(steps).length > 0 ? [] : null;
-  }
-
-  add(values: SavedValues): void {
-    Object.assign(this.values, values);
-    this.secrets.push(...Object.values(values));
-  }
-
-  /** Runs an action once all values are known. The application may print one before a step has received it. */
-  whenComplete(action: () => void): void {
-    if (this.#deferred === null) action();
-    else if (this.#deferred.push(action) > MAX_DEFERRED_COUNT) this.#deferred.shift();
-  }
-
-  /** Declares that no further value will be saved. */
-  complete(): void {
-    const actions = this.#deferred ?? [];
-    this.#deferred = null;
-    for (const action of actions) action();
-  }
 }
 
 /** Runs the steps of one trial. */

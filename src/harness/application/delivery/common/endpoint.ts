@@ -4,6 +4,7 @@ import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { validateTopicName } from "../../../../protocol/topic-names.ts";
 import type { Content } from "../../../checks/evidence/id-matcher.ts";
 import type { SavedValues } from "./request-step.ts";
+import type { Saved } from "./saved.ts";
 
 /** A place from which ids come, or at which they arrive. */
 export interface Endpoint {
@@ -40,7 +41,7 @@ export interface EndpointContext {
   /** The values that the option `setup` has saved so far. */
   readonly saved?: SavedValues;
   /** The values that reports must hide. A feed adds those that it saves. */
-  readonly secrets?: string[];
+  readonly secrets?: Pick<Saved, "addSecrets" | "expect">;
   /** The number of instances of the application, without its drivers. */
   readonly instanceCount: number;
   /** Returns the growing list of the requests that have taken effect at the webhook in a variable, with an Error for each unreadable one. */

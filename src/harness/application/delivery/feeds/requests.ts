@@ -1,4 +1,4 @@
-import { parseUrl } from "../common/endpoint.ts";
+import { type EndpointContext, parseUrl } from "../common/endpoint.ts";
 import {
   type RequestStep,
   type SavedValues,
@@ -25,7 +25,7 @@ export function requestFeedOf(requests: readonly RequestStep[]): FeedSpec {
     carries: "request",
     isPerRun: false,
     isPiped: false,
-    open: (inputs, { secrets = [] }) => new RequestFeed(requests, inputs, secrets),
+    open: (inputs, { secrets }) => new RequestFeed(requests, inputs, secrets),
   };
 }
 
@@ -35,26 +35,37 @@ class RequestFeed implements Feed {
   readonly reusedIds = new Set<string>();
   readonly #requests: readonly RequestStep[];
   readonly #inputs: Inputs;
-  readonly #secrets: string[];
+  /** Unset unless a request saves a secret. */
+  readonly #secrets: EndpointContext["secrets"];
+  /** Ends the wait for the first input's values. The application may print a token while it starts. */
+  readonly #endStart: (() => void) | undefined;
   readonly #exchanges = new Exchanges();
   /** The values that the responses of each input have had so far, by its fed id. */
   readonly #saved = new Map<string, SavedValues>();
   readonly #assignedIds = new Set<string>();
 
-  constructor(requests: readonly RequestStep[], inputs: Inputs, secrets: string[]) {
+  constructor(
+    requests: readonly RequestStep[],
+    inputs: Inputs,
+    secrets: EndpointContext["secrets"],
+  ) {
     this.#requests = requests;
     this.#inputs = inputs;
-    this.#secrets = secrets;
+    this.#secrets = savedNamesOf(requests).some((name) => name !== "id") ? secrets : undefined;
+    this.#endStart = this.#secrets?.expect();
   }
 
   send(id: string): Promise<Receipt> {
-    return this.#exchanges.run(async (signal) => {
+    const endWait = this.#secrets?.expect();
+    const sending = this.#exchanges.run(async (signal) => {
       for (const [index, request] of this.#requests.entries()) {
         await this.#sendOne(id, request, signal).catch((cause: unknown) => {
           throw new Error(`request ${index + 1}: ${reasonOf(cause)}`, { cause });
         });
       }
+      this.#endStart?.();
     });
+    return sending.finally(endWait);
   }
 
   idOf(id: string): string | null {
@@ -67,6 +78,7 @@ class RequestFeed implements Feed {
 
   close(): void {
     this.#exchanges.close();
+    this.#endStart?.();
   }
 
   async #sendOne(id: string, request: RequestStep, signal: AbortSignal): Promise<void> {
@@ -76,7 +88,7 @@ class RequestFeed implements Feed {
       { timeoutMs: TIMEOUT_MS, signal },
     );
     const { id: assigned, ...others } = values;
-    this.#secrets.push(...Object.values(others));
+    this.#secrets?.addSecrets(others);
     if (assigned !== undefined) {
       if (this.#assignedIds.has(assigned)) {
         this.reusedIds.add(assigned);

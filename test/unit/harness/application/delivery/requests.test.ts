@@ -10,6 +10,7 @@ import {
   type DeliveryOptions,
   deliverySpecOf,
 } from "../../../../../src/harness/application/delivery/spec.ts";
+import { Saved } from "../../../../../src/harness/application/delivery/common/saved.ts";
 import { jobsOf } from "../../../../../src/harness/engine/sharing.ts";
 import { describeDoubt } from "../../../../../src/harness/report/doubts.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
@@ -38,7 +39,7 @@ async function shop(
     { url, body: "{}", save: { cart: "/id" } },
     { url: `${url}/{cart}`, method: "PUT", body: "cart {cart}", save: { id: pointer } },
   ];
-  const [clock, secrets] = [new ManualClock(), [] as string[]];
+  const [clock, secrets] = [new ManualClock(), new Saved()];
   const tracker = trackerOf({ feed, expect: ["stdout:(.+)"], ...options }, { clock, secrets });
   await tracker.prepare();
   tracker.pauseFeed(true);
@@ -71,7 +72,20 @@ test("a saved value goes into the later requests, and a saved id is the one that
 test("each saved value but the id is a secret", async () => {
   const { secrets, send } = await shop((cart) => ({ orderId: `o-${cart}` }));
   await send(2);
-  expect(secrets).toEqual(["1", "2"]);
+  expect(secrets.secrets.map(([, value]) => value)).toEqual(["1", "2"]);
+});
+
+test("output waits for the values of the first input, and of those in flight, even if they fail", async () => {
+  const knownCounts: number[] = [];
+  const print = () => secrets.whenKnown(() => knownCounts.push(secrets.secrets.length));
+  const { secrets, send } = await shop((cart) => (cart === 1 ? { orderId: 1 } : null));
+  print();
+  await send(1);
+  const sending = send(1);
+  print();
+  await sending;
+  print();
+  expect(knownCounts).toEqual([1, 2, 2]);
 });
 
 test.for<[object | null, string]>([

@@ -8,13 +8,10 @@ import { savedFrom } from "../../../../../src/harness/application/delivery/commo
 import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
 import type { SetupStep } from "../../../../../src/harness/application/options.ts";
 import type { Program } from "../../../../../src/harness/application/processes/spec.ts";
-import {
-  Saved,
-  Setup,
-  type SetupRun,
-} from "../../../../../src/harness/application/processes/setup.ts";
+import { Setup, type SetupRun } from "../../../../../src/harness/application/processes/setup.ts";
 import { configOf } from "../../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
+import { Saved } from "../../../../../src/harness/application/delivery/common/saved.ts";
 import { savedRedactorOf } from "../../../../../src/harness/engine/secrets.ts";
 import { LIVENESS_WORDS } from "../../../../../src/harness/report/liveness.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
@@ -164,18 +161,43 @@ describe("save", () => {
   });
 
   test("hides the longest value, also as a URL has it", () => {
-    const hide = savedRedactorOf(["a token", "a token/2", "short"]);
+    const hide = savedRedactorOf(["a token", "a token/2", "short"].map((each) => ["token", each]));
     expect(hide("a token/2 /a%20token%2F2 short a token")).toBe(
       "[hidden] /[hidden] short [hidden]",
     );
   });
 
   test("does not hide a saved number within a longer one, such as an id", () => {
-    const hide = savedRedactorOf(["100234"]);
+    const hide = savedRedactorOf([["cart", "100234"]]);
     expect(hide("/carts/100234 has 50010023400001, 1002345 and x100234")).toBe(
       "/carts/[hidden] has 50010023400001, 1002345 and x[hidden]",
     );
     expect(hide("Bearer%20100234 \\u0022100234")).toBe("Bearer%20[hidden] \\u0022[hidden]");
+  });
+
+  test.for<[string, string, boolean]>([
+    ["status", "ok", false],
+    ["status", "200", false],
+    ["status", "accepted", false],
+    ["state", "PENDING", false],
+    ["password", "changeme", true],
+    ["pass", "changeme", true],
+    ["session", "qWhdKzmx", true],
+    ["session", "qwhdkzmxplrtvbnc", true],
+  ])("the %s %s is hidden: %s", ([name, value, isHidden]) => {
+    expect(savedRedactorOf([[name, value]])(`3 ${value} records`)).toBe(
+      `3 ${isHidden ? "[hidden]" : value} records`,
+    );
+  });
+
+  test("an action waits for the values that were awaited before it, and for no later ones", () => {
+    const [saved, done] = [new Saved(), [] as number[]];
+    const [first, second] = [saved.expect(), saved.expect()];
+    saved.whenKnown(() => done.push(1));
+    const third = saved.expect();
+    saved.whenKnown(() => done.push(2));
+    const steps = [second, first, third].map((end) => (end(), [...done]));
+    expect(steps).toEqual([[], [1], [1, 2]]);
   });
 
   test("names the members that there are, but not their values", () => {
