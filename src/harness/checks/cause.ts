@@ -72,6 +72,7 @@ export type Cause =
       "unsent-at-exit": object;
       "unsent-at-interruption": object;
       "unsent-during-fault": object;
+      "id-reused": object;
       "rejected-after-acceptance": Failure;
       "dropped-too-large": object;
       "log-not-found": object;
@@ -191,6 +192,7 @@ export type GeneralChange =
   | "wait-for-ack"
   | "keep-rejected"
   | "keep-until-ack"
+  | "durable-ids"
   | "wait-for-transaction"
   | "flush-at-shutdown"
   | "flush-at-revocation"

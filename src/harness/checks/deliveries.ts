@@ -7,6 +7,7 @@ import type {
   SinkGap,
 } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
+import { getOrCreate } from "./evidence/collections.ts";
 import { isSerial } from "./evidence/id-matcher.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
@@ -70,6 +71,8 @@ export class Deliveries {
   /** Null unless a feed has run during a baseline. An id that the application reports itself is always owed. */
   #probes: Probes | null = null;
   #isInBaseline = false;
+  /** The inputs by their id, if the application assigns the ids. */
+  readonly #inputsById = new Map<string, number[]>();
   /** No input before this one is pending. */
   #firstPending = 0;
 
@@ -137,6 +140,11 @@ export class Deliveries {
     return source?.isFed === true && source.topic === null ? 0 : (this.partitions[input] ?? 0);
   }
 
+  /** Returns the inputs that have the id of this one, ascending. There are several if the application has reused it. */
+  withSameId(input: number): readonly number[] {
+    return this.#inputsById.get(this.ids[input] ?? "") ?? [input];
+  }
+
   /** Whether the input must arrive. After a block that has ended the run, one that may be waiting need not. */
   isOwed(input: number): boolean {
     if (this.irregular.isHeldUp(input) && !this.hasArrived(input)) return false;
@@ -195,6 +203,8 @@ export class Deliveries {
 
   #readInput({ id, timeMs, partition, offset, variant }: InputEvent & { timeMs: number }): void {
     if (variant !== undefined) this.variants.set(this.ids.length, variant);
+    if (this.source?.idPointer !== undefined)
+      getOrCreate(this.#inputsById, id, () => []).push(this.ids.length);
     this.ids.push(id);
     this.acceptedMs.push(timeMs);
     this.partitions.push(partition);

@@ -86,6 +86,8 @@ const WORDS: WordsByCode<Cause, string> = {
   "unsent-during-fault": () =>
     "The application accepted these records around the time of the fault, and no broker received them. " +
     "The application or its client discarded them, for example after a failed connection, a timeout or a full queue.",
+  "id-reused": () =>
+    "The application assigned the same id to several inputs and acknowledged each, but the sink has that id fewer times.",
   "rejected-after-acceptance": (cause) =>
     `The last request with these records ${failed(cause)}. The application had accepted them, and did not send them again.`,
   "dropped-too-large": () =>

@@ -34,9 +34,14 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
     fate: "missing",
-    message: ({ count, owedTo = [], isPartial, lastSeen = "never-sent", unnamedTopic }, place) =>
+    message: (
+      { count, owedTo = [], isPartial, lastSeen = "never-sent", unnamedTopic, explanation },
+      place,
+    ) =>
       `${records(count, "accepted")} ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(owedTo)}. ` +
-      `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.` +
+      (explanation.cause.code === "id-reused"
+        ? `${agree(count, "Its id was", "Their ids were")} assigned more than once.`
+        : `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.`) +
       (unnamedTopic === undefined
         ? ""
         : ` ${agree(count, "Its id was", "Their ids were")} written to ${unnamedTopic}, which the description does not name. ` +

@@ -70,6 +70,8 @@ export class DeliveryTracker {
   readonly #inputs: Inputs;
   readonly #feed: Feed | null;
   readonly #feeder: Feeder | null;
+  /** The number of each accepted input by its fed id. */
+  readonly #fedInputs = new Map<string, number>();
   readonly #accepted: AcceptedIds | null;
   readonly #sinks: readonly { name: string; sink: Sink; watcher: SinkWatcher }[];
   /** The names of the sinks that wait for the values of the option `setup`. */
@@ -104,11 +106,14 @@ export class DeliveryTracker {
         clock,
         firstId: nextFirstId(),
         rate: spec.rate,
-        onAccepted: (id, receipt) => this.#accept(this.#idOf(id) ?? "", receipt),
+        onAccepted: (id, receipt) =>
+          this.#fedInputs.set(id, this.#accept(this.#idOf(id) ?? id, receipt)),
         onResult: (error) => this.#noteInputError(error),
       });
     this.#accepted =
-      spec.accepted?.open((id, partition) => this.#accept(id, { partition })) ?? null;
+      spec.accepted?.open((id, partition) => {
+        if (id !== "" && matcher.indexOf(id) === undefined) this.#accept(id, { partition });
+      }) ?? null;
     this.#sinks = spec.sinks.map((each) => {
       const [{ name, isAlternative }, sink] = [each, each.open(dependencies, this.#schemas)];
       const pointer = spec.feed?.idPointer;
@@ -127,7 +132,7 @@ export class DeliveryTracker {
   get feedControl(): FeedControl | undefined {
     const [feed, feeder, { deliveries }] = [this.#feed, this.#feeder, this];
     if (feed === null || feeder === null) return undefined;
-    const inputOf = (id: string) => this.#inputOf(id);
+    const inputOf = (id: string) => this.#fedInputs.get(id);
     const isStored = (this.#spec.feed?.topic ?? this.#spec.feed?.path) !== undefined;
     const { timeline, clock } = this.#dependencies;
     return feedControlOf({ feed, isStored, feeder, timeline, deliveries, inputOf, clock });
@@ -180,7 +185,7 @@ export class DeliveryTracker {
   /** Returns the final number of a result of `inputsIn` if it has been accepted by now, and else the same number. */
   numberOf(input: number): number {
     if (input >= 0 || this.#feeder === null) return input;
-    return this.#inputOf(this.#feeder.idAt(~input)) ?? input;
+    return this.#fedInputs.get(this.#feeder.idAt(~input)) ?? input;
   }
 
   /** Resolves when each of these results of `inputsIn` has been accepted or has failed. */
@@ -287,7 +292,7 @@ export class DeliveryTracker {
         id: this.#idOf(id),
         key: hasKeys ? (key ?? this.#feed?.chosenKeys?.get(id) ?? null) : null,
         value: this.#feed?.bodyOf?.(id) ?? value,
-        input: this.#inputOf(id),
+        input: this.#fedInputs.get(id),
       };
     };
     return new CheckCommand({
@@ -327,15 +332,11 @@ export class DeliveryTracker {
     return this.#feed?.idOf === undefined ? fedId : this.#feed.idOf(fedId);
   }
 
-  /** Returns the number of the input with a fed id, if it has been accepted. */
-  #inputOf(fedId: string): number | undefined {
-    return this.#matcher.indexOf(this.#idOf(fedId) ?? "");
-  }
-
-  /** Records an id, unless it is empty or known. Its index in the matcher is its number on the timeline. */
-  #accept(id: string, receipt: Receipt): void {
-    if (this.#matcher.add(id))
-      this.#dependencies.timeline.append({ kind: "input", id, ...receipt });
+  /** Records an input, and returns its number on the timeline, which is its index in the matcher. */
+  #accept(id: string, receipt: Receipt): number {
+    const input = this.#matcher.add(id);
+    this.#dependencies.timeline.append({ kind: "input", id, ...receipt });
+    return input;
   }
 
   #noteInputError(error: string | null): void {

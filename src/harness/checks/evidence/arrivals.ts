@@ -179,6 +179,8 @@ export class Arrivals implements IdSearch {
     // A reused id may hide a loss but no output: it is always a doubt, and an absent input is still missing.
     if (gap.kind === "reused-id") {
       this.gaps.push({ sink: sink.name, gap });
+      for (const input of this.absent)
+        if (this.#mayHaveShared(sink, input)) this.uncertain.add(input);
       return;
     }
     if (gap.kind === "server-stopped") {
@@ -188,11 +190,21 @@ export class Arrivals implements IdSearch {
     const named = "inputs" in gap ? new Set(gap.inputs) : null;
     const concerned = this.absent.filter(
       (input) =>
-        named?.has(input) !== false &&
+        this.deliveries.withSameId(input).some((each) => named?.has(each) !== false) &&
         (sink.isAlternative || sink.finalCount(input) < sink.owedCount),
     );
     for (const input of concerned) this.uncertain.add(input);
     if (concerned.length > 0) this.gaps.push({ sink: sink.name, gap });
+  }
+
+  /** Whether an output of an input with a reused id may have been compacted, or been given to another with that id. */
+  #mayHaveShared(sink: SinkOutputs, input: number): boolean {
+    const inputs = this.deliveries.withSameId(input);
+    if (inputs.length === 1) return false;
+    if (sink.isAlternative) return inputs.some((each) => sink.finalCount(each) > 0);
+    return this.#evidence.logs.all.some(
+      ({ topic, isCompacted }) => isCompacted && topic === sink.topic,
+    );
   }
 
   #countForeignOnly(): number {

@@ -24,6 +24,7 @@ export class IdMatcher {
   readonly #areFed: boolean;
   readonly #decoder: Decoder | undefined;
   readonly #indexes = new Map<string, number>();
+  #count = 0;
   /** The distinct lengths of the ids, longest first, by the code of their first character. */
   readonly #lengths: (number[] | undefined)[] = Array.from({ length: 256 });
 
@@ -33,7 +34,7 @@ export class IdMatcher {
     this.#areFed = origin === "fed";
   }
 
-  /** Returns a matcher for distinct ids. Their form tells whether a feed has made them. */
+  /** Returns a matcher for the ids of a run's inputs. Their form tells whether a feed has made them. */
   static of(ids: readonly string[], decoder?: Decoder): IdMatcher {
     const matcher = new IdMatcher(
       ids.every((id) => /^[3-9]\d{13}$/.test(id)) ? "fed" : "reported",
@@ -43,16 +44,15 @@ export class IdMatcher {
     return matcher;
   }
 
-  /** Gives an id the next index. Returns false if it is empty or known. */
-  add(id: string): boolean {
-    if (id === "" || this.#indexes.has(id)) return false;
-    this.#indexes.set(id, this.#indexes.size);
+  /** Gives an id the next index, and returns that. An id that is added again is still found by its first index. */
+  add(id: string): number {
+    if (!this.#indexes.has(id)) this.#indexes.set(id, this.#count);
     const lengths = (this.#lengths[id.charCodeAt(0) & 0xff] ??= []);
     if (!lengths.includes(id.length)) {
       lengths.push(id.length);
       lengths.sort((a, b) => b - a);
     }
-    return true;
+    return this.#count++;
   }
 
   indexOf(id: string): number | undefined {

@@ -33,11 +33,8 @@ export class InputOrder {
   /** By input, the name of the sequence within which it has an order. Null if it overlapped with others. */
   readonly #sequences: readonly (string | null)[];
 
-  constructor(
-    evidence: Evidence,
-    { ids, partitions, sinks, variants }: Deliveries,
-    search: IdSearch,
-  ) {
+  constructor(evidence: Evidence, deliveries: Deliveries, search: IdSearch) {
+    const { ids, partitions, sinks, variants } = deliveries;
     const records = firstRecordsOf(evidence, ids, search);
     // A producer that gives each record its own key can promise only the order of a partition.
     const keys = records.flatMap((record) => record?.key ?? []);
@@ -47,6 +44,8 @@ export class InputOrder {
       ) && new Set(keys).size === keys.length;
     this.#sequences = partitions.map((origin, input) => {
       const { topic, partition, key } = (ignoresKeys ? null : records[input]) ?? {};
+      // An output does not show which of the inputs with a reused id it belongs to.
+      if (deliveries.withSameId(input).length > 1) return null;
       // The input of a transaction is accepted at its end, after later records of its partition.
       return origin < 0 || variants.has(input) ? null : [origin, topic, partition, key].join();
     });

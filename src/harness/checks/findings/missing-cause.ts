@@ -45,6 +45,13 @@ export function explainUnsent(
   };
 }
 
+/** `acceptedMs` has the times of all inputs with the id. */
+export function explainReusedId(evidence: Evidence, acceptedMs: readonly number[]): Explanation {
+  const [firstMs = 0, lastMs = 0] = [acceptedMs[0], acceptedMs.at(-1)];
+  const fault = evidence.cluster.applicationFault(firstMs, lastMs) ?? faultNear(evidence, lastMs);
+  return { fault, cause: { code: "id-reused" }, fix: generalFix("durable-ids") };
+}
+
 /** Under acks=0, there is no acknowledgement to wait for. */
 function waitingFix(evidence: Evidence, clientId: string | null): Fix {
   const lacksAcks = evidence.producers.ofClient(clientId).some(({ acks }) => acks.has(0));

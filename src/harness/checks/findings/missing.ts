@@ -21,6 +21,7 @@ import { type Sighting, Sightings } from "./last-seen.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
 import {
   explainRejected,
+  explainReusedId,
   explainUnconsumed,
   explainUnreadable,
   explainUnsent,
@@ -91,9 +92,12 @@ function addAbsentIds(
   findings: Findings,
 ): void {
   const { deliveries, newestArrived, uncertain } = arrivals;
-  const absent = arrivals.absent.filter((index) => !uncertain.has(index));
+  const certain = arrivals.absent.filter((index) => !uncertain.has(index));
+  const isReused = (index: number): boolean => deliveries.withSameId(index).length > 1;
+  const absent = certain.filter((index) => !isReused(index));
   const sightings = new Sightings(evidence, arrivals);
   const missing = new MissingRecords(evidence, arrivals, findings);
+  for (const index of certain.filter(isReused)) missing.addReused(index);
   const stall = stalls.find(({ downNode }) => downNode === undefined);
   const stallOf = (index: number, journey: Journey, { known, group }: Place): Tally | null => {
     if (known?.incident.kind === "lost") return null;
@@ -151,6 +155,16 @@ class MissingRecords {
     const tally = tallyOfLostInput(this.#evidence, this.#findings, { log, send, offset });
     tally.addId(this.#arrivals.deliveries.ids[index], offset, send.arrivalMs);
     return true;
+  }
+
+  /** Rule `reused-id`. The records with that id may be those of another input, so they show nothing about this one. */
+  addReused(index: number): void {
+    const { deliveries } = this.#arrivals;
+    const timesMs = deliveries.withSameId(index).map((each) => deliveries.acceptedMs[each] ?? 0);
+    const timeMs = deliveries.acceptedMs[index] ?? 0;
+    const explain = () => explainReusedId(this.#evidence, timesMs);
+    const nowhere = { log: null, clientId: null, group: null, offset: null, known: undefined };
+    this.add(index, "never-sent", { ...nowhere, timeMs, explain }, []);
   }
 
   placeOf(index: number, sighting: Sighting): Place {

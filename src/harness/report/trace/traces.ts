@@ -159,11 +159,14 @@ function labelOf({ id, key, offset, tally }: Subject): string {
 }
 
 function acceptanceOf(deliveries: Deliveries | null, index: number | undefined): TraceStep[] {
-  const timeMs = deliveries?.acceptedMs[index ?? -1];
-  const source = deliveries?.source?.name;
-  const isAborted = deliveries?.variants.get(index ?? -1) === "aborted";
-  if (source === undefined || timeMs === undefined || isAborted) return [];
-  return [{ kind: "accepted", timeMs, text: `It was accepted (${source}).` }];
+  if (deliveries === null || deliveries.source === null || index === undefined) return [];
+  if (deliveries.variants.get(index) === "aborted") return [];
+  const { acceptedMs, source } = deliveries;
+  return deliveries.withSameId(index).map((input) => ({
+    kind: "accepted",
+    timeMs: acceptedMs[input] ?? 0,
+    text: `${input === index ? "It" : "Another input with this id"} was accepted (${source.name}).`,
+  }));
 }
 
 /** Returns the finding's fault, and the last others that were in force during the record's own steps. */
@@ -259,9 +262,10 @@ function describeDisplaced(log: LogIndex, offset: number): string {
   return `${nameOf(log)} does not have it: the log ${content} offset ${offset}.`;
 }
 
-function describeArrivals({ sinks }: Deliveries, index: number): string {
+function describeArrivals(deliveries: Deliveries, index: number): string {
+  const [{ sinks }, inputs] = [deliveries, deliveries.withSameId(index)];
   const arrivals = sinks.flatMap(({ name, contents }) => {
-    const count = contents?.inputs.filter((each) => each === index).length ?? 0;
+    const count = contents?.inputs.filter((each) => inputs.includes(each)).length ?? 0;
     return count === 0 ? [] : `${count === 1 ? "once" : `${count} times`} in ${name}`;
   });
   if (arrivals.length > 0) return `It arrived ${list(arrivals)}.`;

@@ -215,6 +215,23 @@ describe("stored-is-not-missing", () => {
     expect(resultOf(report)).toEqual(lines);
   });
 
+  test.for<[string[], string[]]>([
+    [["file:out"], ["failed", "missing 103"]],
+    [["file:out", "file:out"], ["inconclusive"]],
+    [["file:out", "file:dead"], ["inconclusive"]],
+  ])("reused-id: two inputs with one id and outputs in %j", async ([sinks, lines]) => {
+    const run = new PipelineRun(["file:out", "or file:dead"], { idPointer: "/id" });
+    run.write(run.feed(0, 0));
+    run.endBaseline();
+    run.feed(0);
+    run.append({ kind: "input", id: "103", partition: 0, offset: 3 });
+    for (const [at, sink] of sinks.entries()) run.write([sink === sinks[0] ? 3 - at : 3], { sink });
+    const gaps = [{ kind: "reused-id", inputs: [2] }] as const;
+    const report = await run.audit({ guarantee: ["exactly-once"] }, new Script(), { gaps });
+    expect(resultOf(report)).toEqual(lines);
+    for (const { causeCode } of report.findings) expect(causeCode).toBe("id-reused");
+  });
+
   test.for([
     [{ kind: "rotated" }, ["inconclusive"]],
     [{ kind: "deleted" }, ["inconclusive"]],

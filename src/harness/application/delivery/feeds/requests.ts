@@ -6,7 +6,9 @@ import {
   sendStep,
   withSaved,
 } from "../common/request-step.ts";
+import { hasId } from "../common/templates.ts";
 import { reasonOf } from "../common/text.ts";
+import { AssignedIds } from "./assigned-ids.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import { Exchanges, TIMEOUT_MS } from "./http.ts";
 import type { Inputs } from "./inputs.ts";
@@ -32,7 +34,6 @@ export function requestFeedOf(requests: readonly RequestStep[]): FeedSpec {
 /** Sends each input as several requests in a row. It is accepted when each has got a 2xx response with the values to save. */
 class RequestFeed implements Feed {
   readonly maxInFlight = 8;
-  readonly reusedIds = new Set<string>();
   readonly #requests: readonly RequestStep[];
   readonly #inputs: Inputs;
   /** Unset unless a request saves a secret. */
@@ -42,7 +43,7 @@ class RequestFeed implements Feed {
   readonly #exchanges = new Exchanges();
   /** The values that the responses of each input have had so far, by its fed id. */
   readonly #saved = new Map<string, SavedValues>();
-  readonly #assignedIds = new Set<string>();
+  readonly #assignedIds: AssignedIds;
 
   constructor(
     requests: readonly RequestStep[],
@@ -51,18 +52,32 @@ class RequestFeed implements Feed {
   ) {
     this.#requests = requests;
     this.#inputs = inputs;
+    this.#assignedIds = new AssignedIds(hasId(JSON.stringify([requests, inputs.headerTemplates])));
     this.#secrets = savedNamesOf(requests).some((name) => name !== "id") ? secrets : undefined;
     this.#endStart = this.#secrets?.expect();
+  }
+
+  get reusedIds(): ReadonlySet<string> {
+    return this.#assignedIds.reused;
   }
 
   send(id: string): Promise<Receipt> {
     const endWait = this.#secrets?.expect();
     const sending = this.#exchanges.run(async (signal) => {
+      const input = this.#assignedIds.begin();
       for (const [index, request] of this.#requests.entries()) {
-        await this.#sendOne(id, request, signal).catch((cause: unknown) => {
+        try {
+          const values = await this.#sendOne(id, request, signal);
+          const { id: assigned, ...others } = values;
+          this.#secrets?.addSecrets(others);
+          if (assigned !== undefined) input.assign(assigned);
+          this.#saved.set(id, { ...this.#saved.get(id), ...values });
+        } catch (cause) {
           throw new Error(`request ${index + 1}: ${reasonOf(cause)}`, { cause });
-        });
+        }
       }
+      const assigned = this.#saved.get(id)?.["id"];
+      if (assigned !== undefined) input.acknowledge(assigned);
       this.#endStart?.();
     });
     return sending.finally(endWait);
@@ -81,22 +96,12 @@ class RequestFeed implements Feed {
     this.#endStart?.();
   }
 
-  async #sendOne(id: string, request: RequestStep, signal: AbortSignal): Promise<void> {
-    const values = await sendStep(
+  #sendOne(id: string, request: RequestStep, signal: AbortSignal): Promise<SavedValues> {
+    return sendStep(
       { ...request, header: { ...this.#inputs.headerTemplates, ...request.header } },
       (template, fill) => this.#render(template, id, fill),
       { timeoutMs: TIMEOUT_MS, signal },
     );
-    const { id: assigned, ...others } = values;
-    this.#secrets?.addSecrets(others);
-    if (assigned !== undefined) {
-      if (this.#assignedIds.has(assigned)) {
-        this.reusedIds.add(assigned);
-        throw new Error("the response has the id of an earlier input");
-      }
-      this.#assignedIds.add(assigned);
-    }
-    this.#saved.set(id, { ...this.#saved.get(id), ...values });
   }
 
   #render(template: string, id: string, fill = withSaved): string {

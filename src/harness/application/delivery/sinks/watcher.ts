@@ -1,5 +1,6 @@
 import type { Clock } from "../../../../base/clock.ts";
 import type { Deliveries } from "../../../checks/deliveries.ts";
+import { getOrCreate } from "../../../checks/evidence/collections.ts";
 import type { Content, IdMatcher } from "../../../checks/evidence/id-matcher.ts";
 import type { SerialSearch } from "../../../checks/evidence/serial-search.ts";
 import { OutputCounter } from "../../../checks/outputs.ts";
@@ -10,6 +11,9 @@ import type { Sink, Visit } from "./sink.ts";
 
 /** Finds the ids in a record or line. It may have to learn from one read how to search the next. */
 type Search = Pick<IdMatcher, "find"> & Partial<Pick<SerialSearch, "learn">>;
+
+/** The digests of the outputs that a read has given to each input with a reused id. */
+type Shares = Map<number, Set<number>>;
 
 export interface WatcherOptions {
   readonly timeline: EventSink;
@@ -63,12 +67,14 @@ export class SinkWatcher {
     };
     const ambiguous = new Set<number>();
     const find = this.#newSearch(ambiguous);
+    const shares: Shares = new Map();
     const visit: Visit = (content, partition, offset) => {
       let digest: number | undefined;
-      for (const input of find(content)) {
-        lists.inputs.push(input);
+      for (const first of find(content)) {
+        digest ??= digestOf(content);
+        lists.inputs.push(this.#ownerOf(first, digest, shares));
         lists.partitions.push(partition);
-        lists.digests.push((digest ??= digestOf(content)));
+        lists.digests.push(digest);
         if (offset !== undefined) lists.offsets.push(offset);
       }
     };
@@ -115,7 +121,10 @@ export class SinkWatcher {
       await sink.read((content) => {
         const found = find(content);
         const digest = found.length === 0 ? 0 : digestOf(content);
-        for (const input of found) note(input, scan.counter.add(input, digest));
+        for (const first of found) {
+          const input = this.#ownerOf(first, digest, scan.shares);
+          note(input, scan.counter.add(input, digest));
+        }
         scan.textCount += 1;
         scan.arrivalCount += found.length;
       }, this.#stopped.signal);
@@ -164,13 +173,33 @@ export class SinkWatcher {
     };
   }
 
+  /**
+   * Rule `reused-id`: shares the outputs with one id among its inputs, so that each input needs its own. Those that have
+   * been seen keep theirs. Of the others the newest comes first, because an application reuses the id of one that it has lost.
+   */
+  #ownerOf(first: number, digest: number, shares: Shares): number {
+    const { deliveries, name } = this.#options;
+    const inputs = deliveries.withSameId(first);
+    if (inputs.length === 1) return first;
+    const owedCount = deliveries.sinks.find((sink) => sink.name === name)?.owedCount ?? 1;
+    const shareOf = (input: number) => getOrCreate(shares, input, () => new Set<number>());
+    const seen = inputs.filter((input) => this.#outputCounts.has(input));
+    const lacking = [...seen, ...inputs.toReversed()].filter(
+      (input) => !shareOf(input).has(digest),
+    );
+    const owner = lacking.find((input) => shareOf(input).size < owedCount) ?? lacking[0] ?? first;
+    shareOf(owner).add(digest);
+    return owner;
+  }
+
   #errorOf(cause: unknown): string {
     return `Cannot read ${this.#options.name}: ${reasonOf(cause)}.`;
   }
 }
 
 function newScan(startMs: number) {
-  return { startMs, textCount: 0, arrivalCount: 0, counter: new OutputCounter() };
+  const shares: Shares = new Map();
+  return { startMs, textCount: 0, arrivalCount: 0, counter: new OutputCounter(), shares };
 }
 
 function countIds(matcher: Search, lines: readonly string[]): Map<number, number> {

@@ -106,6 +106,41 @@ test("an id that is assigned again is a gap, because its output may be that of t
   expect(sinks[0]!.contents!.gaps).toEqual([{ kind: "reused-id", inputs: [1] }]);
 });
 
+describe("reused-id", () => {
+  const UNIQUE = { headers: { "Idempotency-Key": "{uuid}" } };
+  const FIRST = [1, 2, 3, 4, 5];
+
+  test.for<[string, number[], DeliveryOptions, number | null]>([
+    ["another id came in between", [...FIRST, 4], {}, 5],
+    ["the requests differ", [...FIRST, 5], UNIQUE, 5],
+    ["the request may be a retry", [...FIRST, 5], {}, null],
+    ["ids have repeated from the start", [1, 1, 2, 3, 4, 5, 6, 2], UNIQUE, null],
+  ])("if %s, the last of %j", async ([, orders, options, input]) => {
+    const { send } = await shop((cart) => ({ orderId: orders[cart - 1] }), options);
+    expect((await send(orders.length)).at(-1)).toBe(input);
+  });
+
+  test.for<[string[], string[], number[]]>([
+    [[], ["o-4"], [5]],
+    [["o-4"], [], [3]],
+    [["o-4"], ["o-4", "o-6"], [3, 5, 6]],
+  ])(
+    "the outputs %j before and %j after the reuse belong to %j",
+    async ([before, after, inputs]) => {
+      const orders = [...FIRST, 4, 6];
+      const { tracker, send, print } = await shop((cart) => ({ orderId: `o-${orders[cart - 1]}` }));
+      await send(5);
+      await print(before);
+      await send(2);
+      await print(after);
+      expect((await finish(tracker)).sinks[0]!.contents).toMatchObject({
+        inputs,
+        gaps: [{ kind: "reused-id", inputs: [3] }],
+      });
+    },
+  );
+});
+
 test("the check gets the assigned ids, and null where no response has told one", async () => {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-requests-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
