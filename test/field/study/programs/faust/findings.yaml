@@ -93,31 +93,3 @@
   cause: >-
     A failed request near the first write was taken as a reason to retry it. Now a copy of an acknowledged record is explained by
     the redelivery of input, if there was one in between.
-- id: list-offsets-at-old-leader
-  title: A consumer repeats ListOffsets at a former leader without refreshing its metadata, and fetches nothing from that broker
-  class: bug
-  component: aiokafka 0.14.0
-  foundBy: exploration
-  plan:
-    version: 1
-    catchUp: true
-    steps:
-      - { trigger: { operation: Produce }, fault: { kind: drop-request }, pauseMs: 2000 }
-      - { trigger: { operation: Fetch }, fault: { kind: drop-request }, pauseMs: 2000 }
-      - { trigger: { operation: EndTxn }, fault: { kind: drop-request }, pauseMs: 2000 }
-      - { trigger: { operation: Produce }, fault: { kind: move-leader }, pauseMs: 2000 }
-      - trigger: { operation: Fetch, topic: billing-__assignor-__leader }
-        fault: { kind: move-leader }
-        pauseMs: 2000
-      - { trigger: { operation: Heartbeat }, fault: { kind: drop-request }, pauseMs: 2000 }
-      - { trigger: { operation: EndTxn }, fault: { kind: move-coordinator }, pauseMs: 2000 }
-      - { trigger: { operation: Heartbeat }, fault: { kind: move-coordinator }, pauseMs: 2000 }
-      - { trigger: { operation: Heartbeat }, fault: { kind: rebalance }, pauseMs: 2000 }
-  expected: After `NOT_LEADER_OR_FOLLOWER`, a client refreshes its metadata and asks the new leader.
-  seen: >-
-    After a rebalance, a worker had a partition without a committed offset, whose leader had moved earlier. It asked the old leader
-    ten times a second for three minutes, until the run ended, and the input on that broker waited. This was seen once, and the plan
-    has been neither shrunk nor replayed.
-  cause: >-
-    `Fetcher._update_fetch_positions` in `aiokafka/consumer/fetcher.py` logs the error and retries without a metadata update, and
-    `_get_actions_per_node` sends no Fetch to a broker with a pending reset. The periodic refresh, after five minutes, should end it.
