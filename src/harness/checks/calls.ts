@@ -41,8 +41,8 @@ class OperationTraffic implements OperationSummary {
     this.name = name;
   }
 
-  get isSteady(): boolean {
-    return this.all.isSteady;
+  get interval(): OperationSummary["interval"] {
+    return this.all;
   }
 }
 
@@ -68,7 +68,7 @@ class DependencyTraffic implements CallSummary {
     const seen = [...this.byOperation.values()].sort((a, b) => b.all.count - a.all.count);
     const working = seen.filter(({ carriesInput, workCount }) => carriesInput || workCount > 1);
     // Before the first step, only their span shows that calls without an id recur.
-    return working.length > 0 ? working : seen.filter(({ isSteady }) => isSteady);
+    return working.length > 0 ? working : seen.filter(({ all }) => all.isSteady);
   }
 }
 

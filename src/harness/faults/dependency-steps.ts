@@ -4,11 +4,11 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { FLUSH_DELAY_MS, restartApplication } from "./application-faults.ts";
 import type { ActiveRule, CallFilter, CallRule, DependencyCall } from "./dependency.ts";
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
-import type { CallTrigger, DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
+import type { DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
 import { scenarioRunOf } from "./play.ts";
 import { playRegistryFault } from "./schema-registry-steps.ts";
-import { type DependencyScenario, importanceOf } from "./selection.ts";
-import type { CallSummary, OperationSummary } from "./traffic-summary.ts";
+import { type DependencyScenario, rankOf } from "./selection.ts";
+import type { CallSummary } from "./traffic-summary.ts";
 import type { StepContext } from "./step-context.ts";
 import { rebalance } from "./steps.ts";
 import { definitionOf, protocolOfError } from "./table.ts";
@@ -45,11 +45,8 @@ export async function playDependencyScenario(
   for (const { name, protocol } of application?.dependencies?.list() ?? []) {
     const outcome = outcomes[protocol];
     if (outcome === undefined || name !== (endpoint ?? name)) continue;
-    const trigger = { endpoint: name, timeoutMs };
-    const play = (aim?: { operation: string }): Promise<boolean> =>
-      playOutcome({ trigger: { ...trigger, ...aim }, ...outcome }, outcomes.tcp, context);
-    // A write may have ceased since the step was planned, as one that recovers from an earlier fault does.
-    return (operation !== undefined && (await play({ operation }))) || play();
+    const trigger = { endpoint: name, operation, timeoutMs };
+    return playOutcome({ trigger, ...outcome }, outcomes.tcp, context);
   }
   log(`The scenario is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`, true);
   return true;
@@ -64,8 +61,11 @@ async function playOutcome(
   const { trigger, fault } = step;
   if (!isDeadlock(fault) || forTcp === undefined) return playDependencyStep(step, context);
   const calls = context.application?.calls?.get(trigger.endpoint);
-  const mayLock =
-    calls === undefined || operationsOf(trigger, calls).some(({ name }) => ROW_LOCKERS.test(name));
+  const names =
+    trigger.operation === undefined
+      ? calls?.operations.map(({ name }) => name)
+      : [trigger.operation];
+  const mayLock = names?.some((name) => ROW_LOCKERS.test(name)) ?? true;
   if (mayLock && (await playDependencyStep(step, context))) return true;
   return playDependencyStep({ trigger, ...forTcp }, context);
 }
@@ -136,16 +136,11 @@ function obstacleTo(
  */
 function filtersOf({ trigger, fault }: DependencyStep, calls?: CallSummary): CallFilter[] {
   const any = { endpoint: trigger.endpoint, operation: trigger.operation };
-  const rankOf = ({ name, carriesInput }: OperationSummary): number =>
-    (carriesInput ? 4 : 0) + importanceOf(name, fault);
-  const [best] = operationsOf(trigger, calls).sort((a, b) => rankOf(b) - rankOf(a));
+  const [best] = (calls?.operations ?? [])
+    .filter(({ name }) => name === (trigger.operation ?? name))
+    .sort((a, b) => rankOf(b, fault) - rankOf(a, fault));
   if (best === undefined || (best.name === any.operation && !best.carriesInput)) return [any];
   return [{ ...any, operation: best.name, input: best.carriesInput ? "any" : undefined }, any];
-}
-
-/** Returns the operations so far that a trigger can select. */
-function operationsOf({ operation }: CallTrigger, calls?: CallSummary): OperationSummary[] {
-  return (calls?.operations ?? []).filter(({ name }) => name === (operation ?? name));
 }
 
 /** Returns the filters for the calls that make the application's work durable, and then for any call. */

@@ -50,7 +50,14 @@ function keptFor(steps: readonly PlanStep[], index: number): FaultStep[] {
   return [...keptFor(steps, index - 1), previous];
 }
 
-function scenarioProblemOf({ scenario, process }: ScenarioStep): string | null {
+function scenarioProblemOf({
+  scenario,
+  endpoint,
+  operation,
+  process,
+}: ScenarioStep): string | null {
+  if (operation !== undefined && endpoint === undefined)
+    return '"operation" selects a call to a dependency. Add "endpoint", or remove it.';
   return process === undefined || scenario === "application-crash"
     ? null
     : `Only application-crash can aim at a process. Remove "process".`;

@@ -32,7 +32,7 @@ export interface ScenarioStep extends ScenarioAim {
   readonly scenario: string;
   /** For a scenario on a dependency, the name of that dependency. Default: the first one to which it applies. */
   readonly endpoint?: string | undefined;
-  /** For a scenario on a dependency, the {@link CallTrigger.operation} to hit. If no such call comes in time, another is hit. */
+  /** With `endpoint`, the HTTP method or the first keyword of the SQL statement to hit. Default: as for a {@link CallTrigger}. */
   readonly operation?: string | undefined;
   /** For `application-crash`, the process or Compose service to kill. Default: the sender of a request. */
   readonly process?: string | undefined;

@@ -2,7 +2,7 @@
 import { ClusterError } from "../../client/errors.ts";
 import { type DependencyProtocol, SCHEMA_REGISTRY } from "./dependency.ts";
 import { type DependencyFault, type DependencyStep, isFaultStep, type PlanStep } from "./plan.ts";
-import type { CallSummary, Interval } from "./traffic-summary.ts";
+import type { CallSummary, Interval, OperationSummary } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
 /** The names of sets of scenarios, which `--faults` accepts besides those of the scenarios. */
@@ -40,7 +40,8 @@ const FIRST_FOR_SERVICES: readonly string[] = [
 /** The shortest wait for a request. Clients commit offsets automatically every 5 seconds. */
 const MIN_REQUEST_TIMEOUT_MS = 12_000;
 /** The HTTP methods and SQL statements that store nothing by themselves. */
-const NON_WRITES = /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK)$/;
+const NON_WRITES =
+  /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|FETCH|LOCK)$/;
 
 /** A scenario that is played for each dependency whose protocol has an outcome in it. It holds no Kafka request. */
 export interface DependencyScenario extends Omit<Scenario, "play"> {
@@ -74,10 +75,11 @@ export interface Writer {
   readonly topic: string;
 }
 
-/** A dependency at which a scenario aims, and perhaps one of its operations. */
+/** The calls at which a scenario aims: those to a dependency, or those with one operation among them. */
 export interface CallAim {
-  readonly calls: CallSummary;
+  readonly endpoint: string;
   readonly operation?: string;
+  readonly interval: Interval;
 }
 
 /** A scenario that a run is to play. */
@@ -170,27 +172,46 @@ export function isForWrites({ apis }: AnyScenario): boolean {
 
 /**
  * Returns the aims of a scenario on dependencies: each one that has had a call, in a protocol for which it has an
- * outcome. One with several kinds of write has an aim for each, so that a careful write cannot hide a careless one.
+ * outcome. That aim gets only one operation, so each other write that recurs is an aim too: a careful write must not
+ * hide a careless one.
  */
 export function callsFor(scenario: AnyScenario, traffic: TrafficView): CallAim[] {
   if (!("outcomes" in scenario)) return [];
-  return [...traffic.calls.values()].flatMap((calls): CallAim[] => {
-    const outcome = scenario.outcomes[calls.protocol];
-    const isRegistry = calls.name === SCHEMA_REGISTRY;
-    if (outcome === undefined || isRegistry !== isForSchemaRegistry(scenario)) return [];
-    const writes = calls.operations.filter(
-      ({ name, isSteady }) => isSteady && importanceOf(name, outcome.fault) > 0,
-    );
-    if (isRegistry || writes.length <= 1) return [{ calls }];
-    return writes.map(({ name }) => ({ calls, operation: name }));
-  });
+  return [...traffic.calls.values()].flatMap(
+    ({ name: endpoint, protocol, interval, operations }) => {
+      const fault = scenario.outcomes[protocol]?.fault;
+      const isRegistry = endpoint === SCHEMA_REGISTRY;
+      if (fault === undefined || isRegistry !== isForSchemaRegistry(scenario)) return [];
+      const writes = isRegistry ? [] : otherWritesOf(operations, fault);
+      return [
+        { endpoint, interval },
+        ...writes.map((write) => ({ endpoint, operation: write.name, interval: write.interval })),
+      ];
+    },
+  );
 }
 
-/** Returns 0 for an operation that stores nothing, 1 for a write, and 2 for the one at which a fault does the most harm. */
-export function importanceOf(operation: string, { kind }: DependencyFault): number {
+/** Returns the recurring writes that a step without an operation may pass over. Of equal ones, it hits any. */
+function otherWritesOf(
+  operations: readonly OperationSummary[],
+  fault: DependencyFault,
+): OperationSummary[] {
+  return operations.filter(
+    (each) =>
+      each.interval.isSteady &&
+      !NON_WRITES.test(each.name) &&
+      operations.some((other) => other !== each && rankOf(other, fault) >= rankOf(each, fault)),
+  );
+}
+
+/** Returns a number that is higher for the calls that do the application's work: those with ids and, among these, the writes. */
+export function rankOf(
+  { name, carriesInput }: OperationSummary,
+  { kind }: DependencyFault,
+): number {
   // Inside a transaction, only COMMIT has an effect that outlasts its connection.
-  if (operation === "COMMIT" && kind === "dependency-lost-response") return 2;
-  return NON_WRITES.test(operation) ? 0 : 1;
+  const isDecisive = name === "COMMIT" && kind === "dependency-lost-response";
+  return (carriesInput ? 4 : 0) + (isDecisive ? 2 : 0) + (NON_WRITES.test(name) ? 0 : 1);
 }
 
 export function isForSchemaRegistry(scenario: AnyScenario | undefined): boolean {

@@ -16,8 +16,7 @@ export interface OperationSummary {
   readonly name: string;
   /** Whether one of them has carried the id of an input. */
   readonly carriesInput: boolean;
-  /** Whether there have been many over some time, unlike those with which the application handles one error. */
-  readonly isSteady: boolean;
+  readonly interval: Interval;
 }
 
 /** When and how often the application sends some kind of request. */

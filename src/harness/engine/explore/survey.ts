@@ -74,7 +74,7 @@ export interface SurveyedScenario {
   readonly operation?: string | undefined;
   /** The name of the program, for a crash of one among several. */
   readonly process?: string | undefined;
-  /** Whether the calls that it aims at may be those of a start, so that it need not hit. */
+  /** Whether the calls that it aims at may be those of a start or of an error path, so that it need not hit. */
   readonly isOptional?: boolean | undefined;
   readonly isDefault: boolean;
   readonly hitsApplication: boolean;
@@ -234,11 +234,11 @@ function aimsOf(
       process,
       timeoutMs: requestTimeoutOf(traffic, apis),
     })),
-    ...callsFor(scenario, traffic).map(({ calls, operation }) => ({
-      endpoint: calls.name,
-      operation,
-      isOptional: !calls.interval.isSteady && !isForSchemaRegistry(scenario),
-      timeoutMs: timeoutOf(calls.interval),
+    ...callsFor(scenario, traffic).map(({ interval, ...aim }) => ({
+      ...aim,
+      isOptional:
+        aim.operation !== undefined || (!interval.isSteady && !isForSchemaRegistry(scenario)),
+      timeoutMs: timeoutOf(interval),
     })),
   ];
   return aims.map((aim) => ({

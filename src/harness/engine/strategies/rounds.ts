@@ -114,6 +114,7 @@ export class Rounds implements Strategy {
    * For a service with a sink or a check, a set plans only for requests that recur, unlike the writes that a consumer makes at
    * its start. The others are tried too, because they may recur slowly. The calls to a dependency must always recur.
    * Traffic that begins to recur after the last round, as on an error path, adds nothing to the plan.
+   * The steps for the other writes to a dependency are tried but not planned, because any of those may cease.
    */
   planned(): readonly Point[] {
     const { isService, options } = this.#config;
@@ -122,7 +123,7 @@ export class Rounds implements Strategy {
       (!hasSink && point.steps[0].endpoint === undefined) || this.#recurs(point);
     return this.#selected.flatMap((selected) =>
       this.#pointsOf(selected).filter(
-        (point) => (selected.isNamed && point.steps[0].operation === undefined) || isOwed(point),
+        (point) => point.steps[0].operation === undefined && (selected.isNamed || isOwed(point)),
       ),
     );
   }
@@ -251,7 +252,7 @@ export class Rounds implements Strategy {
     const scenario = this.#scenarioOf(name);
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
     if ("outcomes" in scenario) {
-      return callsFor(scenario, this.#traffic).map(({ calls: { name: endpoint }, operation }) => ({
+      return callsFor(scenario, this.#traffic).map(({ endpoint, operation }) => ({
         id: `${name} at ${endpoint}${operation === undefined ? "" : ` on ${operation}`}`,
         steps: [{ scenario: name, endpoint, operation }],
       }));
@@ -269,9 +270,10 @@ export class Rounds implements Strategy {
   }
 
   /** Returns how often the requests or the calls come at which a step aims. */
-  #intervalOf({ scenario, endpoint }: ScenarioStep): Interval | null {
+  #intervalOf({ scenario, endpoint, operation }: ScenarioStep): Interval | null {
     if (endpoint === undefined) return this.#traffic.intervalOf(this.#scenarioOf(scenario).apis);
-    return this.#traffic.calls.get(endpoint)?.interval ?? null;
+    const calls = this.#traffic.calls.get(endpoint);
+    return (calls?.operations.find(({ name }) => name === operation) ?? calls)?.interval ?? null;
   }
 
   /** Returns the sources of those, which are APIs or a dependency, each with the time of its last traffic. */
@@ -279,7 +281,12 @@ export class Rounds implements Strategy {
     const { apis } = this.#scenarioOf(step.scenario);
     return step.endpoint === undefined
       ? apis.map((api) => [api, this.#traffic.intervalOf([api])?.lastMs ?? 0])
-      : [[`calls to ${step.endpoint}`, this.#intervalOf(step)?.lastMs ?? 0]];
+      : [
+          [
+            `${step.operation ?? "all"} calls to ${step.endpoint}`,
+            this.#intervalOf(step)?.lastMs ?? 0,
+          ],
+        ];
   }
 
   #scenarioOf(name: string): AnyScenario {

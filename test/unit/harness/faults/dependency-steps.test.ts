@@ -47,15 +47,16 @@ function setUp({
       };
     },
   };
+  const interval = { lastMs: 1, maxGapMs: 1, isSteady: true };
   const summary = {
     name: "db",
     protocol,
     isSilent,
-    interval: { lastMs: 1, maxGapMs: 1, isSteady: true },
+    interval,
     operations: operations.map((each) => ({
       name: each.replace("+", ""),
       carriesInput: each.endsWith("+"),
-      isSteady: true,
+      interval,
     })),
   };
   const player = new PlanPlayer({
@@ -91,19 +92,14 @@ describe("the call that gets a fault", () => {
     expect(rules[0]).toMatchObject(expected);
   });
 
-  test("is the write that the step names, although another is more frequent", async () => {
-    const { rules, play } = setUp({ operations: ["INSERT+", "WITH"] });
-    await play({ scenario: "dependency-error", operation: "WITH" });
-    expect(new Set(rules.map(({ operation }) => operation))).toEqual(new Set(["WITH"]));
-  });
-
-  test("is another write if the one that the step names has ceased", async () => {
-    const isHit = ({ operation }: CallRule) => operation === "INSERT";
-    const { rules, results, play } = setUp({ operations: ["INSERT+", "UPDATE"], isHit });
-    await play({ scenario: "dependency-reset", operation: "UPDATE", timeoutMs: 1 });
-    expect(rules.map(({ operation }) => operation)).toEqual(["UPDATE", "INSERT"]);
-    expect(results).toMatchObject([{ metTraffic: true }]);
-  });
+  test.for([[["INSERT+", "WITH"]], [["SELECT+"]]])(
+    "is the write that the step names, among %j",
+    async ([operations]) => {
+      const { rules, play } = setUp({ operations });
+      await play({ scenario: "dependency-error-once", endpoint: "db", operation: "WITH" });
+      expect(rules).toMatchObject([{ operation: "WITH", fault: { error: "40P01" } }]);
+    },
+  );
 
   test("is any call if none with an id comes", async () => {
     const { rules, ends, results, play } = setUp({ isHit: ({ input }) => input === undefined });

@@ -35,6 +35,7 @@ describe("parsePlan", () => {
       'Add "repeatMs"',
       [{ trigger: { endpoint: "db" }, fault: { kind: "dependency-reset" }, sameInput: true }],
     ],
+    ['Add "endpoint"', [{ scenario: "dependency-error", operation: "INSERT" }]],
     ['Remove "group"', [{ trigger: { ...write, group: "g" }, fault: heal }]],
     ['"failover" refers to a request', [{ fault: heal, until: "failover" }]],
     ['step 1: "failover" refers to a request', [{ fault: heal, until: [{ ms: 1 }, "failover"] }]],

@@ -280,25 +280,31 @@ describe("a dependency", () => {
     });
 
   test.for([
-    ["dependency-error", ["INSERT", "WITH"]],
-    ["dependency-lost-response", ["INSERT", "COMMIT", "WITH"]],
-  ] as const)("gets %s at each write that recurs", ([name, operations]) => {
+    ["dependency-error", { SELECT: 9, INSERT: 8, COMMIT: 7 }, []],
+    ["dependency-error", { INSERT: 8, WITH: 6, DELETE: 1 }, ["INSERT", "WITH"]],
+    ["dependency-lost-response", { INSERT: 8, COMMIT: 7 }, ["INSERT"]],
+  ] as const)("gets %s, after the calls %j, again at %j", ([name, counts, operations]) => {
     const { append, rounds, next } = setUp(name, options);
-    const counts = { SELECT: 9, INSERT: 8, COMMIT: 7, WITH: 6, DELETE: 1 };
     for (const [operation, count] of Object.entries(counts))
       statements(operation, count).forEach(append);
-    expect(rounds.planned()).toHaveLength(operations.length);
-    expect(operations.map(() => next()[0]?.operation)).toEqual(operations);
+    const expected = [undefined, ...operations];
+    expect(expected.map(() => next()[0])).toMatchObject(
+      expected.map((operation) => ({ operation })),
+    );
     expect(next()).toEqual([]);
+    expect(rounds.planned().map(({ id }) => id)).toEqual([`${name} at db`]);
   });
 
-  test("is not owed a step for a write that begins to recur after the last round", () => {
-    const { append, rounds, finishRound } = setUp("dependency-error", options);
+  test("is waited for only once at a write that has ceased", () => {
+    const { append, next } = setUp("dependency-error,dependency-down", options);
     for (const operation of ["INSERT", "UPDATE"]) statements(operation, 5).forEach(append);
-    finishRound();
-    rounds.beginLast();
-    statements("DELETE", 5).forEach(append);
-    expect(rounds.planned().map(({ id }) => id.split(" ").at(-1))).toEqual(["INSERT", "UPDATE"]);
+    const aims: (string | undefined)[] = [];
+    for (let step; (step = next()[0]) !== undefined;) {
+      aims.push(step.operation);
+      const outcome = step.operation === "UPDATE" ? "missed" : "hit";
+      append({ kind: "step-end", name: step.scenario, steps: [], outcome });
+    }
+    expect(aims).toEqual([undefined, "INSERT", "UPDATE", undefined, "INSERT"]);
   });
 
   test("that is the schema registry has its own scenario, which is not mentioned before a call", () => {
