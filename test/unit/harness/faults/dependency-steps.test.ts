@@ -92,7 +92,7 @@ describe("the call that gets a fault", () => {
     expect(rules[0]).toMatchObject(expected);
   });
 
-  test.for([[["INSERT+", "WITH"]], [["SELECT+"]]])(
+  test.for<[string[]]>([[["INSERT+", "WITH"]], [["SELECT+"]]])(
     "is the write that the step names, among %j",
     async ([operations]) => {
       const { rules, play } = setUp({ operations });
