@@ -19,20 +19,17 @@ export class RequestTimeout {
   #announcedMs = 0;
   /** The requests whose responses a fault has withheld, by connection and correlation id. */
   readonly #unanswered = new Map<string, RequestEvent>();
-  /** The longest time after which such a response has come. */
-  #maxDelayMs = 0;
+  /** The longest time for which such a request has waited, until its response came or its process exited. */
+  #maxWaitedMs = 0;
   /** The last exit of each process. For `UNKNOWN_PROCESS`, it is the last of any. */
   readonly #exitsMs = new Map<string, number>();
   /** Whether the run waits for the retry of a request whose node is down. */
   #isFailover = false;
 
   get timeoutMs(): number {
-    // A request may be read from its log after the exit of its process.
-    const isAwaited = ({ process, request }: RequestEvent): boolean =>
-      request.timestampMs > (this.#exitsMs.get(process) ?? -Infinity);
-    if (this.#isFailover || [...this.#unanswered.values()].some(isAwaited))
-      return this.#announcedMs;
-    return Math.min(this.#announcedMs, USUAL_TIMEOUT_MS + this.#maxDelayMs);
+    if (this.#isFailover || this.#unanswered.size > 0) return this.#announcedMs;
+    // The time already waited still counts, or the deadline of a wait in progress would move into the past.
+    return Math.min(this.#announcedMs, USUAL_TIMEOUT_MS + this.#maxWaitedMs);
   }
 
   read(event: RunEvent): void {
@@ -41,6 +38,11 @@ export class RequestTimeout {
       this.#exitsMs.set(event.process, event.timeMs).set(UNKNOWN_PROCESS, event.timeMs);
     else if (event.kind === "wait-begin") this.#isFailover = event.goal === "failover";
     else if (event.kind === "wait-end") this.#isFailover = false;
+    // A request may be read from its log before or after the exit of its process.
+    for (const [key, { process, request }] of this.#unanswered) {
+      const exitMs = this.#exitsMs.get(process) ?? -Infinity;
+      if (exitMs >= request.timestampMs) this.#endWait(key, exitMs - request.timestampMs);
+    }
   }
 
   #readRequest(event: RequestEvent, timeMs: number): void {
@@ -49,7 +51,10 @@ export class RequestTimeout {
     if (!WITHHOLDING_ACTIONS.has(fault?.action) || sender.acks === 0) return;
     const key = `${sender.port} ${correlationId}`;
     if (errors === null) this.#unanswered.set(key, event);
-    else if (this.#unanswered.delete(key))
-      this.#maxDelayMs = Math.max(this.#maxDelayMs, timeMs - timestampMs);
+    else this.#endWait(key, timeMs - timestampMs);
+  }
+
+  #endWait(key: string, waitedMs: number): void {
+    if (this.#unanswered.delete(key)) this.#maxWaitedMs = Math.max(this.#maxWaitedMs, waitedMs);
   }
 }

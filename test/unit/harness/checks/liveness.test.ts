@@ -355,6 +355,19 @@ describe("slow-is-not-stalled", () => {
       expect(run.liveness.timeoutMs).toBe(timeoutMs);
     });
 
+    test("covers the restart of a process that exits when it has run out", () => {
+      const run = patient();
+      run.send("Produce", IGNORED);
+      const status = run.wait("recovery", (second) => {
+        if (second === 600)
+          run.append({ kind: "process-exit", process: "application", ownCode: 1 });
+        if (second === 602) run.append({ kind: "process-start", process: "application" });
+        work(run, () => second > 602);
+      });
+      expect(status).toEqual(RECOVERED);
+      expect(run.finish().pauses).toEqual([]);
+    });
+
     test("counts in full while the node of a request is down", () => {
       const run = patient();
       const request = { api: "Produce", server: "leader", topic: "orders", partition: 0 };
