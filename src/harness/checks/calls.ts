@@ -11,7 +11,7 @@ export type Call = Extract<RunEvent, DependencyCallEvent>;
 export function hasFailed(call: Call): boolean {
   const { protocol, operation, status, fault, effect, abandonedMs } = call;
   if (abandonedMs !== undefined) return true;
-  // A connection that the server has accepted has no status. The effect of one without a response is unknown.
+  // A `connect` call never has a status. Its effect is `none` if the server has responded, and otherwise `unknown`.
   if (operation === "connect" && fault === null) return effect !== "none";
   if (protocol === "tcp")
     return fault === "drop-response" || (effect !== "applied" && effect !== "sent");
