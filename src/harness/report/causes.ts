@@ -9,8 +9,6 @@ const WENT_ON = "The application went on with later records.";
 
 const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
   exits: "The process exited again after each restart.",
-  rejoins:
-    "The consumer joined its group again and again, and left it at the same offset each time.",
   "left-group": "The consumer left its group, and the process stayed alive without it.",
   "no-progress": "The application made no progress for the recovery timeout.",
 };

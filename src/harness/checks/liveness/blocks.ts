@@ -1,11 +1,9 @@
 import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import type { IrregularInput, IrregularInputs } from "../irregular-inputs.ts";
 import { isLockedOut } from "./diagnosis.ts";
-import { RejoinLoop } from "./rejoin-loop.ts";
 import type { Block, LivenessDoubt, WaitStatus } from "./types.ts";
-import type { Work } from "./work.ts";
 
-/** This many exits at one input, of a process or of its consumer, are a loop. An application may count its attempts, and skip it after three. */
+/** This many exits at one input are a crash loop. An application may count its attempts, and skip it after three. */
 const MAX_EXIT_COUNT = 4;
 /** A process that has left its group for this long has stopped consuming, rather than replacing its consumer. */
 const ABSENCE_MS = 10_000;
@@ -17,13 +15,10 @@ const SILENCES: ReadonlySet<string> = new Set(["no-progress", "silent-writer", "
 export class Blocks {
   /** The blocks at which a wait has ended, by input. */
   readonly found = new Map<number, Block>();
-  readonly #work: Work;
   readonly #inputs: IrregularInputs;
   /** The input that the application has not got past. The exits are counted separately for each. */
   #suspect: IrregularInput | undefined;
   #exitCount = 0;
-  /** The consumers that have left at the suspect, since the last start or exit of a process. */
-  #rejoins: RejoinLoop | undefined;
   #lastStartOrExitMs = -Infinity;
   /** When each group was left, unless it has had a member since. */
   readonly #leftMs = new Map<string, number>();
@@ -31,10 +26,9 @@ export class Blocks {
   #maxAbsenceMs = 0;
   #stepBeginMs = -Infinity;
 
-  /** `work` must read each event before this does. */
-  constructor(work: Work) {
-    this.#work = work;
-    this.#inputs = work.deliveries.irregular;
+  /** `inputs` must read each event before this does. */
+  constructor(inputs: IrregularInputs) {
+    this.#inputs = inputs;
   }
 
   read(event: RunEvent): void {
@@ -43,7 +37,6 @@ export class Blocks {
       if (event.ownCode !== undefined) this.#exitCount += 1;
       this.#lastStartOrExitMs = event.timeMs;
       this.#leftMs.clear();
-      this.#rejoins = undefined;
     } else if (event.kind === "request") this.#readRequest(event);
     else if (event.kind === "step-begin") this.#stepBeginMs = event.timeMs;
     else if (event.kind === "group-moved") {
@@ -81,16 +74,12 @@ export class Blocks {
       suspect === undefined
         ? this.#inputs.hasAdvancedInOrder
         : this.#inputs.hasPartitionAdvanced(suspect);
-    if (isNew || hasAdvanced) [this.#exitCount, this.#rejoins] = [0, undefined];
+    if (isNew || hasAdvanced) this.#exitCount = 0;
     this.#suspect = suspect;
   }
 
-  #readRequest(event: RequestEvent): void {
-    const { api, groups, timestampMs } = event.request;
-    if (timestampMs <= this.#lastStartOrExitMs) return;
-    if (this.#suspect?.isOvertaken === false)
-      (this.#rejoins ??= new RejoinLoop(this.#work, this.#suspect.input)).read(event);
-    for (const group of groups) {
+  #readRequest({ request: { api, groups, timestampMs } }: RequestEvent): void {
+    for (const group of timestampMs > this.#lastStartOrExitMs ? groups : []) {
       const absenceMs = timestampMs - (this.#leftMs.get(group) ?? Infinity);
       if (api === "LeaveGroup") this.#leftMs.set(group, timestampMs);
       else if (MEMBER_APIS.has(api) && absenceMs >= 0) {
@@ -106,16 +95,8 @@ export class Blocks {
     return [...this.#leftMs.values()].some((each) => this.#stepBeginMs <= each && each < limitMs);
   }
 
-  /** A consumer is replaced faster than a process, so a quick series of attempts gets as long as an absence does. */
-  get #keepsRejoining(): boolean {
-    const loop = this.#rejoins;
-    if (loop === undefined) return false;
-    return loop.count >= MAX_EXIT_COUNT && loop.lastMs - loop.firstMs >= ABSENCE_MS;
-  }
-
   #signOf(status: WaitStatus, nowMs: number): Block["sign"] | null {
     if (this.#exitCount >= MAX_EXIT_COUNT) return "exits";
-    if (this.#keepsRejoining) return "rejoins";
     // A later stage may have stopped at an input that the first has passed on.
     if (this.#inputs.unpassed === undefined && !this.#inputs.hasLaterStage) return null;
     if (status.state === "waiting") return this.#hasLeftGroup(nowMs) ? "left-group" : null;

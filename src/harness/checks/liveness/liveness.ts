@@ -50,7 +50,7 @@ export class Liveness {
   lastStatus: WaitStatus = { state: "recovered" };
   readonly #work = new Work();
   readonly #completion = new Completion(this.#work);
-  readonly #blocks = new Blocks(this.#work);
+  readonly #blocks = new Blocks(this.#work.deliveries.irregular);
   readonly #pauses: Pause[] = [];
   /** The members of each of the application's groups when it was last stable, on a shared cluster. */
   readonly #members = new Map<string, GroupMembersEvent["members"]>();

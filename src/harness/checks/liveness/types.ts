@@ -28,8 +28,8 @@ export type WaitStatus =
 export interface Block {
   readonly input: number;
   readonly variant: IrregularVariant;
-  /** How that has shown: as a crash loop, as a consumer that keeps rejoining its group or has left it, or only after the recovery timeout. */
-  readonly sign: "exits" | "rejoins" | "left-group" | "no-progress";
+  /** How that has shown: as a crash loop, as a consumer that has left its group, or only after the recovery timeout. */
+  readonly sign: "exits" | "left-group" | "no-progress";
   /** When the run stopped waiting. */
   readonly endMs: number;
   /** Whether the run has got the application going again, by moving its groups past the input. */

@@ -118,54 +118,14 @@ describe("blocked", () => {
     expect(run.waitForInput(() => run.restart(), 5).state).toBe("recovered");
   });
 
-  describe("a consumer that is replaced", () => {
-    const TURN = ["JoinGroup", "Fetch", "LeaveGroup"];
-
-    /** Sends these requests every few seconds. The application goes on after 30 seconds. */
-    function rejoin({
-      apis = TURN,
-      everySeconds = 4,
-      count = Infinity,
-      partition = 0,
-      afterTurn = (_run: IrregularRun, _turn: number): unknown => undefined,
-      hasCommit = true,
-    }) {
-      const run = new IrregularRun("empty", undefined, { recoveryTimeoutMs: 60_000 });
-      if (hasCommit) run.commitUpTo([0]);
-      const status = run.waitForInput((second) => {
-        const turn = second / everySeconds;
-        if (!Number.isInteger(turn) || turn > count) return;
-        for (const api of apis) run.send(api, { group: "billing", partition });
-        afterTurn(run, turn);
-      }, 30);
-      return { run, status };
-    }
-
-    test("four times at one offset is blocked", () => {
-      const { run, status } = rejoin({});
-      expect(status).toMatchObject({ block: { input: run.irregular, sign: "rejoins" } });
-      expect(run.waitedMs).toBe(16_000);
-    });
-
-    test.for<[string, Parameters<typeof rejoin>[0]]>([
-      ["three times", { count: 3, everySeconds: 7, apis: [...TURN, "JoinGroup"] }],
-      ["in a quick series that ends", { count: 9, everySeconds: 1, apis: [...TURN, "JoinGroup"] }],
-      ["only by rebalances", { apis: ["JoinGroup", "Fetch"] }],
-      ["on another partition", { partition: 1 }],
-      ["without a commit that shows its offset", { hasCommit: false }],
-      ["with its process, at the request of the run", { afterTurn: (run) => run.restart() }],
-      [
-        "while its group advances",
-        { count: 6, afterTurn: (run, turn) => turn === 3 && run.commitUpTo([run.before]) },
-      ],
-      [
-        "while its output advances",
-        { count: 6, afterTurn: (run, turn) => turn === 3 && run.write([run.before]) },
-      ],
-      ["after it has committed the record", { afterTurn: (run) => run.commitUpTo([run.after]) }],
-    ])("%s is not blocked", ([, options]) => {
-      expect(rejoin(options).status.state).toBe("recovered");
-    });
+  test("a consumer that is replaced for each attempt, and then skips the record, is not blocked", () => {
+    const run = new IrregularRun("empty", undefined, { recoveryTimeoutMs: 30_000 });
+    run.commitUpTo([0]);
+    const attempt = (second: number) => {
+      for (const api of second % 4 === 0 ? ["JoinGroup", "Fetch", "LeaveGroup"] : [])
+        run.send(api, { group: "billing" });
+    };
+    expect(run.waitForInput(attempt, 21).state).toBe("recovered");
   });
 
   test.for([

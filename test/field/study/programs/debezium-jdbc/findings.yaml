@@ -6,4 +6,5 @@
     With the default `errors.tolerance=none`, the task failed at an empty value, and the supervisor restarted it every few seconds.
     The run passed with the warning `blocked`, which was right, but waited for the whole recovery timeout first.
   cause: >-
-    Only the exits of a process counted as a crash loop. Consumers that keep joining a group and leaving it at one offset now count too.
+    Only the exits of a process count as a crash loop. This is not fixed: an application may replace its consumer
+    for each of several attempts, and then skip the record.
