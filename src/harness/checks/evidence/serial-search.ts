@@ -2,7 +2,6 @@ import type { Decoder } from "../../codecs/decoder.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { getOrCreate } from "./collections.ts";
 import { type Content, fieldsOf, type IdMatcher, isSerial } from "./id-matcher.ts";
-import { generalizerOf, merged } from "./varying-words.ts";
 
 /** A whole number that is no part of a word, a fraction, a date or a time. */
 const NUMBER = /(?<![a-z\d]|\d[.:-])\d+(?![a-z\d]|[.:-]\d)/gi;
@@ -33,10 +32,8 @@ export interface SerialSearchOptions {
 export class SerialSearch {
   readonly #options: SerialSearchOptions;
   /** The inputs whose ids have been at each position that is not ruled out. */
-  #sample = new Map<string, Set<number>>();
+  readonly #sample = new Map<string, Set<number>>();
   #positions: readonly string[] = [];
-  /** Returns a position without the words that have varied in the first outputs. */
-  #generalize = (position: string): string => position;
 
   constructor(options: SerialSearchOptions) {
     this.#options = options;
@@ -44,10 +41,7 @@ export class SerialSearch {
 
   /** Learns the positions if enough ids have been seen, and rules out more as the sample grows. Call it before a read from the beginning. */
   learn({ isFinal }: { readonly isFinal: boolean }): void {
-    const isLearning = this.#positions.length === 0;
-    const generalize = isLearning ? generalizerOf(this.#sample) : this.#generalize;
-    const sample = isLearning ? merged(this.#sample, generalize) : this.#sample;
-    const counts = [...sample].map(([position, { size }]) => ({ position, size }));
+    const counts = [...this.#sample].map(([position, { size }]) => ({ position, size }));
     const max = counts.reduce((most, { size }) => Math.max(most, size), 0);
     if (max < (isFinal ? 1 : SAMPLE_COUNT)) return;
     // Unless the sample shows a position, only its name does, or a line that has nothing else.
@@ -60,8 +54,8 @@ export class SerialSearch {
     const named = fitting.filter((each) => !["", "id"].includes(name) && nameOf(each) === name);
     this.#positions =
       named.length > 0 ? named : fitting.filter((each) => isShown || each === WHOLE_LINE);
-    this.#sample = new Map([...sample].filter(([position]) => this.#positions.includes(position)));
-    if (this.#positions.length > 0) this.#generalize = generalize;
+    for (const { position } of counts)
+      if (!this.#positions.includes(position)) this.#sample.delete(position);
   }
 
   /** Returns the inputs whose ids are in a content, and adds those that it may hold to `ambiguous`. */
@@ -102,7 +96,7 @@ export class SerialSearch {
     const { matcher, decoder } = this.#options;
     const inputsAt = new Map<string, number[]>();
     const visit: VisitNumber = (position, number) => {
-      const inputs = getOrCreate(inputsAt, this.#generalize(position), () => []);
+      const inputs = getOrCreate(inputsAt, position, () => []);
       const input = isSerial(number) ? matcher.indexOf(number) : undefined;
       if (input !== undefined) inputs.push(input);
     };

@@ -34,31 +34,13 @@ test("a column of small numbers that fits the first outputs is ruled out by late
   expect([search.find("3|17", ambiguous), [...ambiguous]]).toEqual([[16], []]);
 });
 
-const NAMES = ["ann", "bob", "cy", "dee", "eve", "flo"];
-const each = (lineOf: (id: number, name: string) => string) =>
-  NAMES.map((name, at) => lineOf(at + 1, name));
-const SAVED = each((id, name) => `saved order ${id} for ${name}`);
-
-test.for<[string, boolean, string[]]>([
-  ["saved order 7 for gus", true, SAVED],
-  [
-    "gus paid order 7 in GUS",
-    true,
-    each((id, name) => `${name} paid order ${id} in ${name.toUpperCase()}`),
-  ],
-  ["lost order 7 for gus", false, SAVED],
-  ["queued order 7 for gus", false, SAVED],
-  ["saved order 7 for gus, rolled back", false, SAVED],
-  ["order 7 receipt null", false, each((id, name) => `order ${id} receipt ${name}`)],
-  ["order 7 bounced", false, each((id, name) => `order ${id} ${name}`)],
-  ["order 7 is void", false, each((id) => `order ${id} is ${id % 6 === 0 ? "free" : "paid"}`)],
-  ["order 7 is void", false, NAMES.flatMap((stage) => each((id) => `order ${id} is ${stage}`))],
-])("among sentences whose words vary, %j has an id for certain: %s", ([line, isCertain, first]) => {
+test("a sentence with a new word is ambiguous, even where the words have varied", () => {
+  const regions = ["emea", "apac", "latam", "nordics", "iberia", "dach"];
   const [ids, decoder] = [["1", "2", "3", "4", "5", "6", "7"], new Decoder()];
   const [matcher, deliveries] = [IdMatcher.of(ids, decoder), { ids, isOwed: () => true }];
   const search = new SerialSearch({ matcher, decoder, deliveries, pointer: "/id" });
-  for (const output of first) search.find(output);
+  for (const [at, region] of regions.entries()) search.find(`routed order ${at + 1} to ${region}`);
   search.learn({ isFinal: false });
   const ambiguous = new Set<number>();
-  expect([search.find(line, ambiguous), [...ambiguous]]).toEqual(isCertain ? [[6], []] : [[], [6]]);
+  expect([search.find("routed order 7 to dlq", ambiguous), [...ambiguous]]).toEqual([[], [6]]);
 });
