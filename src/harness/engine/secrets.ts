@@ -23,8 +23,10 @@ const NAME_VARIABLE = new RegExp(
 );
 /** A shorter value would occur in the text by chance. */
 const MIN_SECRET_LENGTH = 6;
-/** A word such as `accepted` or `PENDING`. Random letters are longer, or of mixed case. */
+/** A word such as `accepted` or `PENDING`. Most random tokens are longer, or have digits or mixed case. */
 const PLAIN_WORD = /^(?:[A-Za-z][a-z]{0,11}|[A-Z]{1,12})$/;
+/** The name of a saved value that is hidden even if it is a plain word. Wider than `SECRET_NAME`, because few values are saved. */
+const SAVED_SECRET_NAME = /pass|pw|secret|token|cred|auth|key|session|cookie|code/i;
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|\\".*?\\"`;
 const SCHEME = "(?:Bearer|Basic) ";
 /** An option whose next argument is a secret. */
@@ -211,10 +213,10 @@ function distinctly(redact: Redact): Redact {
   };
 }
 
-/** To hide a status would corrupt each sentence that has the same word. A password may be a word too, but its name tells. */
+/** Whether a saved value must be hidden. Hiding a status such as `accepted` would garble each sentence that has that word. */
 function mayBeSecret(name: string, value: string): boolean {
   if (value.length < MIN_SECRET_LENGTH) return false;
-  return !PLAIN_WORD.test(value) || SECRET_NAME.test(`_${name}`);
+  return !PLAIN_WORD.test(value) || SAVED_SECRET_NAME.test(name);
 }
 
 /** Thousands of saved serial numbers would otherwise hide a part of most ids and timestamps. */

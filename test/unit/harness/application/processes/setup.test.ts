@@ -181,7 +181,9 @@ describe("save", () => {
     ["status", "accepted", false],
     ["state", "PENDING", false],
     ["password", "changeme", true],
-    ["pass", "changeme", true],
+    ["dbPass", "changeme", true],
+    ["key", "minioadmin", true],
+    ["session", "QWHDKZMX", true],
     ["session", "qWhdKzmx", true],
     ["session", "qwhdkzmxplrtvbnc", true],
   ])("the %s %s is hidden: %s", ([name, value, isHidden]) => {
