@@ -8,11 +8,12 @@ const SAMPLE_COUNT = 5;
 export class AssignedIds {
   /** The ids that have been in more than one response. */
   readonly reused = new Set<string>();
-  /** By id, the number of its last acknowledgement. Infinity until the input that got it last has one. */
+  /** By id, the position of its last input in the order of acknowledgements. Infinity while that input is unacknowledged. */
   readonly #acknowledgements = new Map<string, number>();
   #acknowledgedCount = 0;
-  /** The number of acknowledgements after which a later input has begun and been acknowledged. */
+  /** The acknowledgements before this position are superseded: an input that began after them has been acknowledged too. */
   #supersededCount = 0;
+  /** Whether the first `SAMPLE_COUNT` ids were all different. Unset until the first reuse. */
   #areUnique: boolean | undefined;
   readonly #areInputsDistinct: boolean;
 
@@ -30,8 +31,9 @@ export class AssignedIds {
         if (earlier !== undefined) {
           this.reused.add(id);
           this.#areUnique ??= this.#acknowledgements.size >= SAMPLE_COUNT;
-          // If the same requests have got another id in between, the application does not take them for a retry.
-          const isNew = earlier < (this.#areInputsDistinct ? Infinity : supersededCount);
+          // Inputs that overlap may share the id of a batch. Identical requests may be taken for a retry, unless
+          // they have got another id in between.
+          const isNew = earlier < (this.#areInputsDistinct ? earlierCount : supersededCount);
           if (!this.#areUnique || !isNew)
             throw new Error("the response has the id of an earlier input");
         }

@@ -139,6 +139,12 @@ describe("reused-id", () => {
       });
     },
   );
+
+  test("inputs that overlap may have the id of their batch", async () => {
+    const { tracker, send } = await shop((cart) => ({ orderId: Math.min(cart, 6) }), UNIQUE);
+    await send(5);
+    expect(new Set(await tracker.feedControl!.send([null, null]))).toEqual(new Set([5, null]));
+  });
 });
 
 test("the check gets the assigned ids, and null where no response has told one", async () => {
