@@ -136,7 +136,7 @@ export class SinkWatcher {
       this.#minRescanMs = Math.min(MIN_RESCAN_MS, Math.max(QUICK_QUERY.minMs, affordableMs));
     }
     // To wait for an id that may be there would look like a stall. The final read raises the doubt.
-    for (const input of ambiguous) note(input, 1);
+    for (const first of ambiguous) for (const input of deliveries.withSameId(first)) note(input, 1);
     // The end of the run has cut this read short.
     if (this.#stopped.signal.aborted) error = null;
     const arrivalCount = (this.#arrivalCount = Math.max(this.#arrivalCount, scan.arrivalCount));
@@ -158,12 +158,15 @@ export class SinkWatcher {
 
   /** Returns a function that finds the ids in a record or line, but skips each id as often as the old contents have it. */
   #newSearch(ambiguous: Set<number>): (content: Content) => readonly number[] {
-    const { sink, matcher } = this.#options;
+    const { sink, matcher, deliveries } = this.#options;
     let oldCounts: Map<number, number> | undefined;
     return (content) => {
       // Ids may be accepted while a query runs, so count when its result is there.
       const counts = (oldCounts ??= countIds(matcher, sink.oldLines ?? []));
       const found = matcher.find(content, ambiguous);
+      // An id counts once per record or line, but one that lists many outputs may have a reused id several times.
+      for (const input of found.length > 1 ? found : [])
+        if (deliveries.withSameId(input).length > 1) ambiguous.add(input);
       if (counts.size === 0) return found;
       return found.filter((input) => {
         const count = counts.get(input) ?? 0;
@@ -174,8 +177,8 @@ export class SinkWatcher {
   }
 
   /**
-   * Rule `reused-id`: shares the outputs with one id among its inputs, so that each input needs its own. Those that have
-   * been seen keep theirs. Of the others the newest comes first, because an application reuses the id of one that it has lost.
+   * Returns the input for which an output counts, given the first input with its id. Each input with a reused id needs its own
+   * output (rule `reused-id`). Inputs that have arrived keep theirs. Next is the newest, because the older one is likely lost.
    */
   #ownerOf(first: number, digest: number, shares: Shares): number {
     const { deliveries, name } = this.#options;

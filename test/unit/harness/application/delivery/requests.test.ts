@@ -140,6 +140,16 @@ describe("reused-id", () => {
     },
   );
 
+  test("a line that lists many outputs may have one for each input with the id", async () => {
+    const orders = [...FIRST, 4].map((order) => `o-${order}`);
+    const { tracker, send, print } = await shop((cart) => ({ orderId: orders[cart - 1] }));
+    await send(6);
+    await print([JSON.stringify(orders)]);
+    expect(tracker.deliveries.arrivedCount).toBe(6);
+    const { sinks } = await finish(tracker);
+    expect(sinks[0]!.contents!.gaps).toContainEqual({ kind: "ambiguous", inputs: [3] });
+  });
+
   test("inputs that overlap may have the id of their batch", async () => {
     const { tracker, send } = await shop((cart) => ({ orderId: Math.min(cart, 6) }), UNIQUE);
     await send(5);
