@@ -1,7 +1,14 @@
 // The study "Kafka clients under faults". README.md describes the stages.
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { budgetOption, countOption, Study, targetsOption } from "../reported/support/study.ts";
+import {
+  budgetOption,
+  checkWords,
+  chosenOf,
+  countOption,
+  Study,
+  targetsOption,
+} from "../reported/support/study.ts";
 import { CLIENTS_PAGE, currentClientsPage } from "./support/page.ts";
 import { check, confirm, explore } from "./support/stages.ts";
 import { CLIENTS, nameOf, runOptionsOf, type Subject, subjectsOf } from "./support/subjects.ts";
@@ -18,15 +25,10 @@ const { values, positionals } = parseArgs({
     out: { type: "string", default: "test-results/clients" },
   },
 });
-const words = [...STAGES, ...Object.keys(CLIENTS)];
-const unknown = positionals.find((each) => !words.includes(each));
-if (unknown !== undefined)
-  throw new Error(
-    `"${unknown}" is neither a stage nor a client. Choose from: ${words.join(", ")}.`,
-  );
+checkWords(positionals, "client", [...STAGES, ...Object.keys(CLIENTS)]);
 
-const stages = chosenOf(STAGES) ?? ["explore", "confirm", "page"];
-const clients = chosenOf(Object.keys(CLIENTS)) ?? Object.keys(CLIENTS);
+const stages = chosenOf(positionals, STAGES) ?? ["explore", "confirm", "page"];
+const clients = chosenOf(positionals, Object.keys(CLIENTS)) ?? Object.keys(CLIENTS);
 const [budgetMs, jobs] = [budgetOption(values.budget), countOption("jobs", values.jobs)];
 const replays = {
   targets: targetsOption(values.target),
@@ -57,9 +59,4 @@ async function exploreClient(client: string): Promise<void> {
 async function forEachSubject(task: (subject: Subject) => Promise<void>): Promise<void> {
   for (const subject of clients.flatMap((client) => subjectsOf(client)))
     await study.attempt(nameOf(subject), () => task(subject));
-}
-
-function chosenOf(choices: readonly string[]): string[] | undefined {
-  const chosen = positionals.filter((each) => choices.includes(each));
-  return chosen.length > 0 ? chosen : undefined;
 }

@@ -5,6 +5,8 @@ import { parseArgs } from "node:util";
 import type { Plan } from "../../../src/index.ts";
 import {
   budgetOption,
+  checkWords,
+  chosenOf,
   countOption,
   readJson,
   Study,
@@ -45,15 +47,10 @@ const STAGES: Readonly<Record<string, (program: Program) => Promise<void>>> = {
 };
 
 const stageNames = [...Object.keys(STAGES), "page"];
-const words = [...stageNames, ...programNames()];
-const unknown = positionals.find((each) => !words.includes(each));
-if (unknown !== undefined)
-  throw new Error(
-    `"${unknown}" is neither a stage nor a program. Choose from: ${words.join(", ")}.`,
-  );
+checkWords(positionals, "program", [...stageNames, ...programNames()]);
 
-const stages = chosenOf(stageNames) ?? ["run", "explore", "confirm", "page"];
-for (const name of chosenOf(programNames()) ?? programNames())
+const stages = chosenOf(positionals, stageNames) ?? ["run", "explore", "confirm", "page"];
+for (const name of chosenOf(positionals, programNames()) ?? programNames())
   for (const [stage, perform] of Object.entries(STAGES))
     if (stages.includes(stage)) await study.attempt(name, () => perform(loadProgram(name)));
 if (stages.includes("page")) writeFileSync(FOUND_PAGE, currentFoundPage());
@@ -62,9 +59,4 @@ function planOption(file: string | undefined): Plan | undefined {
   const plan = file === undefined ? undefined : readJson(file);
   if (file !== undefined && plan === undefined) throw new Error(`--plan: ${file} does not exist.`);
   return plan as Plan | undefined;
-}
-
-function chosenOf(choices: readonly string[]): string[] | undefined {
-  const chosen = positionals.filter((each) => choices.includes(each));
-  return chosen.length > 0 ? chosen : undefined;
 }

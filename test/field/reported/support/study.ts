@@ -83,3 +83,25 @@ export function targetsOption(text: string | undefined): ReplayTarget[] {
   if (text === "holdfast" || text === "kafka") return [text];
   throw new Error(`--target must be holdfast or kafka, not "${text}".`);
 }
+
+/** Throws if a word of the command line is not among the `choices`. `noun` says what a study has besides stages. */
+export function checkWords(
+  words: readonly string[],
+  noun: string,
+  choices: readonly string[],
+): void {
+  const unknown = words.find((each) => !choices.includes(each));
+  if (unknown === undefined) return;
+  throw new Error(
+    `"${unknown}" is neither a stage nor a ${noun}. Choose from: ${choices.join(", ")}.`,
+  );
+}
+
+/** Returns the words of the command line that are among the `choices`, or undefined if none is. */
+export function chosenOf(
+  words: readonly string[],
+  choices: readonly string[],
+): string[] | undefined {
+  const chosen = words.filter((each) => choices.includes(each));
+  return chosen.length > 0 ? chosen : undefined;
+}
