@@ -320,6 +320,7 @@ export interface DependencyCallEvent {
   readonly operation: string;
   /** The numbers of the inputs whose ids it carries. A `COMMIT` carries those of its transaction. */
   readonly inputs: readonly number[];
+  /** For a container, a number above 65,535 that stands for its connection. */
   readonly clientPort: number;
   /** When it reached the relay. */
   readonly startMs: number;

@@ -1,4 +1,3 @@
-import type { Socket } from "node:net";
 import { type Address, addressText } from "../../../base/address.ts";
 import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import { parseLocation } from "../dependencies/location.ts";
@@ -19,8 +18,6 @@ export interface DetourOptions {
   readonly schemaRegistry: SchemaRegistrySpec;
   /** Returns the IP address of a service's container, if it runs. */
   readonly addressOf: (service: string) => string | undefined;
-  /** Called for each connection to the relay of a server. */
-  readonly onConnect?: ((client: Socket) => void) | undefined;
 }
 
 /** The relays of a Compose project, and how its application reaches them. */
@@ -40,7 +37,6 @@ export async function detoursOf({
   named,
   schemaRegistry,
   addressOf,
-  onConnect,
 }: DetourOptions): Promise<Detours> {
   const taken = new Set<number>();
   const listenAt = (port: number): Address => ({ host: route.listenHost, port });
@@ -61,9 +57,7 @@ export async function detoursOf({
       for (const each of ports) taken.add(each);
     }
   }
-  const dependencies = relayed.map((server) =>
-    dependencyOf(server, listenAt, { addressOf, onConnect }),
-  );
+  const dependencies = relayed.map((server) => dependencyOf(server, listenAt, addressOf));
   const variables: Record<string, string> = {};
   const candidates = Array.from(
     { length: MAX_PORT_ATTEMPTS },
@@ -93,7 +87,7 @@ export async function detoursOf({
 function dependencyOf(
   { service, ports, opaquePorts, requiresTls }: Server,
   listenAt: (port: number) => Address,
-  { addressOf, onConnect }: Pick<DetourOptions, "addressOf" | "onConnect">,
+  addressOf: DetourOptions["addressOf"],
 ): DependencySpec {
   return {
     kind: "compose",
@@ -102,7 +96,6 @@ function dependencyOf(
     routes: ports.map((port) => ({
       listen: listenAt(port),
       protocol: opaquePorts.includes(port) ? "tcp" : undefined,
-      onConnect,
       upstream: () => {
         const host = addressOf(service);
         // Nothing listens on port 0, so the connection fails as it would without the relay.

@@ -2,6 +2,8 @@ import type { Socket } from "node:net";
 import type { Address } from "../../../base/address.ts";
 import { TcpRelay } from "../../wire/tcp-relay.ts";
 
+const PORT_COUNT = 65_536;
+
 /**
  * Forwards the TCP connections of a project's clients, above all to the brokers, which listen only on the loopback interface.
  *
@@ -17,8 +19,9 @@ export class Relay {
   readonly #relay = new TcpRelay();
   /** The last connection from each of the relay's ports. At most one entry per port bounds its size. */
   readonly #connections = new Map<number, { client: string | null; upstream: Socket }>();
-  /** The clients that are connected to a dependency's relay, by their own ports. Two may use the same, so these count last. */
-  readonly #callers = new Map<number, string>();
+  /** The client of each connection that `clientPortOf` has numbered. The numbers wrap around, which bounds its size. */
+  readonly #callers = new Map<number, Promise<string | null>>();
+  #callerCount = 0;
 
   /** `nameOf` resolves with the name of the client of a connection, or with null. It must not reject. */
   constructor(nameOf: (client: Socket) => Promise<string | null>) {
@@ -56,18 +59,20 @@ export class Relay {
     return port;
   }
 
-  /** Notes the client of a connection that bypasses this relay, for as long as it is open. */
-  async addCaller(socket: Socket): Promise<void> {
-    const { remotePort = 0 } = socket;
-    const client = await this.#nameOf(socket);
-    if (client === null || socket.destroyed) return;
-    this.#callers.set(remotePort, client);
-    socket.once("close", () => this.#callers.delete(remotePort));
+  /**
+   * Returns the client port by which the run knows a connection to a dependency's relay. A container's own port is
+   * ambiguous, so its connection gets a number above all real ports.
+   */
+  clientPortOf(socket: Socket): number {
+    if (socket.remoteAddress === socket.localAddress) return socket.remotePort ?? 0;
+    const port = PORT_COUNT + (this.#callerCount++ % PORT_COUNT);
+    this.#callers.set(port, this.#nameOf(socket));
+    return port;
   }
 
-  /** Returns the client whose connection reaches, or last reached, a server from this port. */
-  clientAt(port: number): string | null {
-    return this.#connections.get(port)?.client ?? this.#callers.get(port) ?? null;
+  /** Resolves with the client whose connection reaches, or last reached, a server from this port. */
+  clientAt(port: number): Promise<string | null> {
+    return this.#callers.get(port) ?? Promise.resolve(this.#connections.get(port)?.client ?? null);
   }
 
   openPortsOf(name: string): number[] {

@@ -284,7 +284,10 @@ export class ComposeStack implements Deployment {
     this.#addresses = await network.addresses();
   }
 
-  clientAt(clientPort: number): string | null {
+  /** Returns the client port by which `clientAt` knows a connection to a dependency's relay. */
+  readonly clientPortOf = (client: Socket): number => this.#relay.clientPortOf(client);
+
+  clientAt(clientPort: number): Promise<string | null> {
     return this.#relay.clientAt(clientPort);
   }
 
@@ -365,7 +368,6 @@ export class ComposeStack implements Deployment {
       schemaRegistry: this.#config.schemaRegistry,
       addressOf: (service) =>
         this.#addresses.get(this.#containers.find((each) => each.service === service)?.id ?? ""),
-      onConnect: (client) => void this.#relay.addCaller(client),
     }));
     const { roles } = this.#plan;
     const published = processes.length > 0 ? publishedPortsOf(project, detours.servers) : [];

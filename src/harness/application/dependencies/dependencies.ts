@@ -8,7 +8,11 @@ import type { DependencyControl } from "../../faults/dependency.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyCallEvent, RunFact } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
-import { type Dependency, DependencyRelays } from "../../wire/dependency/relays.ts";
+import {
+  type Dependency,
+  DependencyRelays,
+  type RelayOptions,
+} from "../../wire/dependency/relays.ts";
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import type { Program, Routes } from "../processes/spec.ts";
 import { parseLocation } from "./location.ts";
@@ -18,7 +22,7 @@ import { Webhook } from "./webhook.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 
-export interface DependenciesContext {
+export interface DependenciesContext extends Pick<RelayOptions, "clientPortOf"> {
   readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
   /** Not called before `open`. */
   readonly inputs: () => Pick<
@@ -46,6 +50,7 @@ export class Dependencies implements Routes {
       timeline: { append: (fact) => this.#record(fact) },
       inputsIn: (bytes) => context.inputs().inputsIn([bytes]),
       numberOf: (input) => context.inputs().numberOf(input),
+      clientPortOf: context.clientPortOf,
     });
     for (const { kind, name } of specs)
       if (kind === "webhook") this.#webhooks.set(name, new Webhook());

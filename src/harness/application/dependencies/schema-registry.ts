@@ -6,7 +6,7 @@ import type { InstanceControl, SchemaRegistryControl } from "../../faults/applic
 import { type ActiveRule, type CallRule, SCHEMA_REGISTRY } from "../../faults/dependency.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { EventSink } from "../../timeline/writer.ts";
-import { DependencyRelays } from "../../wire/dependency/relays.ts";
+import { DependencyRelays, type RelayOptions } from "../../wire/dependency/relays.ts";
 import { type DeliveryOptions, feedSpecOf } from "../delivery/spec.ts";
 import { longFormOf } from "../dependency-option.ts";
 import type { ApplicationOptions } from "../options.ts";
@@ -119,7 +119,7 @@ function namesOwnRegistry(env: Environment): boolean {
   );
 }
 
-export interface SchemaRegistryContext {
+export interface SchemaRegistryContext extends Pick<RelayOptions, "clientPortOf"> {
   readonly timeline: EventSink;
   /** The URL of the cluster's registry. */
   readonly clusterUrl: string;
@@ -149,7 +149,11 @@ export class SchemaRegistryRelay implements Routes, SchemaRegistryControl {
         this.#callers.set(fact.clientPort, context.instanceAt(fact.clientPort));
     };
     // The number in /schemas/ids/1 is not the id of an input.
-    this.#relays = new DependencyRelays({ timeline: { append }, inputsIn: () => [] });
+    this.#relays = new DependencyRelays({
+      timeline: { append },
+      inputsIn: () => [],
+      clientPortOf: context.clientPortOf,
+    });
   }
 
   get relayPorts(): number[] {

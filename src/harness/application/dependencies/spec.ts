@@ -21,10 +21,7 @@ export type DependencySpec = Pick<Dependency, "name" | "listen" | "requiresTls">
     /** Its host names resolve to the relay, which listens on each of its ports. */
     | {
         readonly kind: "compose";
-        readonly routes: readonly Pick<
-          Dependency,
-          "listen" | "upstream" | "protocol" | "onConnect"
-        >[];
+        readonly routes: readonly Pick<Dependency, "listen" | "upstream" | "protocol">[];
       }
   );
 

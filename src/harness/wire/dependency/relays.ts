@@ -28,6 +28,8 @@ export interface RelayOptions {
   readonly inputsIn: (bytes: Buffer) => readonly number[];
   /** Returns the current number of an input, if an earlier result of `inputsIn` can be provisional. */
   readonly numberOf?: ((input: number) => number) | undefined;
+  /** Returns the number by which the run finds the client of a connection. Default: the client's port. */
+  readonly clientPortOf?: ((client: Socket) => number) | undefined;
   readonly clock?: Clock | undefined;
 }
 
@@ -35,8 +37,6 @@ export interface Dependency {
   readonly name: string;
   /** A function is called for each connection. */
   readonly upstream: Address | (() => Address);
-  /** Called for each connection. */
-  readonly onConnect?: ((client: Socket) => void) | undefined;
   /** Default: the first bytes of each connection decide. */
   readonly protocol?: DependencyProtocol | undefined;
   /** Whether its clients insist on TLS for PostgreSQL. Reading that protocol would decline it, so it is relayed as TCP. */
@@ -73,9 +73,8 @@ export class DependencyRelays implements DependencyControl {
       candidatesOf(dependency).find((each) => each.name === dependency.protocol) ?? TCP,
     );
     return this.#relay.listen(listen, (client, connection) => {
-      dependency.onConnect?.(client);
       const session = new Session(endpoint, connection, {
-        clientPort: client.remotePort ?? 0,
+        clientPort: this.#options.clientPortOf?.(client) ?? client.remotePort ?? 0,
         relayPort: client.localPort ?? 0,
         upstream: typeof upstream === "function" ? upstream() : upstream,
       });

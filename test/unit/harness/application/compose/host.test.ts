@@ -79,7 +79,7 @@ test.runIf(process.platform === "linux")(
       onTestFinished(() => execution.close(0).then(ignore));
       const [server, seenPort] = (await greeting).split(" ");
       expect(await execution.localPorts()).toContain(Number(seenPort));
-      clients.push([relay.clientAt(Number(seenPort)), server]);
+      clients.push([await relay.clientAt(Number(seenPort)), server]);
     }
     expect(clients).toEqual([
       ["worker", "relay"],
