@@ -116,7 +116,7 @@ export function partsOf(
       strategy,
       likely: likelyFindingsOf(cluster, outputs, recovery),
       waitForCheck: (signal) => waitForCheck({ state, tracker, recovery }, signal),
-      target: aimedAt(application, owned.target),
+      target: aimedAt(state, owned.target),
       application: {
         ...withDraining(application.control, tracker),
         dependencies: dependencies.control,

@@ -1,11 +1,14 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect } from "vitest";
 import { holdfast } from "../../support/cli.ts";
-import { contentsOf, reportIn, test } from "./support.ts";
+import { contentsOf, reportIn, run, test } from "./support.ts";
 
 const SHOP = "http://localhost:{port}";
 const SECRETS = /t0ken-of-the-shop|open-sesame/;
+/** A Kafka client that fails at its first error. */
+const CONNECT_ONCE = `const brokers = process.env.KAFKA_BROKERS.split(",");
+  new (require("kafkajs").Kafka)({ brokers, retry: { retries: 0 } }).admin().connect().then(() => process.exit())`;
 
 function writeRunFile(folder: string, session: string): void {
   const file = {
@@ -40,6 +43,24 @@ describe.concurrent("setup", () => {
     writeFileSync(join(folder, "holdfast.yaml"), "");
     const { code, stderr } = await holdfast("replay holdfast-report", { folder });
     expect([code, stderr]).toEqual([2, expect.stringContaining("The run had setup steps")]);
+  });
+
+  test("leaves a fault at the first start to the application", async ({ folder }) => {
+    const tries = join(folder, "tries");
+    const trigger = { operation: "ApiVersions", during: "startup" } as const;
+    const report = await run({
+      command: [process.execPath, resolve("test/e2e/run/sample-shop.mjs"), "{port}"],
+      setup: [
+        { command: `echo try >> ${tries}; node -e '${CONNECT_ONCE}'` },
+        { url: `${SHOP}/tenants`, header: { "X-Session": "t0ken-of-the-shop" } },
+      ],
+      feed: `${SHOP}/acme/orders`,
+      headers: { "X-Session": "t0ken-of-the-shop" },
+      expect: ["topic:orders"],
+      plan: { version: 1, steps: [{ trigger, fault: { kind: "drop-request" } }] },
+    });
+    expect(readFileSync(tries, "utf8")).toBe("try\n");
+    expect(report.verdict).toBe("passed");
   });
 
   test("breaks the run with the status and the output of a failed step", async ({ folder }) => {

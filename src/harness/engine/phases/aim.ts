@@ -1,14 +1,12 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import { SystemClock } from "../../../base/clock.ts";
-import type { HeldRequest, Target, TargetSession } from "../../faults/target.ts";
-import type { Application } from "../../application/processes/application.ts";
+import type { Target, TargetSession } from "../../faults/target.ts";
+import type { Monitor } from "./monitor.ts";
 
 const clock = new SystemClock();
 
-/** Returns a view of a target in which the requests of the run's feed and of drivers trigger no fault. */
-export function aimedAt(application: Pick<Application, "instanceAt">, target: Target): Target {
-  const isBystander = async ({ clientPort }: HeldRequest): Promise<boolean> =>
-    (await application.instanceAt(clientPort))?.isDriver === true;
+/** Returns a view of a target in which only the application's requests trigger a fault. */
+export function aimedAt(monitor: Pick<Monitor, "isBystander">, target: Target): Target {
   return {
     capabilities: () => target.capabilities(),
     cancel: () => target.cancel(),
@@ -27,7 +25,7 @@ export function aimedAt(application: Pick<Application, "instanceAt">, target: Ta
             timeoutMs,
             exceptClientId: FEED_CLIENT_ID,
           });
-          if (request === null || !(await isBystander(request))) return request;
+          if (request === null || !(await monitor.isBystander(request.clientPort))) return request;
           await session.release(request);
         }
         return null;

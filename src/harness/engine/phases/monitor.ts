@@ -105,6 +105,12 @@ export class Monitor implements LiveState {
     return false;
   }
 
+  /** Whether an open connection is that of a driver, or of a command of the options `check` and `setup`. */
+  async isBystander(clientPort: number): Promise<boolean> {
+    const sender = await this.#senderOf(clientPort, this.nowMs, clock.nowMs());
+    return sender === "other" || sender?.isDriver === true;
+  }
+
   /** Stops polling, and reads the last requests. */
   async stop(): Promise<void> {
     if (this.#stopped.signal.aborted) return;
@@ -138,7 +144,7 @@ export class Monitor implements LiveState {
     const seenMs = clock.nowMs();
     for (const request of requests) {
       if (request.timestampMs < this.#startMs || request.clientId === FEED_CLIENT_ID) continue;
-      const instance = await this.#senderOf(request, seenMs);
+      const instance = await this.#senderOf(request.sender.port, request.timestampMs, seenMs);
       if (instance === "other") continue;
       if (instance?.isDriver !== true) this.#record(request, instance?.name);
       else if (CONSUMER_APIS.has(request.api)) this.sparedConsumers.add(instance.name);
@@ -152,7 +158,7 @@ export class Monitor implements LiveState {
   }
 
   /** A command of the options `check` and `setup` may be a Kafka client too. While it runs, an unknown connection is taken for its own. */
-  async #senderOf({ timestampMs, sender: { port } }: RequestLogEntry, seenMs: number) {
+  async #senderOf(port: number, timestampMs: number, seenMs: number) {
     const { application, tracker, setup } = this.#dependencies;
     if (![tracker.check, setup].some((each) => each?.wasRunningAt(timestampMs)))
       return await application.instanceAt(port, { seenMs });
