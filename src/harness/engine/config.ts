@@ -21,7 +21,7 @@ import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
 import {
   type AnyScenario,
-  checkEndpoints,
+  checkAims,
   SCENARIO_SETS,
   type Scenarios,
   selectScenarios,
@@ -53,6 +53,7 @@ import {
   instancesOf,
   isService,
   processesOf,
+  targetNamesOf,
 } from "../application/processes/spec.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 
@@ -168,8 +169,10 @@ export function configOf(given: RunOptions): RunConfig {
   );
   const requested = requestedStepsOf({ schedule, scenarios });
   checkSkip(options, scenarios, requested.map(stepNameOf));
-  // A Compose project reveals its dependencies later.
-  if (options.compose === undefined) checkEndpoints(requested, scenarios, dependencies);
+  const situation = situationOf(options);
+  // A Compose project reveals its services later.
+  if (options.compose === undefined)
+    checkAims(requested, { scenarios, situation, dependencies, programs: targetNamesOf(options) });
   const target = targetOf(options);
   return {
     options,
@@ -182,7 +185,7 @@ export function configOf(given: RunOptions): RunConfig {
     schedule,
     catchUp: schedule.kind === "plan" && schedule.plan.catchUp === true,
     isService: isService(options),
-    situation: situationOf(options),
+    situation,
     dependencies,
     schemaRegistry: schemaRegistrySpecOf(options, traitsOf(target).isShared),
     durationMs,

@@ -6,11 +6,12 @@ import { feedSpecOf } from "../application/delivery/spec.ts";
 import { environmentOf, propertiesText } from "../control/api/client-config.ts";
 import type { Cluster } from "../control/client/cluster.ts";
 import { type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
+import { checkAims } from "../faults/selection.ts";
 import type { Reporter } from "../report/reporter.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import { withFilePaths } from "../targets/security/files.ts";
 import { FEED_CLIENT_ID } from "../timeline/run-events.ts";
-import type { RunConfig } from "./config.ts";
+import { requestedStepsOf, type RunConfig } from "./config.ts";
 import { checkPorts } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
@@ -52,6 +53,8 @@ export async function withTrialCluster<Result>(
     const onProgress = (sentence: string): void =>
       reporters.emit((each) => each.onStartProgress?.(sentence));
     const config = { ...requested, ...(await stack?.create(onProgress)) };
+    if (stack !== undefined)
+      checkAims(requestedStepsOf(config), { ...config, programs: stack.programs });
     owned = await startCluster(config, onProgress, directory);
     await stack?.startSupport(owned.cluster, onProgress);
     const clientEnvironment = await clientEnvironmentOf(owned.cluster, spec);

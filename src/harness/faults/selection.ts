@@ -1,7 +1,13 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
 import { type DependencyProtocol, SCHEMA_REGISTRY } from "./dependency.ts";
-import { type DependencyFault, type DependencyStep, isFaultStep, type PlanStep } from "./plan.ts";
+import {
+  type DependencyFault,
+  type DependencyStep,
+  isFaultStep,
+  type PlanStep,
+  type ScenarioStep,
+} from "./plan.ts";
 import type { CallSummary, Interval, OperationSummary } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
@@ -218,24 +224,54 @@ export function isForSchemaRegistry(scenario: AnyScenario | undefined): boolean 
   return scenario !== undefined && "isForSchemaRegistry" in scenario;
 }
 
-/** Throws INVALID_ARGUMENT if a step is for a dependency that the run does not have. */
-export function checkEndpoints(
-  steps: readonly PlanStep[],
-  scenarios: Scenarios,
-  dependencies: readonly { readonly name: string }[],
-): void {
-  const names = dependencies.map(({ name }) => name);
+/** The parts of a run at which a step can aim. */
+export interface Aims {
+  readonly scenarios: Scenarios;
+  readonly situation: Situation;
+  readonly dependencies: readonly { readonly name: string }[];
+  /** The names of the application's processes and Compose services, without drivers. */
+  readonly programs: readonly string[];
+}
+
+/** Throws INVALID_ARGUMENT if a step is for a process, a feed or a dependency that the run does not have. */
+export function checkAims(steps: readonly PlanStep[], aims: Aims): void {
   for (const step of steps) {
     if (isFaultStep(step)) continue;
-    if ("scenario" in step && isForSchemaRegistry(scenarios.get(step.scenario))) continue;
-    const { endpoint } = "scenario" in step ? step : step.trigger;
-    const needsOne = "fault" in step || "outcomes" in (scenarios.get(step.scenario) ?? {});
-    if (!needsOne || names.some((name) => name === (endpoint ?? name))) continue;
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      names.length === 0
-        ? `${"scenario" in step ? step.scenario : step.fault.kind} needs a dependency, but the run has none. Add --dependency.`
-        : `Unknown dependency "${endpoint}" in the plan. The dependencies are ${names.join(", ")}.`,
-    );
+    const problem =
+      "scenario" in step
+        ? scenarioProblemOf(step, aims)
+        : endpointProblemOf(step.fault.kind, step.trigger.endpoint, aims);
+    if (problem !== null) throw new ClusterError("INVALID_ARGUMENT", problem);
   }
+}
+
+function scenarioProblemOf(
+  { scenario: name, process, endpoint }: ScenarioStep,
+  aims: Aims,
+): string | null {
+  const { scenarios, situation, programs } = aims;
+  if (process !== undefined && !programs.includes(process))
+    return `Unknown process "${process}" in the plan. The processes that get faults are ${programs.join(", ")}.`;
+  const scenario = scenarios.get(name);
+  // The player rejects an unknown scenario.
+  if (scenario === undefined || isForSchemaRegistry(scenario)) return null;
+  if ("outcomes" in scenario) return endpointProblemOf(name, endpoint, aims);
+  // A user's scenario may supply its own input.
+  const needsFeed = scenario.isOnInput === true && scenario.appliesTo?.(situation) === false;
+  return needsFeed && !situation.hasFeed
+    ? `${name} needs a feed, but the run has none. Add --feed.`
+    : null;
+}
+
+function endpointProblemOf(
+  fault: string,
+  endpoint: string | undefined,
+  { dependencies }: Aims,
+): string | null {
+  const names = dependencies.map(({ name }) => name);
+  if (names.length === 0)
+    return `${fault} needs a dependency, but the run has none. Add --dependency, or a server to the Compose file.`;
+  return endpoint === undefined || names.includes(endpoint)
+    ? null
+    : `Unknown dependency "${endpoint}" in the plan. The dependencies are ${names.join(", ")}.`;
 }

@@ -30,6 +30,7 @@ import {
   instanceNameOf,
   type InstanceSpec,
   processesOf,
+  targetNamesOf,
 } from "../processes/spec.ts";
 import { configEntriesOf } from "./config-directory.ts";
 import { ContainerExecution } from "./container.ts";
@@ -120,7 +121,7 @@ export class ComposeStack implements Deployment {
       name,
       file: files.join(" with "),
       instances: processes.length > 0 ? undefined : instances,
-      processes: processes.flatMap(([each, { driver }]) => (driver === true ? [] : each)),
+      processes: targetNamesOf(config.options),
       replicationFactor,
       services: config.options.services,
       configEntriesOf,
@@ -175,6 +176,14 @@ export class ComposeStack implements Deployment {
         value,
       ]),
     );
+  }
+
+  /** The names of the application's services and processes, without drivers. */
+  get programs(): string[] {
+    const services = [...this.#plan.roles].flatMap(([name, role]) =>
+      role === "application" ? name : [],
+    );
+    return [...services, ...targetNamesOf(this.#config.options)];
   }
 
   /** The ports of this machine that the application's services publish. */

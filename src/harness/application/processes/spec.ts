@@ -87,6 +87,12 @@ export function processesOf(options: ApplicationOptions): [string, ProcessOption
   return Object.entries(processes);
 }
 
+/** Returns the names of the processes on this machine that get faults. */
+export function targetNamesOf(options: ApplicationOptions): string[] {
+  if (!hasProcesses(options)) return [];
+  return processesOf(options).flatMap(([name, { driver }]) => (driver === true ? [] : name));
+}
+
 /** Returns the variables that all processes get. `own` are those of the run. */
 export function sharedEnvironmentOf(
   { env }: ApplicationOptions,

@@ -18,6 +18,15 @@ describe("the options of run()", () => {
       },
       'Unknown dependency "cache" in the plan. The dependencies are db.',
     ],
+    [
+      {
+        command: undefined,
+        processes: { api: { command, instances: 2 }, load: { command, driver: true } },
+        plan: { version: 1, steps: [{ scenario: "application-crash", process: "load" }] },
+      },
+      'Unknown process "load" in the plan. The processes that get faults are api.',
+    ],
+    [{ faults: ["backlog"] }, "backlog needs a feed, but the run has none"],
     [{ processes: { a: { command } } }, "command and processes exclude each other"],
     [{ command: undefined, processes: { a: { command, driver: true } } }, "that is not a driver"],
     [

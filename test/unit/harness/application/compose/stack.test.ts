@@ -2,6 +2,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import { ComposeStack } from "../../../../../src/harness/application/compose/stack.ts";
 import { configOf } from "../../../../../src/harness/engine/config.ts";
+import { Reporters } from "../../../../../src/harness/engine/reporters.ts";
+import { withTrialCluster } from "../../../../../src/harness/engine/trial-cluster.ts";
 import { freePorts } from "../../../../support/ports.ts";
 
 const engine = vi.hoisted(() => ({
@@ -89,6 +91,29 @@ test.for([
     expect(stack.obstacles(new Set(consumers))).toMatchObject(obstacles);
   },
 );
+
+test.for([
+  [{ scenario: "application-crash", process: "db" }, "The processes that get faults are app."],
+  [{ scenario: "dependency-down", endpoint: "cache" }, "The dependencies are db."],
+] as const)("the step %j is rejected before the cluster starts", async ([step, message]) => {
+  const [kafkaPort = 0, port = 0] = await freePorts(2);
+  const brokers = `kafka:${kafkaPort}`;
+  const environment = { KAFKA_ADVERTISED_LISTENERS: `PLAINTEXT://${brokers}` };
+  engine.exposedPort = port;
+  engine.services = {
+    kafka: { image: "apache/kafka:4.1.0", environment },
+    app: { image: "shop", environment: { BROKERS: brokers } },
+    db: { image: "postgres" },
+  };
+  engine.containers = new Map([
+    ["app-1", "127.0.0.2/8"],
+    ["db-1", "127.0.0.3/8"],
+  ]);
+  const config = configOf({ compose: [import.meta.dirname], plan: { version: 1, steps: [step] } });
+  await expect(
+    withTrialCluster(config, new Reporters([]), () => Promise.resolve()),
+  ).rejects.toThrow(message);
+});
 
 test("a feed does not register its schema where the containers would not look for it", async () => {
   const registry = { image: "confluentinc/cp-schema-registry:8.0.0" };
