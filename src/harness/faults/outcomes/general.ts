@@ -102,6 +102,9 @@ export const LEADER_MOVED: Row = {
   likelihood: "routine",
   estimatedMs: 2 * RETRY_MS,
   step: { fault: { kind: "move-leader" } },
+  requirements: [
+    { label: "several brokers", holds: (_request, { brokerCount }) => brokerCount > 1 },
+  ],
 };
 
 export const COORDINATOR_MOVED: Row = {

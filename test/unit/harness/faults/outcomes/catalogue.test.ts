@@ -114,6 +114,15 @@ describe("the catalogue", () => {
     expect(onProcess({ isService: false })).toEqual([]);
   });
 
+  test.for(["Produce", "OffsetCommit"] as const)(
+    "moves the server of %s only to another broker",
+    (api) => {
+      const moves = (brokerCount: number) =>
+        names(api, {}, { ...SERVICE, brokerCount }).filter((name) => name.endsWith("-moved"));
+      expect([moves(1).length, moves(2).length]).toEqual([0, 1]);
+    },
+  );
+
   test("gives a commit the errors of its group protocol", () => {
     const errors = (applicationApis: string[]) =>
       names("OffsetCommit", { applicationApis }).filter((name) => /GENERATION|EPOCH/.test(name));
