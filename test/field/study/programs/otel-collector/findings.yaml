@@ -49,15 +49,25 @@
     With an HTTP feed, the run does not know which partition has an input, so it saw no stall while the other partitions went on.
     The audit now counts an absent id as stalled if it is in the lag of a group.
 - id: next-batch-dropped
-  title: A batch in flight behind one that is rejected as too large is dropped too
+  title: When the broker rejects a batch as too large, the Kafka exporter also drops the valid batches behind it
   class: bug
+  component: OpenTelemetry Collector's Kafka exporter 0.165.1
   foundBy: exploration
   plan:
     version: 1
-    catchUp: true
-    steps: [{ scenario: record-too-large, seed: 1, timeoutMs: 12000, pauseMs: 400 }]
+    steps:
+      - { scenario: record-too-large, pauseMs: 400 }
+      - { scenario: record-too-large, pauseMs: 400 }
+      - { scenario: record-too-large, pauseMs: 400 }
+      - { scenario: record-too-large, pauseMs: 400 }
+  expected: >-
+    The exporter drops only the data that is too large. It retries the rest, as
+    [`retry_on_failure`](https://github.com/open-telemetry/opentelemetry-collector-contrib/blob/main/exporter/kafkaexporter/README.md) is enabled without a time limit.
   seen: >-
-    Its request got `OUT_OF_ORDER_SEQUENCE_NUMBER`, and was never sent again. The truth confirms the loss. One run of this scenario
-    lost only one record, and passed by the rule `too-large-may-be-dropped`.
+    The broker rejected four records as too large. The exporter logged `MESSAGE_TOO_LARGE` for 6 records on Holdfast and 14 on Apache Kafka,
+    and dropped them from its persistent queue. The loss takes a second batch before the response to the first, so the plan repeats the fault.
+    By hand on Holdfast, with a constant limit of 5,000 bytes and a delayed response, a record of 20 kB took two of 25 bytes with it.
+    The topic's limit must be below the exporter's `max_message_bytes`, which by default it is not. Release 0.167 was not checked.
   cause: >-
-    Not established, and not replayed on Apache Kafka. It may be the documented limit above, and then the failure is Holdfast's mistake.
+    To keep its sequence numbers right, franz-go fails all of a partition's buffered records with the error of the first batch (`finishBatch` in
+    `pkg/kgo/sink.go`). `FranzSyncProducer.ExportData` in `internal/kafkaclient/franzgo.go` takes that error for permanent for each of them.
