@@ -69,6 +69,9 @@ test.for<[Service, string[]]>([
   [{ image: "flyway/flyway" }, ["side"]],
   [{ command: "python manage.py migrate" }, ["side"]],
   [{ entrypoint: "./init_db.sh" }, ["side"]],
+  [{ command: "python create_tables.py" }, ["side"]],
+  [{ command: "rails db:prepare" }, ["side"]],
+  [{ command: "./bootstrap.sh" }, ["side"]],
 ])("without a port, %j keeps the processes waiting for %j", async ([side, overdue]) => {
   expect(await waitFor(side, [RUNNING], { timeoutMs: -1, exposes: false })).toEqual(overdue);
 });
