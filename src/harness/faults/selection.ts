@@ -178,8 +178,8 @@ export function isForWrites({ apis }: AnyScenario): boolean {
 
 /**
  * Returns the aims of a scenario on dependencies: each one that has had a call, in a protocol for which it has an
- * outcome. That aim gets only one operation, so each other write that recurs is an aim too: a careful write must not
- * hide a careless one.
+ * outcome. A step for a dependency hits only one operation, so each other recurring write gets an aim of its own: the
+ * application may handle the failure of one write and ignore that of another.
  */
 export function callsFor(scenario: AnyScenario, traffic: TrafficView): CallAim[] {
   if (!("outcomes" in scenario)) return [];
@@ -197,7 +197,7 @@ export function callsFor(scenario: AnyScenario, traffic: TrafficView): CallAim[]
   );
 }
 
-/** Returns the recurring writes that a step without an operation may pass over. Of equal ones, it hits any. */
+/** Returns the recurring writes that a step without an operation may not hit, because another operation ranks at least as high. */
 function otherWritesOf(
   operations: readonly OperationSummary[],
   fault: DependencyFault,
@@ -256,7 +256,7 @@ function scenarioProblemOf(
   // The player rejects an unknown scenario.
   if (scenario === undefined || isForSchemaRegistry(scenario)) return null;
   if ("outcomes" in scenario) return endpointProblemOf(name, endpoint, aims);
-  // A user's scenario may supply its own input.
+  // `isOnInput` alone does not imply a feed: a user's scenario may supply its own input.
   const needsFeed = scenario.isOnInput === true && scenario.appliesTo?.(situation) === false;
   return needsFeed && !situation.hasFeed
     ? `${name} needs a feed, but the run has none. Add --feed.`

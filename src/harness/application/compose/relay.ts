@@ -60,8 +60,8 @@ export class Relay {
   }
 
   /**
-   * Returns the client port by which the run knows a connection to a dependency's relay. A container's own port is
-   * ambiguous, so its connection gets a number above all real ports.
+   * Returns the client port by which the run knows a connection to a dependency's relay. A process of this machine
+   * keeps its real port. Two containers may use the same port, so their connections get numbers above all real ports.
    */
   clientPortOf(socket: Socket): number {
     if (socket.remoteAddress === socket.localAddress) return socket.remotePort ?? 0;

@@ -105,7 +105,10 @@ export class Monitor implements LiveState {
     return false;
   }
 
-  /** Whether an open connection is that of a driver, or of a command of the options `check` and `setup`. */
+  /**
+   * Whether an open connection is that of a driver, or of a command of the options `check` and `setup`. While such a
+   * command runs, that includes a connection whose owner cannot be found, as that of an application behind a proxy.
+   */
   async isBystander(clientPort: number): Promise<boolean> {
     const sender = await this.#senderOf(clientPort, this.nowMs, clock.nowMs());
     return sender === "other" || sender?.isDriver === true;
