@@ -54,12 +54,6 @@ const PASSIVE_DATABASE =
 const CONSUMING_DATABASE =
   /(^|\/)(clickhouse(-server)?|materialized?|risingwave|pinot|druid|starrocks|singlestore(db)?)$/;
 const MIGRATION = /(^|[-_/])(migrate|migrations?|flyway|liquibase)$/;
-/**
- * The words in the name, the image or the command of a service that prepares something and ends. The list is generous:
- * waiting for a sidecar only costs time, but a process that starts before its tables exist may keep exiting.
- */
-const PREPARATION =
-  /migrat|(?<![a-z])(init(db|iali[sz]e)?|setup|bootstrap(?!.server)|create|prepare|provision|populate|upgrade|seed(er)?|fixtures|schema|flyway|liquibase|alembic|prisma|goose|dbmate)(?![a-z])/i;
 /** The programs of a Kafka image that move the user's data. */
 const PIPELINE_COMMAND = /connect-(distributed|standalone|mirror)/;
 const TOPIC_COMMAND = /kafka-topics|\btopic\s+create\b/;
@@ -133,12 +127,6 @@ export function isInstance(role: Role | undefined): boolean {
 export function mayBeJob(service: Service): boolean {
   const isRestarted = ["always", "unless-stopped"].includes(service.restart ?? "no");
   return !isRestarted && !ENDLESS_COMMAND.test(commandLineOf(service));
-}
-
-/** Whether the file suggests that the service ends by itself. Nothing else tells a migration from a sidecar while both run. */
-export function looksLikeJob(name: string, service: Service): boolean {
-  const words = [name, repositoryOf(service), commandLineOf(service)].join(" ");
-  return service.restart === "no" || PREPARATION.test(words);
 }
 
 export function isDatabase(name: string, service: Service): boolean {

@@ -5,7 +5,7 @@ import { HEALTH_POLL_MS } from "./container.ts";
 import { type ContainerInfo, docker, inspect, lastLinesOf } from "./docker.ts";
 import { fixedPortsOf, type Service } from "./model.ts";
 import { type ComposePlan, needsApplication } from "./plan.ts";
-import { isInstance, looksLikeJob, mayBeJob } from "./roles.ts";
+import { isInstance, mayBeJob } from "./roles.ts";
 
 const COMPLETED = "service_completed_successfully";
 const HEALTHY = "service_healthy";
@@ -61,8 +61,8 @@ export class Startup {
 
   /**
    * Waits for the independent services on behalf of processes, which have no `depends_on`: until each passes its
-   * healthcheck, accepts connections at one of its ports, or has ended as a migration does. A sidecar only has to run.
-   * Resolves with the services that are not up in time, and need not be: they have no healthcheck and publish no port.
+   * healthcheck, accepts connections at one of its ports, or has ended as a migration does. Resolves with the services
+   * that have done none of this in time, and need not: they have no healthcheck and publish no port.
    */
   async waitUntilUp(isListening: IsListening, signal: AbortSignal): Promise<string[]> {
     const { plan } = this.#dependencies;
@@ -72,7 +72,7 @@ export class Startup {
     const overdue = await Promise.all(
       services.map(async ([name, service]) => {
         const isUp = await this.#waitFor(name, UP, signal, {
-          isMet: (info) => isServiceUp(name, service, info, isListening),
+          isMet: (info) => isServiceUp(service, info, isListening),
           isOptional: (info) => !hasHealthcheck(info) && fixedPortsOf(service).length === 0,
         });
         return isUp ? [] : name;
@@ -149,7 +149,6 @@ export class Startup {
 }
 
 async function isServiceUp(
-  name: string,
   service: Service,
   info: ContainerInfo,
   isListening: IsListening,
@@ -162,8 +161,6 @@ async function isServiceUp(
   const exposed = Object.keys(info.Config.ExposedPorts ?? {}).map((port) =>
     Number.parseInt(port, 10),
   );
-  const isSidecar = exposed.length === 0 && !looksLikeJob(name, service);
-  if (isSidecar && info.State.Status === "running") return true;
   return !mayBeJob(service) || isListening(info.Id, exposed);
 }
 

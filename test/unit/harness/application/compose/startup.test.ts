@@ -6,26 +6,19 @@ import { Startup } from "../../../../../src/harness/application/compose/startup.
 
 const RUNNING = { Status: "running", ExitCode: 0 };
 /** The states in which the inspections find the container. The last one lasts. */
-const engine = vi.hoisted(() => ({ states: [] as object[], ExposedPorts: {} }));
+const engine = vi.hoisted(() => ({ states: [] as object[] }));
 
 vi.mock("../../../../../src/harness/application/compose/docker.ts", () => ({
   docker: () => Promise.resolve(""),
   inspect: () => {
     const State = engine.states.length > 1 ? engine.states.shift() : engine.states[0];
-    return Promise.resolve([
-      { Id: "side-1", State, Config: { ExposedPorts: engine.ExposedPorts } },
-    ]);
+    return Promise.resolve([{ Id: "side-1", State, Config: { ExposedPorts: { "80/tcp": {} } } }]);
   },
 }));
 
 /** Waits for a project's only other service on behalf of a process. */
-function waitFor(
-  side: Service,
-  states: object[],
-  { timeoutMs = Infinity, openPort = 0, exposes = true } = {},
-) {
+function waitFor(side: Service, states: object[], { timeoutMs = Infinity, openPort = 0 } = {}) {
   engine.states = states;
-  engine.ExposedPorts = exposes ? { "80/tcp": {} } : {};
   const plan = planOf(
     { services: { kafka: { image: "apache/kafka" }, side } },
     { name: "run", file: "compose.yaml", instances: 1, replicationFactor: 3, processes: ["app"] },
@@ -38,9 +31,9 @@ function waitFor(
 }
 
 test("the error for a broken side service says how to turn it off", async () => {
-  await expect(
-    waitFor({}, [{ Status: "exited", ExitCode: 1 }], { exposes: false }),
-  ).rejects.toThrow(/side exited with code 1\. .*"services: \{ side: off \}"/);
+  await expect(waitFor({}, [{ Status: "exited", ExitCode: 1 }])).rejects.toThrow(
+    /side exited with code 1\. .*"services: \{ side: off \}"/,
+  );
 });
 
 test("processes wait for the end of a migration that no service depends on", async () => {
@@ -61,17 +54,4 @@ test("a service that neither ends nor listens is only named, unless it publishes
   await expect(
     waitFor({ ports: [{ published: "8080" }] }, [RUNNING], { timeoutMs: -1 }),
   ).rejects.toThrow("side did not reach readiness");
-});
-
-test.for<[Service, string[]]>([
-  [{ image: "log-shipper", command: "ship --bootstrap-server kafka:9092" }, []],
-  [{ restart: "no" }, ["side"]],
-  [{ image: "flyway/flyway" }, ["side"]],
-  [{ command: "python manage.py migrate" }, ["side"]],
-  [{ entrypoint: "./init_db.sh" }, ["side"]],
-  [{ command: "python create_tables.py" }, ["side"]],
-  [{ command: "rails db:prepare" }, ["side"]],
-  [{ command: "./bootstrap.sh" }, ["side"]],
-])("without a port, %j keeps the processes waiting for %j", async ([side, overdue]) => {
-  expect(await waitFor(side, [RUNNING], { timeoutMs: -1, exposes: false })).toEqual(overdue);
 });
