@@ -219,7 +219,9 @@ export class Rounds implements Strategy {
   #onMiss(name: string): void {
     const point = this.#latest.get(name);
     const step = point?.steps[0] ?? { scenario: name };
-    for (const [source, lastMs] of this.#sourcesOf(step)) this.#ceased.set(source, lastMs);
+    // A write on an error path comes back with each fault, and has ceased again by the next step.
+    for (const [source, lastMs] of this.#sourcesOf(step))
+      this.#ceased.set(source, step.operation === undefined ? lastMs : Infinity);
     this.#areWritesIncidental ||= isForWrites(this.#scenarioOf(name)) && this.#hasBypassedWrites();
     // The traffic may only have paused: a consumer sends no fetch while it works through a long batch.
     const id = this.planned().find((each) => each.id === point?.id)?.id;

@@ -295,12 +295,13 @@ describe("a dependency", () => {
     expect(rounds.planned().map(({ id }) => id)).toEqual([`${name} at db`]);
   });
 
-  test("is waited for only once at a write that has ceased", () => {
+  test("is waited for only once at a write that only follows faults", () => {
     const { append, next } = setUp("dependency-error,dependency-down", options);
     for (const operation of ["INSERT", "UPDATE"]) statements(operation, 5).forEach(append);
     const aims: (string | undefined)[] = [];
     for (let step; (step = next()[0]) !== undefined;) {
-      aims.push(step.operation);
+      const startMs = 10_000 * aims.push(step.operation);
+      append({ ...statements("UPDATE", 1)[0], startMs } as RunFact);
       const outcome = step.operation === "UPDATE" ? "missed" : "hit";
       append({ kind: "step-end", name: step.scenario, steps: [], outcome });
     }
