@@ -297,7 +297,7 @@ describe("a dependency", () => {
 
   test("is waited for only once at a write that only follows faults", () => {
     const { append, next } = setUp("dependency-error,dependency-down", options);
-    for (const operation of ["INSERT", "UPDATE"]) statements(operation, 5).forEach(append);
+    [...statements("INSERT", 20), ...statements("UPDATE", 5)].forEach(append);
     const aims: (string | undefined)[] = [];
     for (let step; (step = next()[0]) !== undefined;) {
       const startMs = 10_000 * aims.push(step.operation);
