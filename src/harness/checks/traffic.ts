@@ -28,6 +28,8 @@ export interface ProcessTraffic {
   readonly writerIds: Set<string | null>;
   lastWrite: RequestLogEntry | null;
   lastRequest: RequestLogEntry;
+  /** For each API whose last response had an error: that request, and how many have failed in a row. */
+  readonly failures: Map<string, { readonly request: RequestLogEntry; readonly count: number }>;
   /** Its first Fetch request since it was restarted or has joined its group again, or Infinity if it has sent none. */
   assignedMs: number;
 }
@@ -124,6 +126,7 @@ export class Traffic implements TrafficView {
       const process = this.processes.get(event.process);
       if (process !== undefined) process.assignedMs = Infinity;
       process?.writerIds.clear();
+      process?.failures.clear();
     } else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
       this.#addWriter(event);
@@ -176,11 +179,13 @@ export class Traffic implements TrafficView {
       writerIds: new Set(),
       lastWrite: null,
       lastRequest: request,
+      failures: new Map(),
       assignedMs: -Infinity,
     };
     this.processes.set(processName, process);
     // The logs of the nodes are read one after another, so a request may be older than the last one.
     if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
+    noteResponse(request, process);
     if (losesAssignment(request)) process.assignedMs = Infinity;
     if (request.api === "Produce") this.#addWrite(request, process);
     if (request.errors === null) this.#addArrival(request, process);
@@ -249,6 +254,13 @@ export class Traffic implements TrafficView {
       for (const { topic } of topics) group.topics.add(topic);
     }
   }
+}
+
+function noteResponse(request: RequestLogEntry, { failures }: ProcessTraffic): void {
+  const { api, errors } = request;
+  if (errors === null) return;
+  if (errors.length === 0) failures.delete(api);
+  else failures.set(api, { request, count: (failures.get(api)?.count ?? 0) + 1 });
 }
 
 /** Whether a member must get its partitions again. The consumer protocol (KIP-848) has no request for that, but an error. */

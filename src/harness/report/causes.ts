@@ -248,9 +248,11 @@ export function describeCause(cause: Cause): string {
     : text;
 }
 
-export function describeLastRequest({ process, lastRequest }: Stall): string {
+export function describeLastRequest({ process, lastRequest, failureCount }: Stall): string {
   if (lastRequest === null) return `Process ${quote(process)} sent no request.`;
   const { api, errors } = lastRequest;
+  if (failureCount !== undefined)
+    return `The last ${failureCount} ${api} requests of process ${quote(process)} failed, most recently with ${list(errors ?? [])}.`;
   const failure =
     errors === null || errors.length === 0 ? "" : `, which failed with ${list(errors)}`;
   return `The last request of process ${quote(process)} was ${api}${failure}.`;

@@ -82,26 +82,32 @@ function mayWaitInTopic({ deliveries, oldestPending, inputCount }: Work): boolea
   return irregular.hasLaterStage;
 }
 
-/** Describes the pending inputs as a stall of the process whose last Fetch or successful write is the oldest. */
+/** Describes the pending inputs as a stall of the process that keeps failing, or else whose last Fetch or successful write is the oldest. */
 export function stallOfInputs(work: Work, pause: Pause, group: string | null): Stall {
   const lastMs = ({ writes, fetches }: ProcessTraffic): number =>
     Math.max(writes.lastMs, fetches.lastMs);
-  const [process] = [...work.traffic.processes.values()]
-    .filter((each) => each.name !== UNKNOWN_PROCESS && lastMs(each) > 0)
-    .sort((a, b) => lastMs(a) - lastMs(b));
+  const known = [...work.traffic.processes.values()].filter(({ name }) => name !== UNKNOWN_PROCESS);
+  const [oldest] = known.filter((each) => lastMs(each) > 0).sort((a, b) => lastMs(a) - lastMs(b));
   let count = 0;
   for (let input = work.oldestPending; input < work.inputCount; input += 1)
     if (work.deliveries.isPending(input)) count += 1;
   const topic = work.inputTopic;
-  return { ...pause, ...suspectOf(process), pending: "inputs", count, topic, group };
+  return { ...pause, ...suspectOf(known, oldest, pause), pending: "inputs", count, topic, group };
 }
 
-/** Describes the lag of a group as a stall of its first member. */
+/** Describes the lag of a group as a stall of the member that keeps failing, or else of its first member. */
 export function stallOfGroup({ traffic }: Work, pause: Pause, group: string): Stall {
   const { processes = [], topics = [] } = traffic.groups.get(group) ?? {};
-  const [[process], [topic = null]] = [processes, topics];
+  const [[first], [topic = null]] = [processes, topics];
   const count = traffic.lags.get(group)?.pending ?? 0;
-  return { ...pause, ...suspectOf(process), pending: "records", count, topic, group };
+  return {
+    ...pause,
+    ...suspectOf([...processes], first, pause),
+    pending: "records",
+    count,
+    topic,
+    group,
+  };
 }
 
 function stallOfWrite(
@@ -112,6 +118,17 @@ function stallOfWrite(
   return { ...pause, process, lastRequest, pending: "write", count: 1, topic, group: null };
 }
 
-function suspectOf(process: ProcessTraffic | undefined): Pick<Stall, "process" | "lastRequest"> {
-  return { process: process?.name ?? UNKNOWN_PROCESS, lastRequest: process?.lastRequest ?? null };
+/** Returns the process whose requests of one API have failed most often in a row, up into the pause, or else `fallback`. */
+function suspectOf(
+  processes: readonly ProcessTraffic[],
+  fallback: ProcessTraffic | undefined,
+  { lastProgressMs }: Pause,
+): Pick<Stall, "process" | "lastRequest" | "failureCount"> {
+  const [failing] = processes
+    .flatMap(({ name, failures }) => Array.from(failures.values(), (each) => ({ name, ...each })))
+    .filter(({ request, count }) => count > 1 && request.timestampMs > lastProgressMs)
+    .sort((a, b) => b.count - a.count);
+  if (failing !== undefined)
+    return { process: failing.name, lastRequest: failing.request, failureCount: failing.count };
+  return { process: fallback?.name ?? UNKNOWN_PROCESS, lastRequest: fallback?.lastRequest ?? null };
 }

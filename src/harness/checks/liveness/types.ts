@@ -56,6 +56,8 @@ export interface Stall extends Pause {
   readonly topic: string | null;
   readonly group: string | null;
   readonly lastRequest: Pick<RequestLogEntry, "api" | "clientId" | "timestampMs" | "errors"> | null;
+  /** If the process keeps getting errors, how many in a row. `lastRequest` is then the last request of that API. */
+  readonly failureCount?: number;
 }
 
 /** A reason why it is not known whether the application recovers. */

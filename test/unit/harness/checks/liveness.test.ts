@@ -35,6 +35,20 @@ describe("recover-each-partition", () => {
     expect([status, run.waitedMs]).toEqual([RECOVERED, 11_000]);
   });
 
+  test("a stall names the process that keeps getting an error", () => {
+    const run = pipeline();
+    run.accept(0);
+    run.lags.set("billing", { pending: 1, committed: 3 });
+    const fail = (): void => {
+      run.send("ListOffsets", { process: "second", errors: ["NOT_LEADER_OR_FOLLOWER"] });
+    };
+    run.wait("recovery", fail);
+    run.wait("end", fail);
+    expect(run.finish().stalls).toMatchObject([
+      { process: "second", lastRequest: { api: "ListOffsets" } },
+    ]);
+  });
+
   test("a stuck partition is a stall although the others deliver, and had nothing pending at first", () => {
     const run = pipeline();
     run.lags.set("billing", { pending: 9, committed: 3 });
