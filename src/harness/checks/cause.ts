@@ -108,7 +108,7 @@ export type Cause =
       "reset-to-end": { hadCommitted: boolean };
       // abandoned
       "first-batch-overtaken": Failure & { isSampled: boolean };
-      "not-retriable": Failure;
+      "not-retriable": Failure & { earlierError?: string | undefined };
       "interrupted-before-retry": Failure;
       "retried-for-minutes": Failure;
       "deadline-passed": Failure;

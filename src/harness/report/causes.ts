@@ -162,7 +162,10 @@ const WORDS: WordsByCode<Cause, string> = {
     `${cause.isSampled ? "The broker (KAFKA-15591)" : "Like Kafka (KAFKA-15591), the kafka profile"} ` +
     "then accepted the next batch without it, and librdkafka reports both as delivered.",
   "not-retriable": (cause) =>
-    `The request ${failed(cause)}, which producers do not retry. ${WENT_ON}`,
+    cause.earlierError === undefined
+      ? `The request ${failed(cause)}, which producers do not retry. ${WENT_ON}`
+      : `The producer's preceding batch for the partition failed with ${cause.earlierError}, which left a gap in the sequence numbers. ` +
+        `The request therefore ${failed(cause)}, and the producer did not send its records again. ${WENT_ON}`,
   "interrupted-before-retry": (cause) =>
     `The request ${failed(cause)}, and the application was interrupted before it had retried it.`,
   "retried-for-minutes": (cause) =>

@@ -37,6 +37,10 @@ export class Producers {
   readonly #lastResultsMs = new Map<string, number>();
   /** For each producer epoch and partition, the sequence number of its first acknowledged batch. */
   readonly #firstSequences = new Map<string, number>();
+  /** For each producer epoch and partition, its last batch that was rejected in sequence, until one is acknowledged. */
+  readonly #rejections = new Map<string, Send>();
+  /** For each send that was out of sequence after such a batch, the error of that batch. */
+  readonly #gapErrors = new Map<string, string>();
 
   read(send: Send, recordCount: number): void {
     const activity = this.activityOf(send);
@@ -65,6 +69,7 @@ export class Producers {
 
   #readOrder(send: Send, activity: ProducerActivity): void {
     if (send.producerId >= 0) {
+      this.#readGap(send);
       if (send.outcome === "acknowledged" && send.transactionalId === null)
         getOrCreate(this.#firstSequences, sequenceKeyOf(send), () => send.baseSequence);
     } else if (send.acks !== 0) {
@@ -72,6 +77,20 @@ export class Producers {
       activity.hasUnsequencedPipeline ||= send.arrivalMs < (this.#lastResultsMs.get(pipeline) ?? 0);
       this.#lastResultsMs.set(pipeline, send.resultMs);
     }
+  }
+
+  #readGap(send: Send): void {
+    const key = sequenceKeyOf(send);
+    const rejected = this.#rejections.get(key);
+    if (send.error === null) this.#rejections.delete(key);
+    else if (send.error !== "OUT_OF_ORDER_SEQUENCE_NUMBER") this.#rejections.set(key, send);
+    else if (rejected?.error && rejected.baseSequence < send.baseSequence)
+      this.#gapErrors.set(`${key}/${send.resultMs}`, rejected.error);
+  }
+
+  /** Returns the error of the preceding batch, if that is why a send failed with OUT_OF_ORDER_SEQUENCE_NUMBER. */
+  errorBehindGap(send: Send): string | undefined {
+    return this.#gapErrors.get(`${sequenceKeyOf(send)}/${send.resultMs}`);
   }
 
   all(): ProducerActivity[] {

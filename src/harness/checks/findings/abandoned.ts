@@ -156,7 +156,8 @@ function explain(
     cause,
     fix: clientFix(evidence, last.clientId, [...changes, "check-results"]),
   });
-  if (!isRetriable(last)) return because({ code: "not-retriable", error });
+  const earlierError = evidence.producers.errorBehindGap(last);
+  if (!isRetriable(last)) return because({ code: "not-retriable", error, earlierError });
   const exit = interruptionOf(evidence, last, fault);
   if (exit !== null)
     return {

@@ -179,6 +179,17 @@ describe("abandoned", () => {
     ]);
   });
 
+  test("names the error of the preceding batch that has left a gap in the sequence", async () => {
+    const script = new Script();
+    script.send(["a"], { sequence: 0 });
+    script.send(["b"], { sequence: 1, result: "MESSAGE_TOO_LARGE" });
+    script.send(["c"], { sequence: 2, result: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
+    script.send(["d"], { sequence: 1 });
+    expect((await script.audit()).findings.map(({ cause }) => cause)).toContainEqual(
+      expect.stringContaining("preceding batch for the partition failed with MESSAGE_TOO_LARGE"),
+    );
+  });
+
   test.each([
     [1, "NOT_ENOUGH_REPLICAS", "did not retry it", 2],
     [3, "NOT_ENOUGH_REPLICAS", "ran out of retries", 2],
