@@ -71,3 +71,11 @@
   cause: >-
     To keep its sequence numbers right, franz-go fails all of a partition's buffered records with the error of the first batch (`finishBatch` in
     `pkg/kgo/sink.go`). `FranzSyncProducer.ExportData` in `internal/kafkaclient/franzgo.go` takes that error for permanent for each of them.
+- id: sequence-error-blamed
+  title: The report blamed a sequence error that only followed from another error
+  class: holdfast
+  foundBy: check
+  seen: >-
+    For `next-batch-dropped`, the cause named OUT_OF_ORDER_SEQUENCE_NUMBER, but not the MESSAGE_TOO_LARGE of the preceding batch.
+  cause: >-
+    The audit looked only at the record's own request. It now names the error that left the gap in the sequence numbers.
