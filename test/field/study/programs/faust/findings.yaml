@@ -84,7 +84,7 @@
   seen: The verdict was right. No fault was played during the wait.
   cause: >-
     Faust announces a Produce timeout of 20 minutes, so the recovery timeout was at its maximum of 15, and periodic Metadata
-    requests doubled that. A request timeout now counts beyond a minute only if a fault withholds a response.
+    requests doubled that. A request timeout now counts beyond a minute only if a fault withholds a response. The next run took 5 minutes.
 - id: duplicate-blamed-on-retry
   title: Records that were processed again after a rebalance were explained as retries to another partition
   class: holdfast
