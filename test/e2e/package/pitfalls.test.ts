@@ -2,45 +2,20 @@ import { readFileSync } from "node:fs";
 import { cp, mkdtemp, readFile } from "node:fs/promises";
 import { basename, delimiter, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { FindingKind, RunReport } from "../../../src/index.ts";
+import type { RunReport } from "../../../src/index.ts";
 import { PackedProject } from "../../support/packed-package.ts";
+import { expectPitfall, PITFALLS } from "../../support/pitfalls.ts";
 import { runProgram } from "../../support/programs.ts";
 import { IS_FULL } from "../../support/volume.ts";
 
-// Runs the `holdfast run` lines of examples/pitfalls from the packed package. Every broken application runs.
+// Runs the `holdfast run` lines of examples/pitfalls from the packed package.
 // HOLDFAST_SEED selects the fault plans, and HOLDFAST_PITFALL_SEEDS=N repeats each case with N seeds.
 
-interface Expectation {
-  /** The kinds of all errors. The first one has the advice. */
-  readonly kinds: readonly [FindingKind, ...FindingKind[]];
-  /** A kind of error that depends on timing. */
-  readonly optionalKind?: FindingKind;
-  /** The advice: a config as `name=value` in the client's terms, or a pattern for its text if the code must change. */
-  readonly fix: string | RegExp;
-}
-
-/** The slowest come first, so that the concurrent runs end at about the same time. */
-const EXPECTATIONS: Readonly<Record<string, Expectation>> = {
-  "offset-reset-latest": { kinds: ["missing"], fix: "auto.offset.reset=earliest" },
-  "commit-before-processing": { kinds: ["missing"], fix: /commit.* after/i },
-  "read-uncommitted": { kinds: ["aborted-read"], fix: "isolation.level=read_committed" },
-  "retries-off": { kinds: ["abandoned", "missing"], fix: "message.send.max.retries=2147483647" },
-  "exit-without-flush": { kinds: ["missing"], optionalKind: "abandoned", fix: /flush/i },
-  "requests-in-flight": { kinds: ["reordered"], fix: "enable.idempotence=true" },
-  "min-isr-1": { kinds: ["lost"], fix: "min.insync.replicas=2" },
-  "unclean-election": { kinds: ["lost"], fix: "unclean.leader.election.enable=false" },
-  "no-idempotence": { kinds: ["duplicated"], fix: "idempotent=true" },
-  "no-fsync": { kinds: ["lost"], fix: "flush.messages=1" },
-  "flush-ms": { kinds: ["lost"], fix: "flush.messages=1" },
-  "acks-0": { kinds: ["lost"], fix: "acks=-1" },
-  "acks-1": { kinds: ["lost"], fix: "acks=-1" },
-};
-const PITFALLS = Object.keys(EXPECTATIONS);
-
-/** The twins that must pass: all, or a sample with every client, every guarantee, a feed and a sink. */
-const TWINS = IS_FULL
-  ? PITFALLS
-  : ["commit-before-processing", "read-uncommitted", "retries-off", "requests-in-flight", "acks-1"];
+/**
+ * The pitfalls that run, with their twins. Each run takes minutes, so a commit gets one command and one service.
+ * test/unit/harness/checks/timelines.test.ts checks the errors and the advice of all, on saved timelines.
+ */
+const PLAYED = IS_FULL ? PITFALLS : ["commit-before-processing", "acks-1"];
 
 const FIRST_SEED = Number(process.env["HOLDFAST_SEED"] ?? 1);
 const SEED_COUNT = Number(process.env["HOLDFAST_PITFALL_SEEDS"] ?? 1);
@@ -110,32 +85,21 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
     return JSON.parse(await readFile(reportFile, "utf8")) as RunReport;
   }
 
-  async function expectFailure(line: string, seed: number, expected: Expectation) {
-    const { kinds, optionalKind, fix } = expected;
-    const { findings } = await run(line, seed, AUDIT_FAILED);
-    const errors = findings.filter(
-      ({ severity, kind }) => severity === "error" && kind !== optionalKind,
-    );
-    expect(new Set(errors.map(({ kind }) => kind))).toEqual(new Set(kinds));
-    const fixes = errors.filter(({ kind }) => kind === kinds[0]).map((error) => error.fix);
-    for (const { text, configs } of fixes) {
-      if (fix instanceof RegExp) expect(text).toMatch(fix);
-      else expect(configs.map(({ name, value }) => `${name}=${value}`)).toContain(fix);
-    }
-  }
-
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEED_COUNT; seed++) {
-    for (const [name, expected] of Object.entries(EXPECTATIONS)) {
-      test(`${name} fails (seed ${seed})`, () => expectFailure(scripts[name]!, seed, expected));
+    for (const name of PLAYED) {
+      test(`${name} fails (seed ${seed})`, async () => {
+        expectPitfall(await run(scripts[name]!, seed, AUDIT_FAILED), name);
+      });
 
-      if (!TWINS.includes(name)) continue;
       test(`the twin of ${name} passes (seed ${seed})`, async () => {
         const report = await run(scripts[`${name}:fixed`]!, seed, 0);
         expect(report.timeline.faults).not.toEqual([]);
       });
     }
 
-    test(`the README's first command fails (seed ${seed})`, () =>
-      expectFailure("holdfast run -- node acks-1/broken.js", seed, EXPECTATIONS["acks-1"]!));
+    test(`acks-1 fails without any option (seed ${seed})`, async () => {
+      const line = "holdfast run -- node acks-1/broken.js";
+      expectPitfall(await run(line, seed, AUDIT_FAILED), "acks-1");
+    });
   }
 });

@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
 import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "../../../timelines/fixture.ts";
 import { Script } from "./support/script.ts";
 
@@ -10,6 +12,11 @@ test.for([...names])("pure-verdict: the saved timeline %s gets its verdict", asy
   const path = join(FIXTURE_DIRECTORY, name);
   const expected: unknown = JSON.parse(readFileSync(`${path}.json`, "utf8"));
   expect(await outcomeOf(unpack(readFileSync(`${path}.br`)))).toEqual(expected);
+});
+
+test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async (name) => {
+  const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `pitfall-${name}.br`)));
+  expectPitfall(await auditCluster(source, request), name);
 });
 
 test("a fixture keeps nothing of the machine that has recorded it", () => {
