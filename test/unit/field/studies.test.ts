@@ -153,13 +153,21 @@ describe("the page about replays", () => {
 });
 
 describe("the page about what Holdfast has found", () => {
-  const pageOf = (holdfast: Replay | undefined, kafka?: Replay): string => {
+  const pageOf = (holdfast: Replay | undefined, kafka?: Replay, extra?: Partial<Entry>): string => {
     const program = { name: "a", title: "A", version: "1", config: "Safe." } as Program;
     const texts = { id: "b", title: "It loses", seen: "Loss.", cause: "A typo." };
     const plan = planOf("lost-ack");
     const bug: Entry = { ...texts, class: "bug", foundBy: "run", plan, program, holdfast, kafka };
-    return foundPage([], [bug]);
+    return foundPage([], [{ ...bug, ...extra }]);
   };
+
+  test.each([
+    [{}, 1],
+    [{ report: "https://example.com/1" }, 0],
+    [{ notNew: "Partly known" }, 0],
+  ])("counts a bug with %j as %i new", (extra, count) => {
+    expect(pageOf(LOST, LOST, extra)).toContain(`We count ${count} of these 1 bugs as new`);
+  });
 
   test("is what the results generate (npm run study:programs -- page)", () => {
     expect(readFileSync(FOUND_PAGE, "utf8")).toBe(currentFoundPage());

@@ -34,6 +34,8 @@ exits after an error is started again.
   program's output) showed the harm. The plan was then played on Apache Kafka, with the same check. There, the proxy injects a plan's errors.
 - An exploration that ends at its budget leaves points untried. Settings are known to survive only the points that are counted.
 - A "bug" is any failure with the safest settings. Its cause can also be a limit that the client documents.
+- The consumers were checked for at-least-once delivery, which allows aborted records. Bugs that we know from other tests or from public
+  reports are marked "known". That list is not complete.
 
 This page is generated from \`test/field/clients/results\` by \`npm run study:clients -- page\`. To repeat the study, delete those
 results and run \`npm run study:clients\`.`;
@@ -46,7 +48,7 @@ export function currentClientsPage(): string {
 }
 
 export function clientsPage(results: readonly Result[], reports: Reports): string {
-  const sections = Object.entries(CLIENTS).flatMap(([client, { title }]) => {
+  const sections = Object.entries(CLIENTS).flatMap(([client, { title, knownBugs }]) => {
     const own = results.filter((each) => each.client === client);
     if (own.length === 0) return [`## ${title}`, "This client has not been explored yet."];
     const versions = [...new Set(own.map(({ version }) => version))].join(" and ");
@@ -54,20 +56,22 @@ export function clientsPage(results: readonly Result[], reports: Reports): strin
       `## ${title} ${versions}`,
       ...overviewOf(own),
       ...failuresOf(own, reports[client] ?? {}),
+      ...knownBugs.flatMap((bug) => [`### Known bug: ${bug.title}`, bug.details]),
     ];
   });
   return `${[INTRODUCTION, summaryOf(results), ...sections].join("\n\n")}\n`;
 }
 
 function summaryOf(results: readonly Result[]): string {
-  const rows = Object.entries(CLIENTS).flatMap(([client, { title }]) => {
+  const rows = Object.entries(CLIENTS).flatMap(([client, { title, knownBugs }]) => {
     const own = results.filter((each) => each.client === client);
-    const cellOf = (kind: keyof typeof HEADINGS): string =>
+    const titlesOf = (kind: keyof typeof HEADINGS): string[] =>
       distinctFailuresOf(own)
         .filter((each) => each.kind === kind)
-        .map(({ result, failure }) => titleOf(result, failure))
-        .join("; ") || "None found";
-    return own.length === 0 ? [] : [[title, cellOf("bug"), cellOf("unsafe-default")]];
+        .map(({ result, failure }) => titleOf(result, failure));
+    const bugs = [...titlesOf("bug"), ...knownBugs.map((bug) => `${bug.title} (known)`)];
+    const cells = [bugs, titlesOf("unsafe-default")].map((each) => each.join("; ") || "None found");
+    return own.length === 0 ? [] : [[title, ...cells]];
   });
   return markdownTable(["Client", "Bugs", "Unsafe defaults"], rows);
 }

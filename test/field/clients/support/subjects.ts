@@ -27,6 +27,8 @@ const clientEntry = z.strictObject({
   packages: z.array(z.string()),
   producer: roleEntry,
   consumer: roleEntry,
+  /** Bugs that the safest settings do not prevent, and that this study has not shown. The texts are Markdown. */
+  knownBugs: z.array(z.strictObject({ title: z.string(), details: z.string() })).default([]),
 });
 
 export const CLIENTS = z

@@ -41,7 +41,8 @@ and run \`npm run study:programs\`.`;
 const BUGS = `## Bugs
 
 A bug is listed only if its plan did harm again in a run of its own, by the truth, and we have found its cause in the source.
-On Apache Kafka, a proxy injects a plan's errors. We have filed none of these reports.`;
+On Apache Kafka, a proxy injects a plan's errors. We have filed none of these reports.
+Where the table says "also without Holdfast", a reviewer has reproduced the bug with a script that is not in this repository.`;
 
 const FIRST_TRIES = `## First tries
 
@@ -97,6 +98,7 @@ export function foundPage(tries: readonly Tries[], entries: readonly Entry[]): s
   const parts = [
     INTRODUCTION,
     BUGS,
+    countsOf(bugs),
     bugTableOf(bugs),
     FIRST_TRIES,
     `${explored.length} of the ${tries.length} programs have been explored.`,
@@ -107,22 +109,33 @@ export function foundPage(tries: readonly Tries[], entries: readonly Entry[]): s
   return `${[...parts, ...lists.flat(), ...unconfirmed, ...reports].join("\n\n")}\n`;
 }
 
-function bugTableOf(bugs: readonly Entry[]): string {
-  const rows = bugs.map(
-    ({ id, title, component = "", program, holdfast, kafka, report, foundBy }) => [
-      component,
-      `[${title}](#${program.name}-${id})`,
-      FINDERS[foundBy],
-      kafkaCellOf(holdfast!, kafka),
-      report === undefined ? "None found" : `[Yes](${report})`,
-    ],
-  );
-  return markdownTable(["In", "Bug", "Found by", "On Apache Kafka", "Earlier report"], rows);
+function countsOf(bugs: readonly Entry[]): string {
+  const fresh = bugs.filter(({ report, notNew }) => report === undefined && notNew === undefined);
+  const foundBy = (stage: Finding["foundBy"]): number =>
+    bugs.filter((each) => each.foundBy === stage).length;
+  return `**We count ${fresh.length} of these ${bugs.length} bugs as new**, because our searches have found no earlier report. A search can miss one.
+Of all ${bugs.length}, default runs found ${foundBy("run")} and explorations ${foundBy("exploration")}. For ${foundBy("check")}, we chose the faults after reading the source, and we knew ${foundBy("earlier")} from our earlier tests.`;
 }
 
-function kafkaCellOf(holdfast: Replay, kafka: Replay | undefined): string {
+function bugTableOf(bugs: readonly Entry[]): string {
+  const rows = bugs.map((bug) => [
+    bug.component ?? "",
+    `[${bug.title}](#${bug.program.name}-${bug.id})`,
+    FINDERS[bug.foundBy],
+    kafkaCellOf(bug),
+    noveltyCellOf(bug),
+  ]);
+  return markdownTable(["In", "Bug", "Found by", "On Apache Kafka", "New"], rows);
+}
+
+function kafkaCellOf({ holdfast, kafka, isReproducedWithoutHoldfast = false }: Entry): string {
   if (kafka === undefined || kafka.runCount === 0) return "Not run";
-  return hasSameHarm(holdfast, kafka) ? "Reproduced" : "Not reproduced";
+  if (!hasSameHarm(holdfast!, kafka)) return "Not reproduced";
+  return isReproducedWithoutHoldfast ? "Reproduced, also without Holdfast" : "Reproduced";
+}
+
+function noveltyCellOf({ report, notNew }: Entry): string {
+  return report === undefined ? (notNew ?? "**Yes**") : `No: [reported earlier](${report})`;
 }
 
 function triesTableOf(tries: readonly Tries[]): string {

@@ -46,6 +46,10 @@ const finding = z.strictObject({
   cause: z.string(),
   /** For a bug, an earlier public report of it. Absent if a search has found none. */
   report: z.url().optional(),
+  /** For a bug without a report of its own, why it does not count as new. */
+  notNew: z.string().optional(),
+  /** Whether a reviewer has also reproduced the bug on Apache Kafka with no part of Holdfast. */
+  isReproducedWithoutHoldfast: z.boolean().optional(),
 });
 
 export type Finding = z.infer<typeof finding>;

@@ -14,6 +14,7 @@
     `QoS.ack` in `kombu/transport/confluentkafka.py` calls `consumer.commit()` without offsets. That commits every message that has
     been polled, on all partitions, including the tasks that are still running or only prefetched.
     `worker_pool="solo"` with `worker_prefetch_multiplier=1` avoids it.
+  isReproducedWithoutHoldfast: true
 - id: stall-beside-a-loss
   title: A run that had lost tasks was also reported as stalled
   class: holdfast

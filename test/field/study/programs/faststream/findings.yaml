@@ -39,6 +39,8 @@
     The error ends the heartbeat task. `GroupCoordinator.__coordination_routine` in `aiokafka/consumer/group_coordinator.py` passes its
     exception to the application, but keeps the finished task, and so finds the same exception in each pass. Only a rejoin replaces
     the task, and without heartbeats the consumer does not learn that it needs one. Release 0.15.0 has the same code.
+  notNew: >-
+    Partly known: a comment in aiokafka's source considers that the error may repeat
 - id: hit-called-idle
   title: The report warned that no fault had met any traffic, although one had
   class: holdfast

@@ -61,6 +61,8 @@
   cause: >-
     `GroupCoordinator._do_fetch_commit_offsets` in `aiokafka/consumer/group_coordinator.py` checks only the error codes of the
     partitions. Since version 2 of OffsetFetch, a coordinator error is at the top level of a response without partitions.
+    By the source, this is a regression of 0.13.0, which negotiates up to version 3. Release 0.12.0 always sent version 1.
+  isReproducedWithoutHoldfast: true
 - id: commit-past-failed-send
   title: After the broker has rejected one batch, a worker drops all its later output for that partition, and commits the input
   class: bug
@@ -77,6 +79,8 @@
     `Topic._on_published` in `faust/topics.py` logs the error and sets it on a future that `await topic.send()` does not wait for.
     No commit looks at it. The later writes fail because aiokafka's idempotent producer keeps the sequence numbers of a rejected
     batch used up ([aiokafka #1017](https://github.com/aio-libs/aiokafka/issues/1017) shows that symptom).
+  notNew: >-
+    Partly known: [aiokafka#1017](https://github.com/aio-libs/aiokafka/issues/1017) reports the lasting sequence errors
 - id: long-wait-for-dropped-records
   title: The default run took 37 minutes, of which it waited 30 for records that had been dropped
   class: holdfast

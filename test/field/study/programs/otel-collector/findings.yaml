@@ -21,6 +21,8 @@
     `assigned` in `consumer_franz.go` resumes the partitions that franz-go passes to `OnPartitionsAssigned`. With the default strategy,
     `cooperative-sticky`, those are only the partitions that are new to the member, and a sticky assignor moves as few as it can.
     The resumption was added by [pull request 47246](https://github.com/open-telemetry/opentelemetry-collector-contrib/pull/47246).
+    The earlier report describes the same stall in release 0.144, before that pull request.
+  report: https://github.com/twmb/franz-go/issues/1272
 - id: too-large-dropped
   title: The Kafka exporter drops a queued record that the broker rejects as too large
   class: limit
@@ -71,6 +73,8 @@
   cause: >-
     To keep its sequence numbers right, franz-go fails all of a partition's buffered records with the error of the first batch (`finishBatch` in
     `pkg/kgo/sink.go`). `FranzSyncProducer.ExportData` in `internal/kafkaclient/franzgo.go` takes that error for permanent for each of them.
+  notNew: >-
+    Not counted: it needs a topic whose size limit is below the exporter's
 - id: sequence-error-blamed
   title: The report blamed a sequence error that only followed from another error
   class: holdfast

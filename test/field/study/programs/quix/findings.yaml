@@ -27,3 +27,4 @@
   cause: >-
     `Application._on_lost` in `quixstreams/app.py` neither aborts the open transaction nor discards the checkpoint. The next commit
     has the new member id and generation, so the broker does not fence it.
+  isReproducedWithoutHoldfast: true
