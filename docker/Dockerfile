@@ -1,19 +1,16 @@
 # Build from the repository root: docker build -f docker/Dockerfile -t holdfast .
 # See docs/broker/docker.md for how to configure the image.
 
-# Install the runtime dependencies before copying the sources, so that a source change reuses this layer.
-FROM node:24-bookworm-slim AS dependencies
+# Install the dependencies before copying the sources, so that a source change reuses this layer.
+FROM node:24-bookworm-slim AS build
 WORKDIR /opt/holdfast
 COPY package.json package-lock.json ./
-RUN npm ci --omit=dev --ignore-scripts
-
-FROM dependencies AS build
 RUN npm ci --ignore-scripts
 COPY tsconfig.json ./
 COPY bin bin
 COPY scripts scripts
 COPY src src
-RUN npm run bundle
+RUN npm run bundle && node scripts/copy-external-packages.mjs /opt/external
 
 FROM node:24-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \
@@ -30,7 +27,7 @@ RUN apt-get update -qq \
   && ln -s /opt/holdfast/docker/start.sh /etc/kafka/docker/run
 WORKDIR /opt/holdfast
 COPY package.json LICENSE ./
-COPY --from=dependencies /opt/holdfast/node_modules node_modules
+COPY --from=build /opt/external/node_modules node_modules
 COPY bin bin
 COPY docker/start.sh docker/cluster.sh docker/health.sh docker/*.properties docker/
 COPY --from=build /opt/holdfast/dist/bin dist/bin

@@ -4,7 +4,7 @@
 //   dist/lib      the library, which runs in the user's process
 //   dist/console  the web console's pages, which run in a browser
 //
-// The packages in `dependencies` are loaded from node_modules. Every other package is bundled.
+// The packages in EXTERNAL_PACKAGES are loaded from node_modules. Every other package is bundled.
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -13,6 +13,7 @@ import { build } from "esbuild";
 import { CODE_CACHE, SCRIPT } from "../bin/program.js";
 import { bundleConsole } from "./bundle-console.mjs";
 import { createCodeCache } from "./code-cache.mjs";
+import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 import {
   BUNDLED_PACKAGES_FILE,
@@ -31,13 +32,12 @@ const PROGRAMS = {
 
 const catalog = await evaluatedModule("src/harness/control/api/catalog.ts");
 
-const { dependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const common = {
   bundle: true,
   platform: "node",
   target: "node20",
   // grpc-js loads proto-loader only for channelz and ORCA load reports, which Holdfast does not use.
-  external: [...Object.keys(dependencies), "@grpc/proto-loader"],
+  external: [...EXTERNAL_PACKAGES, "@grpc/proto-loader"],
   metafile: true,
   logLevel: "warning",
 };

@@ -1,7 +1,7 @@
 name: Advisories
 
-# Looks up the packages that Holdfast ships in the OSV database. It scans the SBOM, because `npm audit --omit=dev`
-# misses the bundled packages, which are devDependencies. OSV does not cover Node itself.
+# Looks up the packages that Holdfast ships in the OSV database. It scans the SBOM, which lists exactly those.
+# OSV does not cover Node itself.
 on:
   schedule:
     - cron: "0 5 * * *"

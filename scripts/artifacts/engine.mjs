@@ -2,19 +2,19 @@
 //
 //   bin/holdfast  the launcher
 //   runtime       the Node executable and its license
-//   package       the npm package, with its production dependencies in node_modules
+//   package       the npm package, with its unbundled dependencies in node_modules
 //
 // It is relocatable, works read-only and has no symlinks. Only bin/holdfast and runtime/node are executable.
-import { existsSync } from "node:fs";
 import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { CODE_CACHE } from "../../bin/program.js";
 import { createCodeCache } from "../code-cache.mjs";
+import { externalFolders } from "../external-packages.mjs";
 import { packageFiles } from "./npm.mjs";
 
 /** Creates the engine directory. `runtime` is the result of `findRuntime`. */
 export async function stageEngine(directory, runtime) {
-  const dependencyFiles = await Promise.all((await productionDependencies()).map(filesOf));
+  const dependencyFiles = await Promise.all(externalFolders().map(filesOf));
   const files = [...(await packageFiles()), ...dependencyFiles.flat()];
   const copies = [
     ["LICENSE", "LICENSE"],
@@ -38,19 +38,6 @@ export async function stageEngine(directory, runtime) {
   const launcher = join(directory, "bin/holdfast");
   const template = await readFile(launcher, "utf8");
   await writeFile(launcher, template.replace("@PLATFORM@", runtime.platform));
-}
-
-/** Returns the folders of the installed production dependencies, direct and indirect. */
-export async function productionDependencies() {
-  const { packages } = JSON.parse(await readFile("package-lock.json", "utf8"));
-  return (
-    Object.entries(packages)
-      .filter(([folder, { dev, devOptional }]) => folder !== "" && !dev && !devOptional)
-      // npm skips the native code of other platforms, but some of its versions ignore `libc`.
-      .filter(([folder, { optional }]) => !optional || existsSync(folder))
-      .filter(([, { libc = ["glibc"] }]) => libc.includes("glibc"))
-      .map(([folder]) => folder)
-  );
 }
 
 /** Returns the files of a dependency, without its source maps and its own dependencies. */

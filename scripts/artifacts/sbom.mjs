@@ -1,13 +1,13 @@
-// The software bill of materials of the engine directory, as CycloneDX. Tools that read package.json cannot write it:
-// most of the packages that Holdfast ships are devDependencies, which scripts/bundle.mjs has copied into dist.
+// The software bill of materials of the engine directory, as CycloneDX. It lists what the directory contains, which
+// is less than the tree of `dependencies`: the bundles leave out the packages that no code imports.
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Contrib, Enums, Models, Serialize, Spec } from "@cyclonedx/cyclonedx-library";
 import { PackageURL } from "packageurl-js";
 import parseSpdxExpression from "spdx-expression-parse";
+import { externalFolders } from "../external-packages.mjs";
 import { BUNDLED_PACKAGES_FILE } from "../third-party-notices.mjs";
-import { productionDependencies } from "./engine.mjs";
 
 const licenses = new Contrib.License.Factories.LicenseFactory(parseSpdxExpression);
 const { Builders, Factories } = Contrib.FromNodePackageJson;
@@ -17,7 +17,7 @@ const components = new Builders.ComponentBuilder(
 );
 
 export async function buildSbom({ outputDirectory, version, platform }) {
-  const folders = [...readJson(BUNDLED_PACKAGES_FILE), ...(await productionDependencies())];
+  const folders = [...readJson(BUNDLED_PACKAGES_FILE), ...externalFolders()];
   const all = [nodeComponent(), ...folders.map((folder) => packageComponent(folder))];
   // npm may install one version of a package in several folders.
   const distinct = new Map(all.map((component) => [component.purl, component]));

@@ -52,6 +52,7 @@ test("the SBOM lists exactly the archive's bundled packages, installed packages 
     ({ group, name, version }) => `${group === undefined ? "" : `${group}/`}${name} ${version}`,
   );
   expect(bundled).toContainEqual(expect.stringMatching(/^fastify /));
+  expect(installed).not.toContainEqual(expect.stringMatching(/^fastify /));
   const shipped = new Set([...bundled, ...installed, `node ${node.trim()}`]);
   expect(new Set(listed)).toEqual(shipped);
   expect(listed).toHaveLength(shipped.size);

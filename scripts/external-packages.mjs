@@ -1,0 +1,25 @@
+// The dependencies that are not bundled (decision 0021). The Docker image and the engine directory carry only these
+// in node_modules.
+import { execFileSync } from "node:child_process";
+
+export const EXTERNAL_PACKAGES = [
+  "@bokuweb/zstd-wasm",
+  "@node-rs/crc32",
+  "crc-32",
+  "kafkajs",
+  "pino-pretty",
+  "uplot",
+];
+
+/** Returns the installed folders of the external packages and of their dependencies, direct and indirect. */
+export function externalFolders() {
+  const selectors = EXTERNAL_PACKAGES.map((name) => `:root > [name="${name}"]`);
+  const query = selectors.flatMap((selector) => [selector, `${selector} *`]).join(", ");
+  const installed = JSON.parse(execFileSync("npm", ["query", query], { encoding: "utf8" }));
+  return (
+    installed
+      // npm skips the native code of other platforms, but some of its versions ignore `libc`.
+      .filter(({ libc = ["glibc"] }) => libc.includes("glibc"))
+      .map(({ location }) => location)
+  );
+}
