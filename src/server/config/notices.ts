@@ -1,3 +1,4 @@
+import leven from "leven";
 import { allKeys, type BrokerConfig, type BrokerValues, specOf } from "./keys.ts";
 import { listenerPrefixOf } from "./tls.ts";
 import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
@@ -70,7 +71,7 @@ function unknownKeyMessage({ key, where }: Setting): string {
 export function nearestKey(key: string): string | null {
   const [nearest] = [...allKeys()]
     .filter(([name, { isInternal }]) => !isInternal && !Object.hasOwn(UNSUPPORTED_KEYS, name))
-    .map(([name]) => ({ name, distance: editDistance(key, name) }))
+    .map(([name]) => ({ name, distance: leven(key, name) }))
     .sort((a, b) => a.distance - b.distance);
   const isNear = nearest !== undefined && nearest.distance <= Math.max(2, key.length / 4);
   return isNear ? nearest.name : null;
@@ -176,18 +177,4 @@ function replicationFactors(values: BrokerValues): readonly Notice[] {
       level: "warn",
       message: `${key}=${values[key]} cannot be met by a single-node cluster, so ${consequence}. Set ${key}=1.`,
     }));
-}
-
-/** Returns the Levenshtein distance between two strings. */
-function editDistance(a: string, b: string): number {
-  let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (let i = 1; i <= a.length; i += 1) {
-    const current = [i];
-    for (let j = 1; j <= b.length; j += 1) {
-      const replaced = (previous[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      current.push(Math.min(replaced, (previous[j] ?? 0) + 1, (current[j - 1] ?? 0) + 1));
-    }
-    previous = current;
-  }
-  return previous[b.length] ?? 0;
 }

@@ -1,3 +1,5 @@
+import { Properties } from "properties-file/parser";
+
 /**
  * One key and raw value supplied by the user. A later entry for the same key overrides an earlier
  * one.
@@ -37,57 +39,25 @@ export class PropertiesError extends Error {
  * it.
  */
 export function parseProperties(text: string): readonly Property[] {
-  const properties: Property[] = [];
-  for (const { content, line } of logicalLines(text)) {
-    const { key, rest } = splitKey(content);
-    properties.push({
-      key: unescape(key, line),
-      value: unescape(rest, line).trimEnd(),
-      line,
-    });
-  }
-  return properties;
-}
-
-interface LogicalLine {
-  readonly content: string;
-  readonly line: number;
-}
-
-function* logicalLines(text: string): Generator<LogicalLine> {
+  const properties = tryParse(text);
+  if (properties !== null) return properties;
+  // The library's error has no line number, and quotes the value, which may be a password.
   const lines = text.split(/\r\n|\n|\r/);
-  for (let index = 0; index < lines.length; index += 1) {
-    const first = index;
-    let content = (lines[index] ?? "").replace(/^[ \t\f]+/, "");
-    // A comment line is never continued, even if it ends in a backslash.
-    if (content === "" || content.startsWith("#") || content.startsWith("!")) continue;
-    while (endsInContinuation(content)) {
-      content = content.slice(0, -1);
-      index += 1;
-      if (index >= lines.length) break;
-      content += (lines[index] ?? "").replace(/^[ \t\f]+/, "");
-    }
-    if (content !== "") yield { content, line: first + 1 };
+  const validCount = lines.findLastIndex(
+    (_, end) => tryParse(lines.slice(0, end).join("\n")) !== null,
+  );
+  throw new PropertiesError(validCount + 1, "\\u must be followed by four hexadecimal digits");
+}
+
+/** Returns null if the text has a malformed \u escape, which is the format's only syntax error. */
+function tryParse(text: string): Property[] | null {
+  try {
+    return new Properties(text).getProperties().map(({ key, value, startingLineNumber }) => ({
+      key,
+      value: value.trimEnd(),
+      line: startingLineNumber,
+    }));
+  } catch {
+    return null;
   }
-}
-
-function endsInContinuation(content: string): boolean {
-  const backslashes = /\\*$/.exec(content)?.[0].length ?? 0;
-  return backslashes % 2 === 1;
-}
-
-function splitKey(content: string): { readonly key: string; readonly rest: string } {
-  const match = /^((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$/s.exec(content);
-  return { key: match?.[1] ?? content, rest: match?.[2] ?? "" };
-}
-
-const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
-
-function unescape(text: string, line: number): string {
-  return text.replace(/\\(u[0-9a-fA-F]{4}|.|$)/gs, (_all, code: string) => {
-    if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
-    if (code === "u")
-      throw new PropertiesError(line, "\\u must be followed by four hexadecimal digits");
-    return ESCAPES[code] ?? code;
-  });
 }

@@ -1,3 +1,5 @@
+import { escapeValue } from "properties-file/escape";
+import { Properties } from "properties-file/parser";
 import { crc32c } from "../../base/crc32c.ts";
 import { isUuid, type Uuid } from "../../base/ids.ts";
 import { CorruptFileError } from "./checkpoint.ts";
@@ -25,7 +27,7 @@ export function encodeMetaProperties(meta: MetaProperties): Buffer {
     `node.id=${meta.nodeId}`,
     `directory.id=${meta.directoryId}`,
     "version=1",
-    `cluster.id=${meta.clusterId}`,
+    `cluster.id=${escapeValue(meta.clusterId)}`,
   ];
   const text = `${lines.join("\n")}\n`;
   return Buffer.from(`${text}${CHECKSUM}${checksumOf(text)}\n`, "utf8");
@@ -70,13 +72,16 @@ function required(values: ReadonlyMap<string, string>, key: string): string {
 }
 
 function parseProperties(text: string): Map<string, string> {
-  const values = new Map<string, string>();
-  for (const line of text.split("\n")) {
-    const trimmed = line.trim();
-    if (trimmed === "" || trimmed.startsWith("#")) continue;
-    const equals = trimmed.indexOf("=");
-    if (equals < 0) throw new CorruptFileError(`"${trimmed}" is not a key=value line`);
-    values.set(trimmed.slice(0, equals).trim(), trimmed.slice(equals + 1).trim());
+  let entries;
+  try {
+    entries = new Properties(text).getProperties();
+  } catch {
+    throw new CorruptFileError("malformed \\u escape");
   }
-  return values;
+  // Java accepts any text as a key without a value. In this file, such a line is corruption.
+  const stray = entries.find(({ separatorChar }) => separatorChar !== "=");
+  if (stray !== undefined) {
+    throw new CorruptFileError(`line ${stray.startingLineNumber} is not a key=value line`);
+  }
+  return new Map(entries.map(({ key, value }) => [key, value.trim()]));
 }

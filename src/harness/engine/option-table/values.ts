@@ -252,7 +252,12 @@ export const dependencies: ValueType<readonly (string | DependencyOptions)[]> = 
 const pointers = ({ z }: SchemaKit) =>
   z.record(
     z.string().regex(/^[A-Za-z_][\w-]*$/, "a name may have only letters, digits and _-"),
-    z.string().regex(/^(\/|$)/, 'must be a JSON Pointer such as /id, or "" for the whole text'),
+    z
+      .string()
+      .regex(
+        /^(\/([^~]|~[01])*)?$/,
+        'must be a JSON Pointer such as /id, or "" for the whole text',
+      ),
   );
 
 /** The keys of an HTTP request in `setup` and `feed`: a `RequestStep`. */

@@ -1,4 +1,5 @@
 // One HTTP request of `setup` or of `feed`, and the values that it saves for later templates.
+import { pointerSegments } from "@hyperjump/json-pointer";
 import { httpRequest } from "./http-request.ts";
 import { PLACEHOLDER, SHELL_QUOTED } from "./templates.ts";
 
@@ -122,8 +123,7 @@ function valueAt(text: string, pointer: string, name: string): string {
   let value = parseJson(text);
   if (value === undefined)
     throw new Error(`cannot save {${name}}: the text is not JSON. Use "" to save all of it`);
-  for (const token of pointer.split("/").slice(1)) {
-    const key = token.replaceAll("~1", "/").replaceAll("~0", "~");
+  for (const key of pointerSegments(pointer)) {
     const members = new Map(typeof value === "object" ? Object.entries(value ?? {}) : []);
     value = members.get(key) ?? null;
     if (value !== null) continue;
