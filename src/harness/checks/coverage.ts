@@ -35,20 +35,6 @@ export class Coverage implements EventReader {
   };
   readonly #programs = new Programs();
 
-  /** Returns the coverage of a run in several jobs: a step that any of them has planned must hit in one of them. */
-  static union(jobs: readonly Coverage[]): Coverage {
-    const union = new Coverage();
-    for (const job of jobs) {
-      [union.#named, union.#fromSets, union.#skipped] = [job.#named, job.#fromSets, job.#skipped];
-      for (const [id, name] of job.#planned) union.#planned.set(id, name);
-      for (const outcome of ["hit", "missed", "nothing-to-test"] as const)
-        for (const [id, name] of job.#ended[outcome]) union.#ended[outcome].set(id, name);
-      for (const state of ["running", "stopped"] as const)
-        for (const name of job.#programs[state]) union.#programs[state].add(name);
-    }
-    return union;
-  }
-
   read(event: RunEvent): void {
     if (event.kind === "faults-chosen") {
       this.#named = event.named;

@@ -45,9 +45,10 @@ import {
   descriptionOf,
   filled,
   type Job,
+  type Jobs,
+  jobsOf,
   sampleJob,
 } from "./placeholders.ts";
-import { type Jobs, jobsOf } from "./sharing.ts";
 import {
   hasProcesses,
   instancesOf,
@@ -70,9 +71,7 @@ export interface RunConfig {
   readonly options: RunOptions;
   readonly jobs: Jobs;
   /** A sample, until `configOfJob` has made this the configuration of a trial. */
-  readonly job: Job & { readonly isAlone: boolean };
-  /** Whether the trial repeats the harm of several jobs alone. It then ends as with the option `bail`. */
-  readonly isConfirmation?: boolean;
+  readonly job: Job;
   readonly spec: ClusterSpec;
   /** The target as the options name it. The cluster knows more once it has started, such as its version. */
   readonly target: TargetInfo;
@@ -139,7 +138,7 @@ export function checkOptions(subject: string, options: unknown): asserts options
 export function configOf(given: RunOptions): RunConfig {
   checkOptions("run", given);
   checkPortPlaceholder(given);
-  const job = { ...sampleJob(), isAlone: true };
+  const job = sampleJob();
   const options = { ...given, ...filled(descriptionOf(given), job) };
   // These are called for their errors, which must come before anything starts.
   if (traitsOf(targetOf(options)).isShared) bootstrapServersOf(options);

@@ -187,7 +187,7 @@ class Observer implements EventReader {
     if (!signal.aborted) tracker.startFeed();
     let [seen, seenMs] = ["", monitor.nowMs];
     while (!signal.aborted) {
-      for (const port of (await application.resources()).ports) this.#ports.add(port);
+      for (const port of await application.listeningPorts()) this.#ports.add(port);
       const now = JSON.stringify([this.facts, this.addresses]);
       if (now !== seen) [seen, seenMs] = [now, monitor.nowMs];
       if (monitor.nowMs > Math.min(deadlineMs, seenMs + this.#quietMs(application.names))) break;

@@ -25,8 +25,8 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly scenarios?: Readonly<Record<string, Scenario>> | readonly string[] | undefined;
   /**
    * The number of clusters at a time, each with its own copy of the application. In the options that describe the
-   * application, `{job}` is the number of a job, from 1 on, and `{port}` a free port. Jobs share a database or another
-   * sink only if this is set. Default: two per core and at most 4, or 1 if they would share anything.
+   * application, `{job}` is the number of a job, from 1 on, and `{port}` a free port. The copies must share no state,
+   * so give each its own files, ports and database. Default: 1.
    */
   readonly jobs?: number | undefined;
   /** How long one of `scenarios` may play before it fails the run, in milliseconds. Default: 120,000. */

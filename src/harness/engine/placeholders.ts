@@ -34,10 +34,36 @@ export interface Job {
   readonly port: number;
 }
 
+/** The jobs of a run or an exploration. */
+export interface Jobs {
+  /** The max number of trials at a time. */
+  readonly count: number;
+  /** The options as they were given, with their placeholders. */
+  readonly description: Description;
+}
+
 /** Ports are handed out in turn, because that of another job looks free while its application is down. */
 let nextPort = randomInt(FIRST_PORT, END_PORT);
 
-/** Returns a job with which the options can be validated and compared. Its port need not be free. */
+/** Throws INVALID_ARGUMENT if there are several jobs, and an option fixes a port that no placeholder can vary. */
+export function jobsOf(options: RunOptions): Jobs {
+  const { jobs: count = 1, dependencies = [] } = options;
+  const fixed = Object.entries({
+    "the ports and bind mounts of --compose": options.compose,
+    "the ports of --base-port": options.basePort,
+    "the addresses of --advertise": options.advertise,
+    "the port of the control API": options.control?.port,
+    "the port of --schema-registry-port": options.schemaRegistryPort,
+    "the port of a dependency's relay": dependencies.find((each) => longFormOf(each).listen),
+  }).find(([, value]) => value !== undefined);
+  if (count === 1 || fixed === undefined) return { count, description: descriptionOf(options) };
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `Cannot run ${count} jobs, because they would share ${fixed[0]}. Leave out --jobs, or use --shard on several machines.`,
+  );
+}
+
+/** Returns a job with which the options can be validated. Its port need not be free. */
 export function sampleJob(number = 1): Job {
   return { number, port: FIRST_PORT + number };
 }

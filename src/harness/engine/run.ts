@@ -9,7 +9,6 @@ import type { RunDetails, RunReport } from "../report/reporter.ts";
 import { configOf, requestedStepsOf, type RunConfig } from "./config.ts";
 import { configOfJob } from "./jobs.ts";
 import type { RunOptions } from "./options.ts";
-import { ParallelRun, splitOf } from "./parallel-run.ts";
 import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
 import { removeJobs, RunDirectory } from "./saved-run.ts";
 import { redactorOf } from "./secrets.ts";
@@ -40,8 +39,6 @@ export async function replayRun(
   const doubt = unsupportedDoubtOf(config, replay !== undefined);
   if (options.report !== undefined) await removeJobs(options.report);
   if (doubt === null) {
-    const split = splitOf(config);
-    if (split !== null) return await new ParallelRun(trial, config, split).run();
     return (await trial(config, { strategy: strategyOf(config), replay, obstacles })).report;
   }
   // Starting the target could take a download and minutes, and would not change this result.

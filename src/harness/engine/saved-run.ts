@@ -1,17 +1,7 @@
 // The directory of a run: its report files, run.json, plan.json and evidence/. README.md describes them.
 import { existsSync } from "node:fs";
-import {
-  chmod,
-  mkdir,
-  readdir,
-  readFile,
-  rename,
-  rm,
-  rmdir,
-  stat,
-  writeFile,
-} from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
+import { chmod, mkdir, readdir, readFile, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
 import * as z from "zod";
 import type { Environment } from "../application/processes/spec.ts";
 import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
@@ -104,14 +94,13 @@ export class RunDirectory {
 
   /**
    * Writes the plan, and then the options. A directory without run.json is not a saved run. `project` has the variables
-   * of the Compose project. `jobs` has the numbers of the jobs that hold the evidence of a run in several.
+   * of the Compose project.
    */
-  async save(plan: Plan, project: Environment = {}, jobs?: readonly number[]): Promise<void> {
+  async save(plan: Plan, project: Environment = {}): Promise<void> {
     const files = filesOf(this.#path);
     const saved = {
       format: FORMAT,
       version: VERSION,
-      jobs,
       ...savedOptionsOf(this.#config, project),
     };
     try {
@@ -131,27 +120,6 @@ export function outputPathOf(directory: string): string {
 /** Returns the directory of one job of a run. It is a saved run itself. */
 export function jobPathOf(directory: string, job: number | "*"): string {
   return join(directory, "jobs", String(job));
-}
-
-/** Returns the numbers of the jobs of a saved run, or undefined if it has a timeline of its own. */
-export function savedJobsIn(directory: string): readonly number[] | undefined {
-  return existsSync(filesOf(directory).evidence) || !existsSync(filesOf(directory).run)
-    ? undefined
-    : readRunFile(directory).jobs;
-}
-
-/** Moves what a run has written to the directory of job 1. Rejects with INVALID_ARGUMENT if it cannot. */
-export async function moveToFirstJob(directory: string): Promise<void> {
-  const destination = jobPathOf(directory, 1);
-  try {
-    await createDirectories(destination);
-    await checkOwnership(destination);
-    await checkReportsAreOwn(destination);
-    for (const path of pathsOf(directory))
-      if (existsSync(path)) await rename(path, join(destination, basename(path)));
-  } catch (cause) {
-    throw unwritable(destination, cause);
-  }
 }
 
 /** Removes what a trial has written to a directory that `RunDirectory.prepare` has accepted. */
@@ -270,7 +238,6 @@ function readRunFile(directory: string) {
   const body = z.object({
     options: z.looseObject({}),
     omitted: z.array(z.string()),
-    jobs: z.array(z.int().min(1)).min(1).optional(),
   });
   return withRemedy(() => parse(path, body, value));
 }

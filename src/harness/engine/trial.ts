@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { SystemClock } from "../../base/clock.ts";
-import type { ApplicationExit, Resources } from "../application/processes/application.ts";
+import type { ApplicationExit } from "../application/processes/application.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import { Saved } from "../application/delivery/common/saved.ts";
 import type { Capability } from "../faults/faults.ts";
@@ -13,7 +13,6 @@ import { timelineDirectoryOf } from "../timeline/files.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import { type EventReader, TimelineWriter } from "../timeline/writer.ts";
 import type { RunConfig } from "./config.ts";
-import { resetFor } from "./jobs.ts";
 import type { RunOptions } from "./options.ts";
 import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
@@ -35,18 +34,12 @@ export interface TrialContext {
   readonly replay?: Replay | undefined;
   /** The reasons why the run cannot pass that are known before it starts. */
   readonly obstacles?: readonly Obstacle[];
-  /** It is awaited between the start of the cluster and that of the application. If it rejects, so does the trial. */
-  readonly beforeApplication?: () => Promise<void>;
-  /** Called when the application has passed its baseline, with what it has open then. */
-  readonly afterBaseline?: (resources: Resources) => void;
   /** Replaces the phases. It starts the application, which is stopped when it resolves. */
   readonly phases?: (
     cluster: TrialCluster,
     parts: TrialParts,
     interrupted: AbortSignal,
   ) => Promise<void>;
-  /** Called when the application has ended. If it throws, the trial rejects without an audit. */
-  readonly beforeAudit?: () => void;
 }
 
 export interface TrialResult {
@@ -65,7 +58,6 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   const { strategy, readers = [] } = context;
   const reporters = reportersOf(config.options);
   const result = await withTrialCluster(config, reporters, async (cluster) => {
-    await context.beforeApplication?.();
     const { owned, directory, clientEnvironment, stack } = cluster;
     const variables = { ...process.env, ...clientEnvironment };
     const saved = new Saved(config.options.setup);
@@ -84,7 +76,6 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       const outputs = { timeline, announcer, redact, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);
       const exit = await exercise(cluster, parts, context);
-      context.beforeAudit?.();
       const audit = redactReport(await check(cluster, parts, context), hideSaved);
       const report = {
         ...audit,
@@ -117,7 +108,7 @@ export function reportersOf({ report: path, reporters = [] }: RunOptions): Repor
 async function exercise(
   cluster: TrialCluster,
   parts: TrialParts,
-  { afterBaseline, phases }: TrialContext,
+  { phases }: TrialContext,
 ): Promise<Ending> {
   const { options, durationMs } = cluster.config;
   const { application, announcer, faults, tracker } = parts;
@@ -138,10 +129,7 @@ async function exercise(
     interrupted.addEventListener("abort", onInterruption);
     if (interrupted.aborted) onInterruption();
     else if (phases !== undefined) await phases(cluster, parts, interrupted);
-    else
-      await parts.phases.run(interrupted, async () =>
-        afterBaseline?.(await application.resources()),
-      );
+    else await parts.phases.run(interrupted);
   } finally {
     timer.cancel();
     parts.saved.endSetup();
@@ -166,7 +154,7 @@ async function prepare(
   { faults, application, dependencies, schemaRegistry, shared, tracker, announcer }: TrialParts,
 ): Promise<void> {
   await faults.check();
-  await resetFor(config, () => application.reset());
+  await application.reset();
   // A reset may have started the dependencies, and recreated topics.
   await stack?.locateSupport();
   await dependencies.open();

@@ -16,13 +16,11 @@ export interface TargetTraits {
   readonly hasProfiles: boolean;
   /** The default time limit for the start of a trial's cluster. */
   readonly startTimeoutMs: number;
-  /** The share of this machine that one trial needs. A trial mostly waits for the application's timers. */
-  readonly footprint: { readonly cores: number; readonly bytes: number };
 }
 
-const LIGHT = { startTimeoutMs: 120_000, footprint: { cores: 0.5, bytes: 400 * 1024 ** 2 } };
-/** Three JVMs can take minutes to start on a busy machine. The footprint includes a margin for the rest of it. */
-const WITH_JVMS = { startTimeoutMs: 300_000, footprint: { cores: 2, bytes: 4 * 1024 ** 3 } };
+const LIGHT = { startTimeoutMs: 120_000 };
+/** Three JVMs can take minutes to start on a busy machine. */
+const WITH_JVMS = { startTimeoutMs: 300_000 };
 
 const TRAITS: Readonly<Record<TargetInfo["kind"], TargetTraits>> = {
   holdfast: { isShared: false, isProxied: false, hasProfiles: true, ...LIGHT },

@@ -3,7 +3,7 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { beforeAll, expect } from "vitest";
 import { explorationIn, reportIn, test } from "../../e2e/run/support.ts";
-import { holdfast, textWith } from "../../support/cli.ts";
+import { holdfast } from "../../support/cli.ts";
 import { PEERS_FOLDER } from "../../support/python.ts";
 import { applyEdit } from "../support/mutants.ts";
 import { startPostgres } from "../support/postgres.ts";
@@ -89,7 +89,6 @@ test(
     });
     expect(await explore(4)).toEqual({
       ...one,
-      warnings: [textWith("The jobs shared the dependency DATABASE_URL")],
     });
   },
 );

@@ -27,7 +27,6 @@ export const ACCEPTED_IN_STDOUT: EndpointKind<AcceptedSpec> = {
   parse(source) {
     const pattern = parsePattern(source);
     return {
-      isPerRun: true,
       open(accept) {
         const matcher = new OutputMatcher(pattern);
         return {

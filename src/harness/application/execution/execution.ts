@@ -25,8 +25,6 @@ export interface Execution {
   localPorts(): Promise<readonly number[]>;
   /** Notes its client ports in `seenPorts`, and returns the TCP sockets that it has in this machine's operating system. */
   sockets(): Promise<readonly TcpSocket[]>;
-  /** Returns the files in which it may keep state, if the operating system of this machine has them. */
-  stateFiles?(): readonly string[];
   /** Resolves with whether the line has been written to stdin. */
   writeLine(line: string): Promise<boolean>;
   /** Resolves when all processes are frozen. */

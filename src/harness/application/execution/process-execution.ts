@@ -6,7 +6,7 @@ import { within } from "../../../client/wait.ts";
 import type { Execution, ExecutionOptions } from "./execution.ts";
 import type { Outcome } from "./exit.ts";
 import { LineSplitter } from "./lines.ts";
-import { socketsOf, stateFilesOf, type TcpSocket } from "./process-table.ts";
+import { socketsOf, type TcpSocket } from "./process-table.ts";
 import { ProcessTree } from "./process-tree.ts";
 
 const POLL_MS = 50;
@@ -91,10 +91,6 @@ export class ProcessExecution implements Execution {
 
   async localPorts(): Promise<readonly number[]> {
     return this.#clientPortsOf(await this.sockets());
-  }
-
-  stateFiles(): readonly string[] {
-    return this.#tree.search().flatMap(({ pid }) => stateFilesOf(pid));
   }
 
   async sockets(): Promise<readonly TcpSocket[]> {

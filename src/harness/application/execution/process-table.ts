@@ -1,12 +1,10 @@
 // What the operating system knows about processes: from /proc on Linux, and from ps and lsof elsewhere.
 import { execFile, execFileSync } from "node:child_process";
-import { constants, existsSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { SocketAddress } from "node:net";
 import { endianness } from "node:os";
-import { basename } from "node:path";
 import { type Address, parseAddress } from "../../../base/address.ts";
 
-const { O_APPEND, O_RDWR, O_WRONLY } = constants;
 const HAS_PROC = existsSync("/proc/self/stat");
 /** macOS always has these programs, but a short PATH lacks their directories. */
 const [PS, LSOF] = process.platform === "darwin" ? ["/bin/ps", "/usr/sbin/lsof"] : ["ps", "lsof"];
@@ -62,22 +60,6 @@ export function socketsOf(pids: readonly number[]): Promise<TcpSocket[]> {
   return new Promise((resolve) => {
     // lsof also fails if it finds nothing.
     execFile(LSOF, args, TOOL_LIMITS, (_error, stdout) => resolve(parseLsof(stdout)));
-  });
-}
-
-/**
- * Returns the regular files that a process has open to overwrite, or none without /proc. Appends, as to a log, do not
- * overwrite each other. It also leaves out a file that is deleted or named after the pid, as a JVM has one.
- */
-export function stateFilesOf(pid: number): string[] {
-  return orElse(() => readdirSync(`/proc/${pid}/fd`), []).flatMap((fd) => {
-    const [, octal = "0"] = /^flags:\s+(\d+)/m.exec(textOf(`/proc/${pid}/fdinfo/${fd}`)) ?? [];
-    const flags = Number.parseInt(octal, 8);
-    if ((flags & (O_WRONLY | O_RDWR)) === 0 || (flags & O_APPEND) !== 0) return [];
-    const path = orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), "");
-    return !basename(path).includes(String(pid)) && orElse(() => statSync(path).isFile(), false)
-      ? path
-      : [];
   });
 }
 

@@ -65,14 +65,6 @@ export interface ApplicationDependencies {
   readonly expireClients?: Target["expireClients"] | undefined;
 }
 
-/** The open ports and files for which a second copy of the application would compete. */
-export interface Resources {
-  /** The TCP ports on which they listen. */
-  readonly ports: readonly number[];
-  /** The paths of the files in which they may keep state. */
-  readonly files: readonly string[];
-}
-
 /** The user's processes. It starts and restarts them, as their orchestrator would. */
 export class Application {
   /**
@@ -210,12 +202,10 @@ export class Application {
     );
   }
 
-  async resources(): Promise<Resources> {
+  /** Resolves with the TCP ports on which the processes listen. */
+  async listeningPorts(): Promise<number[]> {
     const sockets = (await Promise.all(this.#instances.map((each) => each.sockets()))).flat();
-    return {
-      ports: sockets.flatMap(({ localPort, remote }) => (remote === null ? localPort : [])),
-      files: this.#instances.flatMap((each) => each.stateFiles()),
-    };
+    return sockets.flatMap(({ localPort, remote }) => (remote === null ? localPort : []));
   }
 
   /** Writes a line to the stdin of the running instances in rotation. Resolves with whether it was written. */

@@ -88,10 +88,6 @@ export class Instance {
     return this.#execution?.localPorts() ?? Promise.resolve([]);
   }
 
-  stateFiles(): readonly string[] {
-    return this.#execution?.stateFiles?.() ?? [];
-  }
-
   sockets(): Promise<readonly TcpSocket[]> {
     return this.#execution?.sockets() ?? Promise.resolve([]);
   }

@@ -133,18 +133,6 @@ export function resultOf(
     : { ...result, doubt, note: doubt.reason };
 }
 
-export function untriedResultOf({ steps }: Point): PointResult {
-  return {
-    state: "untried",
-    note: null,
-    attemptCount: 0,
-    durationMs: null,
-    steps,
-    provoked: [],
-    signature: null,
-  };
-}
-
 function isWorthRetrying(
   { state, attemptCount }: PointResult,
   { faultCount }: SearchPoint,

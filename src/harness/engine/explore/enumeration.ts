@@ -6,7 +6,6 @@ import { capabilitiesFor, isApplicationFault } from "../../faults/table.ts";
 import { outcomesOf } from "../../faults/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import type { TriggerApi } from "../../faults/target.ts";
-import { withPremises } from "./inference.ts";
 import {
   type Aim,
   LONG_PAUSE_MS,
@@ -50,7 +49,7 @@ const STARTUP_GROUPS: ReadonlySet<string> = new Set([
 
 /** Returns the points that are known in this state, of all shards. The points of one subject are adjacent. */
 export function pointsOf({ survey, results, settings }: State): SearchPoint[] {
-  return survey === null ? [] : withPremises(new Enumeration(survey, results, settings).points());
+  return survey === null ? [] : new Enumeration(survey, results, settings).points();
 }
 
 class Enumeration {

@@ -1,4 +1,3 @@
-import { must } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type {
   ExplorationProgress,
@@ -13,7 +12,7 @@ import {
 } from "../../report/exploration/doubts.ts";
 import { breakageOf, mergeBreakages } from "../../report/scope.ts";
 import type { Reporter, RunReport } from "../../report/reporter.ts";
-import { breakdownsIn, errorsIn, titlesOf } from "../../report/verdict.ts";
+import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
 import type { Plan } from "../../faults/plan.ts";
 import type { RunConfig } from "../config.ts";
 import { configOfJob } from "../jobs.ts";
@@ -24,22 +23,12 @@ import { type Attempt, Attempts } from "./attempts.ts";
 import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
 import type { ExplorationDirectory } from "./directory.ts";
 import { Failures, type Play } from "./failures.ts";
-import {
-  Attribution,
-  playedOf,
-  resultOf,
-  type Share,
-  signatureOf,
-  stepResultsOf,
-  untriedResultOf,
-} from "./attribution.ts";
-import { stateOf } from "./inference.ts";
-import type { SearchPoint } from "./point.ts";
+import { Attribution, playedOf, resultOf, signatureOf, stepResultsOf } from "./attribution.ts";
+import { stateOf } from "./point.ts";
 import { faultPointOf, planOf } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
 import { SurveyReader } from "./survey.ts";
-import { TrialLock } from "./trial-lock.ts";
 
 /** How long a run takes further points. Only its end shows duplicates and saves results, so the first ones are short. */
 const TRIAL_MS = { first: 30_000, later: 90_000 };
@@ -63,14 +52,6 @@ interface PointsTrial {
   readonly report: RunReport;
 }
 
-/** A point that has failed in a new way beside other jobs, whose copies of the application may be the cause. */
-interface Suspect {
-  readonly point: SearchPoint;
-  readonly trial: PointsTrial;
-  readonly signature: string;
-  readonly title: string;
-}
-
 /** One call of `explore`: jobs that take points from the search, and shrink the failures that they find. */
 export class Exploration {
   readonly warnings: string[] = [];
@@ -87,8 +68,6 @@ export class Exploration {
   readonly #aborted = new AbortController();
   /** Aborts then too, and when the exploration is interrupted. */
   readonly #signal: AbortSignal;
-  readonly #lock = new TrialLock();
-  #jobCount: number;
   #falseStartCount = 0;
   /** The functions that wake the idle jobs. */
   #idle: (() => void)[] = [];
@@ -102,7 +81,6 @@ export class Exploration {
     this.#startMs = dependencies.clock.nowMs();
     this.#earlierMs = state.elapsedMs;
     this.#signal = AbortSignal.any([config.signal, this.#aborted.signal]);
-    this.#jobCount = config.run.jobs.count;
   }
 
   get progress(): ExplorationProgress {
@@ -112,7 +90,6 @@ export class Exploration {
       failed: 0,
       inconclusive: 0,
       "not-reached": 0,
-      inferred: 0,
       untried: 0,
     };
     for (const point of points) counts[stateOf(point, this.#state)] += 1;
@@ -122,7 +99,8 @@ export class Exploration {
       counts,
       failureCount: this.#state.failures.length,
       elapsedMs: this.#elapsedMs,
-      remainingMs: points.length === 0 ? null : Math.round((OVERHEAD * workMs) / this.#jobCount),
+      remainingMs:
+        points.length === 0 ? null : Math.round((OVERHEAD * workMs) / this.#config.run.jobs.count),
       budgetMs: this.#config.budgetMs,
     };
   }
@@ -144,9 +122,8 @@ export class Exploration {
       }
       if (state.survey === null) await this.#as(1, "the run without faults", () => this.#survey());
       if (state.survey === null) return;
-      state.shared = [...new Set([...(state.shared ?? []), ...this.#config.run.jobs.shared])];
       const jobs = await Promise.allSettled(
-        Array.from({ length: this.#jobCount }, (_, index) => this.#work(index + 1)),
+        Array.from({ length: this.#config.run.jobs.count }, (_, index) => this.#work(index + 1)),
       );
       for (const job of jobs) if (job.status === "rejected") throw job.reason;
       state.end = this.#endOf();
@@ -189,7 +166,7 @@ export class Exploration {
   async #survey(): Promise<void> {
     const state = this.#state;
     const reader = new SurveyReader();
-    const result = await this.#trial(1, planOf([]), { readers: [reader], isAlone: true });
+    const result = await this.#trial(1, planOf([]), { readers: [reader] });
     const { verdict, scope, doubts, run, target } = result.report;
     [state.command, state.scope, state.target] = [run.command, scope, target];
     if (verdict === "passed") {
@@ -208,7 +185,7 @@ export class Exploration {
 
   async #work(job: number): Promise<void> {
     try {
-      for (let trialMs = TRIAL_MS.first; !this.#isOver && job <= this.#jobCount;) {
+      for (let trialMs = TRIAL_MS.first; !this.#isOver;) {
         const hasPoints = this.#hasPoints;
         // A failing run waits out the recovery timeout. With all jobs on that, one failure would hide the others.
         const task = hasPoints && this.#failures.isBusy ? null : this.#failures.takeTask();
@@ -244,7 +221,7 @@ export class Exploration {
     const strategy = new Attempts((attempts) => {
       const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > trialMs;
       const [first] = attempts;
-      const shouldEnd = isLongEnough || !this.#takesPoints || this.#lock.isWanted;
+      const shouldEnd = isLongEnough || !this.#takesPoints;
       if (first !== undefined && (shouldEnd || this.#search.needsOwnRun(first.point))) return null;
       const point = this.#search.take({
         isFirstOfRun: attempts.length === 0,
@@ -253,91 +230,29 @@ export class Exploration {
       if (point !== null) this.#activities.set(job, point.id);
       return point;
     });
-    const [attempts, isAlone] = [strategy.all, this.#jobCount === 1];
+    const attempts = strategy.all;
     try {
-      const result = await this.#lock.run(isAlone, async () =>
-        this.#hasPoints ? this.#trial(job, planOf([]), { strategy, isAlone }) : null,
-      );
-      if (result === null) return;
-      const trial = { attempts, report: result.report };
-      if (isFalseStart(trial, isAlone)) {
-        this.#onFalseStart(trial.report);
-        return;
-      }
-      const suspects = isAlone ? [] : this.#suspectsOf(trial);
-      // If the exploration ends before the confirmation, a suspect must not be inferred to survive.
-      for (const { point } of suspects) this.#state.results[point.id] ??= untriedResultOf(point);
-      await this.#record(job, trial, (point) => !suspects.some((each) => each.point === point));
-      for (const suspect of suspects) await this.#lock.run(true, () => this.#confirm(job, suspect));
+      const { report } = await this.#trial(job, planOf([]), { strategy });
+      if (isFalseStart({ attempts, report })) this.#onFalseStart(report);
+      else await this.#record(job, { attempts, report });
     } finally {
       this.#search.release(attempts.map(({ point }) => point));
     }
   }
 
-  #suspectsOf(trial: PointsTrial): Suspect[] {
-    const { attempts, report } = trial;
-    const attribution = new Attribution(attempts, report, this.#config.run.isService);
-    return attempts.flatMap((attempt) => {
-      const [{ point }, share] = [attempt, attribution.shareOf(attempt)];
-      if (share.state !== "failed") return [];
-      const signature = signatureOf(share.findings, point);
-      if (this.#failures.has(signature)) return [];
-      return { point, trial, signature, title: titlesOf(share.findings) };
-    });
-  }
-
-  /**
-   * Plays a suspect while the other jobs pause: by itself, and then after the earlier points. It does so even beyond
-   * the budget, unless a failure is known. A suspect that is left without a result is tried again like any point.
-   */
-  async #confirm(job: number, { point, trial, signature, title }: Suspect): Promise<void> {
-    // Another job may have confirmed the same failure meanwhile.
-    if (this.#failures.has(signature)) return this.#record(job, trial, (each) => each === point);
-    const played = trial.attempts.map((each) => each.point);
-    this.#activities.set(job, `confirming ${point.id} alone`);
-    let first: PointsTrial | undefined;
-    for (const points of [[point], played.slice(0, played.indexOf(point) + 1)]) {
-      if (this.#signal.aborted || (this.#state.failures.length > 0 && !this.#takesPoints)) return;
-      const strategy = new Attempts(({ length }) => points[length] ?? null);
-      const { report } = await this.#trial(job, planOf([]), { strategy, isAlone: true });
-      const alone = { attempts: strategy.all, report };
-      if (report.run.isInterrupted) return;
-      if (report.verdict === "failed")
-        return this.#record(job, alone, (each, { state }) => each === point || state === "failed");
-      first ??= alone;
-    }
-    this.notify({ code: "not-alone", id: point.id, title });
-    await this.#record(job, must(first, "a suspect has been played"), () => true);
-  }
-
-  /** The application has passed the same start in the run without faults, so its copies may be in each other's way. */
-  #onFalseStart(report: RunReport): void {
-    if (report.run.isInterrupted) return;
-    const [doubt] = report.doubts;
-    if (this.#jobCount > 1) {
-      this.#jobCount = 1;
-      const title = titlesOf(errorsIn(report));
-      this.notify(
-        report.verdict === "failed" ? { code: "failed-beside", title } : { code: "one-job", doubt },
-      );
-    } else if (this.#activities.size === 1 && ++this.#falseStartCount >= MAX_FALSE_STARTS) {
+  #onFalseStart({ run, doubts: [doubt] }: RunReport): void {
+    if (!run.isInterrupted && ++this.#falseStartCount >= MAX_FALSE_STARTS)
       this.#state.doubts = [describeExplorationDoubt({ code: "later-starts-failed", doubt })];
-    }
   }
 
-  /** Gives the points of a trial their results, if `counts` says so. */
-  async #record(
-    job: number,
-    { attempts, report }: PointsTrial,
-    counts: (point: SearchPoint, share: Share) => boolean,
-  ): Promise<void> {
+  /** Gives the points of a trial their results. */
+  async #record(job: number, { attempts, report }: PointsTrial): Promise<void> {
     const { results } = this.#state;
     const attribution = new Attribution(attempts, report, this.#config.run.isService);
     this.#falseStartCount = 0;
     if (report.verdict === "failed" && playedOf(attempts).length === 0)
       await this.#addFailureWithoutFaults(job, report);
-    const counted = attempts.filter((each) => counts(each.point, attribution.shareOf(each)));
-    for (const attempt of counted) {
+    for (const attempt of attempts) {
       const share = attribution.shareOf(attempt);
       const history = attempts.slice(0, attempts.indexOf(attempt) + 1);
       // The state may be saved at any time, so a failed point must not get there before its failure.
@@ -354,9 +269,9 @@ export class Exploration {
       const { id } = attempt.point;
       if (share.state !== "unknown") results[id] = resultOf(attempt, share, results[id]);
     }
-    for (const { point } of counted) {
+    for (const { point } of attempts) {
       const reported = faultPointOf(point, this.#state);
-      if (reported.state !== "untried" && reported.state !== "inferred")
+      if (reported.state !== "untried")
         this.#dependencies.reporters.emit((each) => each.onPoint?.(reported));
     }
   }
@@ -374,29 +289,17 @@ export class Exploration {
 
   #playerOf(job: number): Play {
     const runPath = this.#dependencies.directory.runPathOf(job);
-    const play = (plan: Plan, isAlone: boolean) =>
-      this.#lock.run(isAlone, async () => {
-        if (this.#isOver) return null;
-        const { report } = await this.#trial(job, plan, { isAlone });
-        return report.run.isInterrupted ? null : { report, runPath };
-      });
-    return async (plan, { confirms }) => {
-      const isAlone = this.#jobCount === 1;
-      const result = await play(plan, isAlone);
-      return confirms && !isAlone && result?.report.verdict === "failed"
-        ? play(plan, true)
-        : result;
+    return async (plan) => {
+      if (this.#isOver) return null;
+      const { report } = await this.#trial(job, plan, {});
+      return report.run.isInterrupted ? null : { report, runPath };
     };
   }
 
   /** Plays `plan`, unless `context` has another strategy. */
-  async #trial(
-    job: number,
-    plan: Plan,
-    { isAlone, ...context }: Partial<TrialContext> & { readonly isAlone: boolean },
-  ): Promise<TrialResult> {
+  async #trial(job: number, plan: Plan, context: Partial<TrialContext>): Promise<TrialResult> {
     const { trial, directory } = this.#dependencies;
-    const run = await configOfJob(this.#config.run, job, { isAlone });
+    const run = await configOfJob(this.#config.run, job);
     const reporters: Reporter[] = [];
     this.#dependencies.reporters.emit((each) => reporters.push(each.onRun?.(plan) ?? {}));
     this.#state.runCount += 1;
@@ -417,10 +320,10 @@ export class Exploration {
   }
 }
 
-/** Whether a run has ended before any fault, although there was one to play. Harm counts only if the run was alone. */
-function isFalseStart({ attempts, report }: PointsTrial, isAlone: boolean): boolean {
+/** Whether a run has ended before any fault, although there was one to play. */
+function isFalseStart({ attempts, report }: PointsTrial): boolean {
   if (playedOf(attempts).length > 0) return false;
-  if (report.verdict === "failed") return !isAlone;
+  if (report.verdict === "failed") return false;
   if (attempts.length === 0) return false;
   // A command's first step begins before the command does.
   return attempts[0]?.startMs === null || breakdownsIn(report).length > 0;

@@ -25,11 +25,9 @@ export interface FailuresDependencies {
 
 /**
  * Runs a plan, and resolves with its report and the directory of the saved run, or with null if the exploration is over.
- * With `confirms`, a run that fails beside other jobs is repeated alone.
  */
 export type Play = (
   plan: Plan,
-  options: { readonly confirms: boolean },
 ) => Promise<{ readonly report: RunReport; readonly runPath: string } | null>;
 
 /** The work of one job on one failure. */
@@ -61,10 +59,6 @@ export class Failures {
     return [...this.#busyCounts.values()].some((count) => count > 0);
   }
 
-  has(signature: string): boolean {
-    return this.#state.failures.some((each) => each.signature === signature);
-  }
-
   /** Adds a failure unless an equal one is known. `runPath` has the saved run that shows it. */
   add({
     runPath,
@@ -75,7 +69,7 @@ export class Failures {
     // The state may be saved at any time, so it lists a failure only once its run has been copied.
     return this.#mutex.run("add", async () => {
       const { failures } = this.#state;
-      if (this.has(found.signature)) return;
+      if (failures.some(({ signature }) => signature === found.signature)) return;
       const number = failures.length + 1;
       await this.#dependencies.directory.keepAsFailure(runPath, number);
       const failure: Failure = {
@@ -112,7 +106,7 @@ export class Failures {
   }
 
   async #replay(failure: Failure, play: Play): Promise<void> {
-    const result = await play(planOf(failure.played), { confirms: false });
+    const result = await play(planOf(failure.played));
     if (result === null) return;
     const hasFailed = sameFindingsIn(result.report, failure).length > 0;
     failure.replays = {
@@ -125,7 +119,7 @@ export class Failures {
     const suspect = failure.played.at(-1);
     const last = { isCutShort: false };
     const { isMinimal } = await shrink(failure.played, async (played) => {
-      const result = await play(planOf(played), { confirms: true });
+      const result = await play(planOf(played));
       last.isCutShort = result === null;
       if (result === null) return null;
       const findings = sameFindingsIn(result.report, failure);

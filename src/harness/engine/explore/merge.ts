@@ -80,7 +80,6 @@ export function mergeStates(states: readonly State[]): State {
     target: (states.find(({ survey }) => survey !== null) ?? first).target,
     survey: mergeSurveys(states.flatMap(({ survey }) => survey ?? [])),
     breakage: mergeBreakages(states.flatMap(({ breakage }) => breakage ?? [])),
-    shared: [...new Set(states.flatMap(({ shared = [] }) => shared))],
     results: {},
     failures: [],
     doubts: states.find(({ doubts }) => doubts.length > 0)?.doubts ?? [],

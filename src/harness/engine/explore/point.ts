@@ -1,6 +1,6 @@
 // The points of an exploration, with the properties by which it orders and shards them.
 import { createHash } from "node:crypto";
-import type { FaultPoint } from "../../report/exploration/types.ts";
+import type { FaultPoint, PointState } from "../../report/exploration/types.ts";
 import { isApplicationFault } from "../../faults/table.ts";
 import type { Outcome, RequestTraits } from "../../faults/outcomes/types.ts";
 import type { PlanStep, Trigger } from "../../faults/plan.ts";
@@ -34,8 +34,6 @@ export interface SearchPoint
   readonly group: string;
   /** Lower for a point that is more likely to happen or to expose a mistake, and that represents its group. */
   readonly rank: number;
-  /** The ids of the points from whose survival its own follows (inference.ts). */
-  readonly premises?: readonly string[];
   readonly estimatedMs: number;
   /** Whether it stops, kills or freezes the application. */
   readonly hitsApplication: boolean;
@@ -153,6 +151,10 @@ export function scenarioPointOf(
 function scenarioRankOf(name: string, isDefault: boolean): number {
   if (isDefault) return SCENARIO_RANKS.default + priorityOf(name);
   return IRREGULAR_INPUT_SCENARIOS.has(name) ? SCENARIO_RANKS.oneKindOfInput : SCENARIO_RANKS.other;
+}
+
+export function stateOf({ id }: Point, { results }: State): PointState {
+  return results[id]?.state ?? "untried";
 }
 
 /** Whether a point belongs to the exploration's own shard. */

@@ -12,14 +12,12 @@ import {
   describeExplorationDoubt,
   type ExplorationDoubt,
 } from "../../report/exploration/doubts.ts";
-import { describeSharing } from "../../report/sharing.ts";
 import { titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
-import { stateOf } from "./inference.ts";
-import { isInShard, type SearchPoint } from "./point.ts";
+import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { Failure, State } from "./state.ts";
 
 /** `directory` is that of the exploration. */
@@ -28,7 +26,7 @@ export function reportOf(
   directory: string,
   warnings: readonly string[],
 ): ExplorationReport {
-  const { scope, command, end, elapsedMs, runCount, settings, shared = [] } = state;
+  const { scope, command, end, elapsedMs, runCount, settings } = state;
   const points = pointsOf(state).filter((point) => isInShard(point, state));
   const failures = state.failures.map((failure) => distinctFailureOf(failure, state, directory));
   // An application that cannot be explored has no points to doubt.
@@ -54,12 +52,12 @@ export function reportOf(
     runCount,
     points: points.map((point) => faultPointOf(point, state)),
     failures,
-    warnings: shared.length === 0 ? warnings : [describeSharing(shared), ...warnings],
+    warnings,
   };
 }
 
 export function faultPointOf(point: SearchPoint, exploration: State): FaultPoint {
-  const { id, subject, outcome, description, source, faultCount, premises } = point;
+  const { id, subject, outcome, description, source, faultCount } = point;
   const { note = null, steps = point.steps, signature } = exploration.results[id] ?? {};
   const state = stateOf(point, exploration);
   const failure = exploration.failures.find((each) => each.signature === signature)?.number ?? null;
@@ -74,7 +72,6 @@ export function faultPointOf(point: SearchPoint, exploration: State): FaultPoint
     state,
     failure,
     note,
-    ...(state === "inferred" && { inferredFrom: premises }),
   };
 }
 

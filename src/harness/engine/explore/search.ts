@@ -1,6 +1,6 @@
 // The order in which an exploration tries its points.
 import { pointsOf } from "./enumeration.ts";
-import { isInShard, type SearchPoint } from "./point.ts";
+import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { State } from "./state.ts";
 
 /** A point that takes longer than this waits for a client's timeout, and comes after the quick ones. */
@@ -47,24 +47,20 @@ export class Search {
   /** Call it when the state has changed. */
   update(): void {
     const state = this.#state;
-    // An inferred point is tried too, if there is time.
-    const resultOf = ({ id }: SearchPoint) => state.results[id]?.state ?? "untried";
-    const mayBeInferred = ({ premises = [] }: SearchPoint): number => Number(premises.length > 0);
     this.#points = pointsOf(state).filter((point) => isInShard(point, state));
     const failedGroups = new Set(
-      this.#points.filter((point) => resultOf(point) === "failed").map(({ group }) => group),
+      this.#points.filter((point) => stateOf(point, state) === "failed").map(({ group }) => group),
     );
     const rankOf = ({ rank, estimatedMs, group }: SearchPoint): number =>
       rank +
       (estimatedMs > SLOW_MS ? DEMOTION.slow : 0) +
       (failedGroups.has(group) ? DEMOTION.failedGroup : 0);
     this.#queue = this.#points
-      .filter((point) => resultOf(point) === "untried")
+      .filter((point) => stateOf(point, state) === "untried")
       .sort(
         (a, b) =>
           Number(b.isRoutine) - Number(a.isRoutine) ||
           a.faultCount - b.faultCount ||
-          mayBeInferred(a) - mayBeInferred(b) ||
           rankOf(a) - rankOf(b) ||
           a.estimatedMs - b.estimatedMs,
       );

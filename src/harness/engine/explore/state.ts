@@ -75,8 +75,6 @@ export interface State {
   command: readonly string[];
   scope: AuditReport["scope"];
   breakage?: Breakage | undefined;
-  /** The names of what its jobs have shared, such as a database. */
-  shared?: readonly string[] | undefined;
   /** Null until the application has passed the run without faults. */
   survey: Survey | null;
   /** By the id of a point. A point that has never been played has none. */

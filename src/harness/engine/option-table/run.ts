@@ -247,8 +247,7 @@ export const FAULT_OPTIONS = {
     },
     flag: "--jobs <count>",
     help: "Clusters at a time, each with its own copy of the application, in which {job} and {port} are replaced",
-    defaultHelp:
-      "at most 4, as the cores and the memory allow, or 1 if they would share a port, file, database or cluster",
+    defaultHelp: "1",
     save: save.never,
   },
   skip: {

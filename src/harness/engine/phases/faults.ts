@@ -66,8 +66,6 @@ export class FaultPhase {
   readonly #playing: ReturnType<typeof identifiedStepsOf> = [];
   /** The steps that have ended, each with its id. A second try or a later round has the same id. */
   readonly #ended = new Map<PlanStep, { readonly id: string; readonly outcome: StepOutcome }>();
-  /** Whether the timeline says that other jobs share the plan. */
-  #isShared = false;
   #endMs: number | undefined;
   #hasBailed = false;
 
@@ -229,9 +227,6 @@ export class FaultPhase {
     for (const [id, name] of this.#planned)
       if (!planned.has(id)) timeline.append({ kind: "step-withdrawn", id, name });
     this.#planned = planned;
-    if (this.#isShared || this.#rounds?.claims.isShared !== true) return;
-    this.#isShared = true;
-    timeline.append({ kind: "plan-shared" });
   }
 
   /** Whether a step has not hit, and the run can pass even so. A plan that names such a step is inconclusive. */
@@ -239,7 +234,6 @@ export class FaultPhase {
     const end = this.#ended.get(step);
     if (end?.outcome !== "missed") return end?.outcome === "nothing-to-test";
     return (
-      this.#isShared ||
       !this.#planned.has(end.id) ||
       [...this.#ended.values()].some(({ id, outcome }) => id === end.id && outcome !== "missed")
     );
@@ -279,11 +273,10 @@ export class FaultPhase {
   /** The option `bail`: waits for the inputs that were left behind, and resolves with whether the faults end here. */
   async #bails(signal: AbortSignal): Promise<boolean> {
     const { recovery, likely, timeline } = this.#dependencies;
-    const { options, isConfirmation } = this.#config;
-    if (options.bail !== true && isConfirmation !== true) return false;
+    if (this.#config.options.bail !== true) return false;
     await recovery.waitForLeftBehind(signal, ({ mayBeExcused }) => !mayBeExcused);
     if (likely.current === null) return false;
-    timeline.append({ kind: "obstacle", code: options.bail === true ? "bailed" : "confirmed" });
+    timeline.append({ kind: "obstacle", code: "bailed" });
     this.#hasBailed = true;
     return true;
   }

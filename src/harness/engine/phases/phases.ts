@@ -50,7 +50,7 @@ export class Phases {
   }
 
   /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */
-  async run(interrupted: AbortSignal, afterBaseline?: () => Promise<void>): Promise<void> {
+  async run(interrupted: AbortSignal): Promise<void> {
     const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, interrupted]);
@@ -62,7 +62,6 @@ export class Phases {
     try {
       try {
         if (!(await this.#start(signal))) return;
-        await afterBaseline?.();
         do await this.#injectFaults(signal);
         while (!signal.aborted && (await this.#waitForEnd(signal)));
         if (recovery.hasRecovered || recovery.hasGivenUp) await this.#waitForCheck(signal);

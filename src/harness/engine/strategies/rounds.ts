@@ -27,16 +27,6 @@ const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
 /** A point of a round, which is one scenario with its aim. */
 type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
 
-/** The points that are taken. The jobs of a run have one of these, so that only one of them plays a point. */
-export class Claims {
-  /** The ids of the points that this round has begun. */
-  readonly begun = new Set<string>();
-  /** The ids of the planned points that have missed, and have got a second try. */
-  readonly retried = new Set<string>();
-  /** Whether more than one job has been started. */
-  isShared = false;
-}
-
 /** The strategy of a run: plays each chosen scenario once in a round. A round grows as new traffic appears. */
 export class Rounds implements Strategy {
   readonly named: readonly PlanStep[];
@@ -45,7 +35,10 @@ export class Rounds implements Strategy {
   count = 0;
   /** Whether only the scenarios after the last round are left. */
   isOver = false;
-  readonly claims: Claims;
+  /** The ids of the points that this round has begun. */
+  readonly #begun = new Set<string>();
+  /** The ids of the planned points that have missed, and have got a second try. */
+  readonly #retried = new Set<string>();
   readonly #config: RunConfig;
   #selected: Selected[];
   readonly #random: SeededRandom;
@@ -57,8 +50,6 @@ export class Rounds implements Strategy {
   readonly #ceased = new Map<string, number>();
   /** The latest point of each scenario. */
   readonly #latest = new Map<string, ScenarioPoint>();
-  /** The name of a suspect scenario for each try that it has left. */
-  #tries: readonly string[] = [];
   /** The ids of the points whose traffic had recurred by the end of the last round. */
   #recurringAtEnd: ReadonlySet<string> | null = null;
   #inputCount = 0;
@@ -68,7 +59,7 @@ export class Rounds implements Strategy {
   #areWritesIncidental = false;
 
   /** `names` may be those of sets. */
-  constructor(names: readonly string[], seed: number, config: RunConfig, claims = new Claims()) {
+  constructor(names: readonly string[], seed: number, config: RunConfig) {
     const leftOut = [...config.unsupportedScenarios, ...(config.options.skip ?? [])];
     const selected = selectScenarios(names, config.scenarios, config.situation).filter(
       ({ name }) => !leftOut.includes(name),
@@ -78,7 +69,6 @@ export class Rounds implements Strategy {
     this.fromSets = selected.flatMap(({ name, isNamed }) =>
       isNamed || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
     );
-    this.claims = claims;
     this.#config = config;
     this.#last = selected.filter(
       ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).isLast === true,
@@ -90,12 +80,7 @@ export class Rounds implements Strategy {
 
   /** The number of points that this round has begun, and the number that it has left for the traffic so far. */
   get progress(): { readonly begun: number; readonly left: number } {
-    return { begun: this.claims.begun.size, left: this.#open().length };
-  }
-
-  /** The number of scenarios that it may play. */
-  get size(): number {
-    return this.#selected.length + this.#last.length;
+    return { begun: this.#begun.size, left: this.#open().length };
   }
 
   read(event: RunEvent): void {
@@ -138,9 +123,7 @@ export class Rounds implements Strategy {
     );
     const points = end === -1 ? open : open.slice(0, end + 1);
     return points.map(({ id, steps: [aim] }, index) => {
-      this.claims.begun.add(id);
-      const tried = this.#tries.indexOf(aim.scenario);
-      this.#tries = this.#tries.filter((_, each) => each !== tried);
+      this.#begun.add(id);
       this.#latest.set(aim.scenario, { id, steps: [aim] });
       const timeoutMs = timeoutOf(this.#intervalOf(aim));
       const step = {
@@ -154,30 +137,10 @@ export class Rounds implements Strategy {
     });
   }
 
-  /** Moves scenarios to the front of the round, unless they must come last. Each is played `tryCount` times, or until `endTries`. */
-  suspect(names: readonly string[], tryCount: number): void {
-    const first = [...new Set(names)].flatMap((name) =>
-      this.#order.filter((each) => each.name === name),
-    );
-    this.#order = [...new Set([...first, ...this.#order])];
-    this.#tries = first.flatMap(({ name }) => Array.from({ length: tryCount }, () => name));
-  }
-
-  endTries(): void {
-    this.#tries = [];
-  }
-
-  /** Leaves all scenarios to the other jobs but the very last one, if there is one that must come after the rounds. */
-  keepOnlyLast(): void {
-    if (this.#last.length === 0) return;
-    this.#order = [];
-    this.#last.splice(0, this.#last.length - 1);
-  }
-
   /** Begins another round, in a random order. */
   beginRound(): void {
     this.count += 1;
-    this.claims.begun.clear();
+    this.#begun.clear();
     this.#order = shuffled(this.#random, this.#selected);
   }
 
@@ -225,9 +188,9 @@ export class Rounds implements Strategy {
     this.#areWritesIncidental ||= isForWrites(this.#scenarioOf(name)) && this.#hasBypassedWrites();
     // The traffic may only have paused: a consumer sends no fetch while it works through a long batch.
     const id = this.planned().find((each) => each.id === point?.id)?.id;
-    if (id === undefined || this.claims.retried.has(id)) return;
-    this.claims.retried.add(id);
-    this.claims.begun.delete(id);
+    if (id === undefined || this.#retried.has(id)) return;
+    this.#retried.add(id);
+    this.#begun.delete(id);
   }
 
   /** Whether input has gone all the way to the sinks during the latest step, and nothing was written meanwhile. */
@@ -242,11 +205,9 @@ export class Rounds implements Strategy {
   #open(): ScenarioPoint[] {
     const isAlive = ({ steps: [step] }: ScenarioPoint): boolean =>
       this.#sourcesOf(step).some(([source, lastMs]) => lastMs > (this.#ceased.get(source) ?? 0));
-    const isLeft = ({ id, steps: [{ scenario }] }: ScenarioPoint): boolean =>
-      !this.claims.begun.has(id) || this.#tries.includes(scenario);
     return this.#order
       .flatMap((selected) => this.#pointsOf(selected))
-      .filter((point) => isAlive(point) && isLeft(point));
+      .filter((point) => isAlive(point) && !this.#begun.has(point.id));
   }
 
   /** The id has no topic, because a writer's busiest topic may change during the run. */

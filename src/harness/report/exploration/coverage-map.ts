@@ -2,7 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { card, prose, section } from "../html.ts";
 import { type Content, type Markup, markup } from "../markup.ts";
-import { countIn, formatStates, noteOf, STATE_NAMES } from "./text.ts";
+import { countIn, formatStates, STATE_NAMES } from "./text.ts";
 import { type FaultPoint, POINT_STATES, type PointState } from "./types.ts";
 
 /** Each state has a symbol and a border of its own, so that the map can be read without color. */
@@ -12,7 +12,6 @@ const STATES: Readonly<Record<PointState, { readonly symbol: string; readonly me
     failed: { symbol: "✕", meaning: "links to its failure" },
     inconclusive: { symbol: "?", meaning: "harm is not ruled out" },
     "not-reached": { symbol: "–", meaning: "the request was not sent" },
-    inferred: { symbol: "≈", meaning: "not tried, but follows from points that were" },
     untried: { symbol: "·", meaning: "the exploration ended first" },
   };
 
@@ -32,7 +31,6 @@ export const COVERAGE_STYLES = `
 .is-failed { background: var(--error); color: var(--surface); font-weight: 700; }
 .is-inconclusive { border-color: var(--warning); background: var(--warning-background); color: var(--warning); font-weight: 700; }
 .is-not-reached { background: var(--grid); }
-.is-inferred { border: 1px dotted var(--good); color: var(--good); }
 .is-untried { border: 1px dashed var(--muted); }
 a.cell:hover { text-decoration: underline; }
 .pairs .subject { grid-template-columns: minmax(0, 1fr) minmax(0, 1fr) 48px; padding: 3px 0; font-size: 13px; }
@@ -91,8 +89,7 @@ function renderCell(point: FaultPoint, hasName: boolean): Markup {
 }
 
 function renderDetails(point: FaultPoint): Markup {
-  const { state, failure, description, source } = point;
-  const note = noteOf(point);
+  const { state, failure, description, source, note } = point;
   return markup`<tr><td>${renderCell(point, true)}</td>
 <td>${failure === null ? STATE_NAMES[state] : markup`<a href="#failure-${failure}">failure ${failure}</a>`}</td>
 <td>${prose(description)}${note !== null && markup` <strong>${prose(note)}</strong>`}${source !== null && markup`<br><span class="muted">Source: ${source}</span>`}</td></tr>`;

@@ -31,7 +31,8 @@ const DOUBTS: WordsByCode<ExplorationDoubt, Doubt> = {
   }),
   "later-starts-failed": ({ doubt }) => ({
     reason: `The application worked in its first run, but not in later ones. ${describeFalseStart(doubt)}`,
-    remedy: "If a run leaves state behind, clear it with --reset.",
+    remedy:
+      "If a run leaves state behind, clear it with --reset. With --jobs, give each copy its own files and ports with {job} and {port}.",
   }),
   "points-untried": ({ count, total, end, areAllPairs }) => {
     const reason = `${count} of ${countOf(total, "point")} were not tried${end === "budget" ? " within the budget" : ""}.`;
@@ -62,10 +63,6 @@ export type Remark = Coded<{
   resumed: { directory: string; triedCount: number };
   /** `path` is the file that has changed, or null if the options have. */
   "begun-again": { directory: string; path: string | null };
-  "one-job": { doubt: Doubt | undefined };
-  /** `title` names the findings of a trial that ran beside other jobs. */
-  "failed-beside": { title: string };
-  "not-alone": { id: string; title: string };
   "shard-missing": { shard: string };
   "fatal-exit": object;
   "failed-after": { ids: readonly string[] };
@@ -76,12 +73,6 @@ const REMARKS: WordsByCode<Remark, string> = {
     `Resuming the exploration in ${directory}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`,
   "begun-again": ({ directory, path }) =>
     `${path === null ? "The options have" : `${path} has`} changed, so the unfinished exploration in ${directory} begins again.`,
-  "one-job": ({ doubt }) =>
-    `The application did not start beside other copies of it, so the exploration continues with one job. ${describeFalseStart(doubt)}`,
-  "failed-beside": ({ title }) =>
-    `The application failed without a fault beside other copies of it (${title}), so the exploration continues with one job.`,
-  "not-alone": ({ id, title }) =>
-    `"${id}" failed beside other jobs (${title}), but not in two runs alone, so it does not count as a failure. Either the copies disturb each other, or the harm depends on timing. --jobs 1 tells which.`,
   "shard-missing": ({ shard }) => `Shard ${shard} is missing.`,
   "fatal-exit": () => "The application exited with an error, which is right for a fatal one.",
   "failed-after": ({ ids }) => `It has failed only after ${formatIds(ids)}.`,

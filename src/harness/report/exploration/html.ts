@@ -50,7 +50,6 @@ export function renderExplorationHtml(report: ExplorationReport): string {
     Failed: formatCount(countIn(points, "failed")),
     Inconclusive: formatCount(countIn(points, "inconclusive")),
     "Not reached": formatCount(countIn(points, "not-reached")),
-    Inferred: formatCount(countIn(points, "inferred")),
     Untried: formatCount(countIn(points, "untried")),
   });
   return renderPage({

@@ -1,6 +1,6 @@
 import { doubtsCase, renderSuite, type TestCase } from "../junit.ts";
 import { formatExploration, formatFailure } from "./summary.ts";
-import { describeExtent, noteOf, STATE_NAMES } from "./text.ts";
+import { describeExtent, STATE_NAMES } from "./text.ts";
 import type { DistinctFailure, ExplorationReport, FaultPoint } from "./types.ts";
 
 /**
@@ -43,7 +43,7 @@ function pointCase(point: FaultPoint, failures: readonly DistinctFailure[]): Tes
   if (failure !== undefined) return failedCase(name, failure);
   if (state === "survived") return { name, failure: "", element: "failure", details: [] };
   const element = state === "failed" ? "failure" : "skipped";
-  return { name, failure: STATE_NAMES[state], element, details: [noteOf(point) ?? description] };
+  return { name, failure: STATE_NAMES[state], element, details: [point.note ?? description] };
 }
 
 function failedCase(name: string, failure: DistinctFailure): TestCase {

@@ -19,7 +19,6 @@ export const STATE_NAMES: Readonly<Record<PointState, string>> = {
   failed: "failed",
   inconclusive: "inconclusive",
   "not-reached": "not reached",
-  inferred: "inferred",
   untried: "untried",
 };
 
@@ -74,18 +73,11 @@ function limitsOf(report: ExplorationReport): string[] {
     ...passLimitsOf(target),
     notReached > 0 &&
       `${countOf(notReached, "point")} ${notReached === 1 ? "was" : "were"} not reached, because the application did not send the request, or the scenario had nothing to test.`,
-    ...describeInferred(countIn(points, "inferred")),
     shard !== null && "This is one shard. Combine all of them with holdfast merge.",
     scope === "brokers" && wideningOf("explore"),
   ].filter((sentence) => sentence !== false);
   if (verdict === "passed") return passing;
   return ending === null ? [] : [`${ending}, so there may be more failures.`];
-}
-
-function describeInferred(count: number): string[] {
-  if (count === 0) return [];
-  const subject = `${countOf(count, "more point")} ${count === 1 ? "was" : "were"}`;
-  return [`${subject} inferred from those, and not tried. Run the same command again to go on.`];
 }
 
 /** For example "12 runs in 4 min on Holdfast, depth 1 (single faults)". */
@@ -98,11 +90,6 @@ export function describeEffort(report: ExplorationReport): string {
 export function describeExtent({ depth, shard }: ExplorationReport): string {
   const faults = depth === 1 ? "single faults" : "single faults and pairs";
   return `depth ${depth} (${faults})${shard === null ? "" : `, shard ${shard.index} of ${shard.count}`}`;
-}
-
-/** The sentence about a point's state, if it has one. */
-export function noteOf({ note, inferredFrom }: FaultPoint): string | null {
-  return inferredFrom === undefined ? note : `Inferred from ${inferredFrom.join("; ")}.`;
 }
 
 export function countIn(points: readonly FaultPoint[], state: PointState): number {

@@ -58,8 +58,7 @@ export interface Shard {
 
 /**
  * `survived`: the fault hit and did no harm. `failed`: it did harm. `inconclusive`: it hit, and neither is shown.
- * `not-reached`: the application did not send the request. `inferred`: the exploration ended first, but the application
- * has survived points after which a client sends the same requests. `untried`: it ended first, and nothing is known.
+ * `not-reached`: the application did not send the request. `untried`: the exploration ended first.
  */
 export type PointState = (typeof POINT_STATES)[number];
 export const POINT_STATES = [
@@ -67,7 +66,6 @@ export const POINT_STATES = [
   "failed",
   "inconclusive",
   "not-reached",
-  "inferred",
   "untried",
 ] as const;
 
@@ -87,8 +85,6 @@ export interface FaultPoint {
   readonly faultCount: 1 | 2;
   readonly steps: readonly PlanStep[];
   readonly state: PointState;
-  /** If it is inferred, the ids of the points that were tried in its place. */
-  readonly inferredFrom?: readonly string[] | undefined;
   /** The number of its failure, if it has failed. */
   readonly failure: number | null;
   /** A sentence about the state, such as the reason why it is inconclusive. */

@@ -83,7 +83,7 @@ function overviewOf(results: readonly Result[]): string[] {
     const tried =
       end === "failed-without-faults"
         ? "None: it fails without faults"
-        : `${total - points.untried - (points.inferred ?? 0)} of ${total}`;
+        : `${total - points.untried} of ${total}`;
     const counts = [points.survived, points.failed, points.inconclusive, points["not-reached"]];
     const guarantee = result.guarantee.join(", ");
     return [

@@ -33,10 +33,7 @@ export interface Result extends Subject {
   readonly seconds: number;
   readonly jobs: number;
   readonly end: ExplorationReport["end"];
-  /** The earliest results have no count of inferred points. */
-  readonly points: Readonly<
-    Record<Exclude<PointState, "inferred">, number> & { inferred?: number }
-  >;
+  readonly points: Readonly<Record<PointState, number>>;
   readonly failures: readonly Failure[];
 }
 

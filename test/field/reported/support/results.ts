@@ -116,7 +116,7 @@ function detailsOf(result: Result | null): string[] {
 
 function reasonForMiss({ candidates, points, end }: Result): string {
   const total = Object.values(points).reduce((sum, count) => sum + count, 0);
-  const tried = `Tried ${total - (points.untried ?? 0) - (points.inferred ?? 0)} of ${total} points (end: ${end}).`;
+  const tried = `Tried ${total - (points.untried ?? 0)} of ${total} points (end: ${end}).`;
   const states = [...new Set(candidates.map(({ state }) => state))];
   const counts = states.map(
     (state) => `${candidates.filter((each) => each.state === state).length} ${state}`,

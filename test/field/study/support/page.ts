@@ -170,7 +170,7 @@ function runTextOf({ verdict, kinds, seconds }: RunResult): string {
 function explorationTextOf({ end, points, failures }: ExplorationResult): string {
   if (end === "failed-without-faults" || end === "broke") return end.replaceAll("-", " ");
   const total = Object.values(points).reduce((sum, count) => sum + count, 0);
-  const tried = `${total - points.untried - points.inferred} of ${total} points`;
+  const tried = `${total - points.untried} of ${total} points`;
   const doubts = points.inconclusive === 0 ? "" : `, ${points.inconclusive} inconclusive`;
   return `${tried}${doubts}, ${failures.length} ${failures.length === 1 ? "failure" : "failures"}`;
 }

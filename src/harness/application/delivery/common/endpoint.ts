@@ -14,8 +14,6 @@ export interface Endpoint {
   /** The absolute path of a file. */
   readonly path?: string;
   readonly url?: string;
-  /** Whether each run has its own, so that several can run at a time. */
-  readonly isPerRun: boolean;
 }
 
 /** The definition of one kind of feed, sink or source of accepted ids. */
@@ -56,20 +54,20 @@ export const FILE = { form: "file:PATH", prefix: /^file:/ };
 export const STDOUT = { form: "stdout:REGEX", prefix: /^stdout:/ };
 export const HTTP = { form: "an HTTP URL", prefix: /^(?=https?:)/ };
 
-export function parseTopic(topic: string): { topic: string; isPerRun: true } {
+export function parseTopic(topic: string): { topic: string } {
   const problem = validateTopicName(topic);
   if (problem !== null) throw new Error(problem);
-  return { topic, isPerRun: true };
+  return { topic };
 }
 
-export function parseFile(path: string): { path: string; isPerRun: false } {
-  return { path: resolve(path), isPerRun: false };
+export function parseFile(path: string): { path: string } {
+  return { path: resolve(path) };
 }
 
-export function parseUrl(url: string): { url: string; isPerRun: false } {
+export function parseUrl(url: string): { url: string } {
   if (!/^https?:\/\//.test(url) || !URL.canParse(url))
     throw new Error("Use a URL such as http://localhost:8080/orders");
-  return { url, isPerRun: false };
+  return { url };
 }
 
 export function parsePattern(source: string): RegExp {

@@ -25,7 +25,6 @@ export function requestFeedOf(requests: readonly RequestStep[]): FeedSpec {
     requests,
     idPointer: idPointers[0],
     carries: "request",
-    isPerRun: false,
     isPiped: false,
     open: (inputs, { secrets }) => new RequestFeed(requests, inputs, secrets),
   };

@@ -8,7 +8,6 @@ export const STDIN_FEED: EndpointKind<FeedSpec> = {
   form: "stdin",
   prefix: /^(?=stdin$)/,
   parse: () => ({
-    isPerRun: true,
     carries: "line",
     isPiped: true,
     usesStdin: true,

@@ -14,7 +14,6 @@ export const TCP_FEED: EndpointKind<FeedSpec> = {
     const port = /^\d+$/.test(argument) ? Number(argument) : 0;
     if (port < 1 || port > 65_535) throw new Error("Use tcp:PORT with a port from 1 to 65535");
     return {
-      isPerRun: false,
       carries: "line",
       isPiped: true,
       // As behind a load balancer: a line is lost with a socket that the application has not read.

@@ -8,7 +8,6 @@ export const EXEC_SINK: EndpointKind<SinkSpec> = {
   form: "exec:COMMAND",
   prefix: /^exec:/,
   parse: (command) => ({
-    isPerRun: false,
     open: ({ env, saved = {} }) => new ExecSink(() => commandWithSaved(command, saved), env),
   }),
 };

@@ -8,7 +8,7 @@ export const STDOUT_SINK: EndpointKind<SinkSpec> = {
   ...STDOUT,
   parse(source) {
     const pattern = parsePattern(source);
-    return { isPerRun: true, open: () => openStdoutSink(pattern) };
+    return { open: () => openStdoutSink(pattern) };
   },
 };
 

@@ -12,7 +12,6 @@ export const WEBHOOK_SINK: EndpointKind<SinkSpec> = {
         "Name the variable from which the application reads the URL, as in webhook:PAYMENT_URL",
       );
     return {
-      isPerRun: true,
       webhook: variable,
       open: ({ requestsTo }) => new MemorySink(requestsTo(variable)),
     };

@@ -11,7 +11,6 @@ import {
   deliverySpecOf,
 } from "../../../../../src/harness/application/delivery/spec.ts";
 import { Saved } from "../../../../../src/harness/application/delivery/common/saved.ts";
-import { jobsOf } from "../../../../../src/harness/engine/sharing.ts";
 import { describeDoubt } from "../../../../../src/harness/report/doubts.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { finish, trackerOf } from "./support.ts";
@@ -275,10 +274,4 @@ test.for<[DeliveryOptions, string]>([
   [{ feed: [ASSIGNING], guarantee: ["idempotent"] }, "the application assigns the ids"],
 ])("rejects %j", ([options, message]) => {
   expect(() => deliverySpecOf(options)).toThrow(message);
-});
-
-test("jobs cannot share a sink if the application assigns the ids", () => {
-  const options = { command: ["app"], feed: [ASSIGNING], jobs: 2 };
-  expect(() => jobsOf({ ...options, expect: ["exec:query"] })).toThrow("may collide");
-  expect(jobsOf({ ...options, expect: ["topic:orders"] }).count).toBe(2);
 });

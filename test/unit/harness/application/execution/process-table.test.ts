@@ -1,12 +1,8 @@
-import { closeSync, mkdtempSync, openSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   parseLsof,
   parseProcAddress,
   parsePs,
-  stateFilesOf,
 } from "../../../../../src/harness/application/execution/process-table.ts";
 
 test("the output of ps gives the processes other than zombies", () => {
@@ -29,22 +25,6 @@ test("the output of lsof gives listeners and connections", () => {
   // An unconnected socket has no arrow.
   const ofSeveral = "p811\nf21\nn*:*\np812\nf9\nn[::127.0.0.1]:49731->[::127.0.0.1]:9092\n";
   expect(parseLsof(ofSeveral)).toMatchObject([{ localPort: 49_731 }]);
-});
-
-test.runIf(process.platform === "linux")("a file has state if it is open to be overwritten", () => {
-  const folder = mkdtempSync(join(tmpdir(), "holdfast-state-"));
-  const fds = [
-    openSync(join(folder, "database"), "w+"),
-    openSync(join(folder, "log"), "a+"),
-    openSync(join(folder, "log"), "r"),
-    openSync(join(folder, String(process.pid)), "w"),
-  ];
-  onTestFinished(() => {
-    for (const fd of fds) closeSync(fd);
-    rmSync(folder, { recursive: true });
-  });
-  const own = stateFilesOf(process.pid).filter((path) => path.includes(basename(folder)));
-  expect(own.map((path) => basename(path))).toEqual(["database"]);
 });
 
 test.for([

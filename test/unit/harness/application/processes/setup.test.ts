@@ -250,9 +250,4 @@ describe("placeholders", () => {
       deliverySpecOf({ feed: "topic:in", setup: [login], expect: [sink] }).sinks,
     ).toMatchObject([{ needsSetup: true }]);
   });
-
-  test("several jobs share a step without {job} or {port}", () => {
-    expect(check({ jobs: 2 }).jobs.shared).toEqual(["the target of setup step 1"]);
-    expect(check({ jobs: 2, setup: [{ command: "./login {job}" }] }).jobs.shared).toEqual([]);
-  });
 });

@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
 import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
-import { formatExploration } from "../../../../../src/harness/report/exploration/summary.ts";
 import { explorationConclusionOf } from "../../../../../src/harness/report/exploration/text.ts";
 import type { Finding } from "../../../../../src/harness/report/types.ts";
 import { mergeStates } from "../../../../../src/harness/engine/explore/merge.ts";
@@ -73,35 +72,6 @@ test("the scenarios with which a run begins follow the routine events", async ()
     "application-crash-before-commit",
     "revocation",
   ]);
-});
-
-describe("a point that waits for a timeout", () => {
-  const ID = "Metadata in a recovery: silent-connection";
-  /** Returns the state of a complete exploration without the results of some points. */
-  const stateWithout = async (ids: readonly string[], model: Model = {}) => {
-    const { state } = await exploreModel(model);
-    const results = Object.entries(state.results).filter(([id]) => !ids.includes(id));
-    return { ...state, end: "budget", results: Object.fromEntries(results) } as const;
-  };
-
-  test("is inferred from its class, which a pass states, and is tried by the next call", async () => {
-    const state = await stateWithout([ID]);
-    const report = reportOf(state, "out", []);
-    expect([report.verdict, idsOf(report, "inferred")]).toEqual(["passed", [ID]]);
-    expect(report.points.find(({ id }) => id === ID)?.inferredFrom).toEqual(
-      expect.arrayContaining(["Metadata in a recovery: lost-request", "Fetch: silent-connection"]),
-    );
-    expect(formatExploration(report)).toContain("1 more point was inferred");
-    const resumed = await exploreModel({}, {}, state);
-    expect(idsOf(resumed.report, "survived")).toContain(ID);
-  });
-
-  test("is untried if a point of its class has not survived, as any error code is", async () => {
-    const ids = ["Fetch: UNKNOWN_LEADER_EPOCH", ID];
-    const state = await stateWithout(ids, { misses: (step) => step === "Metadata drop-request" });
-    const report = reportOf(state, "out", []);
-    expect([report.verdict, idsOf(report, "untried")]).toEqual(["inconclusive", ids]);
-  });
 });
 
 test("a name in the option faults that hits nothing is inconclusive", async () => {
@@ -220,54 +190,13 @@ describe("an application that cannot be explored", () => {
     expect(report.end).toBe("broke");
     expect(report.doubts[0]?.remedy).toContain("--reset");
   });
-
-  test("one whose copies are in each other's way is explored with one job", async () => {
-    const { report } = await exploreModel(
-      { starts: (runningCount) => runningCount === 1 },
-      { jobs: 3 },
-    );
-    expect(report.verdict).toBe("passed");
-    expect(report.warnings).toEqual([expect.stringContaining("continues with one job")]);
-  });
 });
 
-describe("several jobs", () => {
-  const options = { jobs: 3, faults: ["Produce", "OffsetCommit"] };
-  const isLostAck = at("Produce drop-response");
-
-  test("a failure that does not recur alone is only a warning", async () => {
-    const harm: Model["harm"] = (history, count) => (count > 1 && isLostAck(history) ? {} : null);
-    const { report } = await exploreModel({ harm }, options);
-    expect(report).toMatchObject({ verdict: "passed", failures: [] });
-    expect(report.warnings).toContainEqual(expect.stringContaining("but not in two runs alone"));
-  });
-
-  test("they find the failures of one job, and confirm them alone", async () => {
-    const counts: number[] = [];
-    const harm: Model["harm"] = (history, count) =>
-      isLostAck(history) && counts.push(count) ? {} : null;
-    const several = await exploreModel({ harm }, options);
-    expect(counts[0]).toBeGreaterThan(1);
-    expect(counts).toContain(1);
-    const one = await exploreModel({ harm }, { ...options, jobs: 1 });
-    expect(idsOf(several.report, "failed")).toEqual(idsOf(one.report, "failed"));
-    expect(several.report).toMatchObject({ failures: [{ isShrunk: true }], warnings: [] });
-  });
-
-  test("copies that fail without a fault leave one job", async () => {
-    const { report } = await exploreModel({ harm: (_, count) => (count > 1 ? {} : null) }, options);
-    expect(report.verdict).toBe("passed");
-  });
-
-  test("the report says what they shared, without its password", async () => {
-    const { report } = await exploreModel(
-      {},
-      { ...options, expect: ["exec:psql postgres://app:secret@db"] },
-    );
-    expect(report.warnings).toEqual([
-      expect.stringContaining("The jobs shared the sink exec:psql postgres://app:[hidden]@db."),
-    ]);
-  });
+test("harm that only shows beside other jobs is a failure", async () => {
+  const harm: Model["harm"] = (history, count) =>
+    count > 1 && at("Produce drop-response")(history) ? {} : null;
+  const { report } = await exploreModel({ harm }, { jobs: 3, faults: ["Produce", "OffsetCommit"] });
+  expect(report.verdict).toBe("failed");
 });
 
 describe("splitting the work", () => {

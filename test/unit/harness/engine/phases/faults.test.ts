@@ -73,15 +73,11 @@ test.for([
 test.for([
   ["bailed", false, ["lost-ack"]],
   ["bailed", true, ["lost-ack", "leader-move"]],
-  ["confirmed", false, ["lost-ack"]],
   [null, false, ["lost-ack", "leader-move"]],
 ] as const)(
   "bail: %s, and the input that was left behind arrives: %s",
   async ([code, arrives, names]) => {
-    const config = {
-      ...configOf({ command: ["app"], service: true, bail: code === "bailed" }),
-      isConfirmation: code === "confirmed",
-    };
+    const config = configOf({ command: ["app"], service: true, bail: code === "bailed" });
     const codes: string[] = [];
     const begun: string[] = [];
     const points = ["lost-ack", "leader-move"].map((id): Point => ({

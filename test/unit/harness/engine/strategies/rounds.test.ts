@@ -84,17 +84,6 @@ describe("a round", () => {
     },
   );
 
-  test("can be left to other jobs, except for the very last scenario", () => {
-    const { send, rounds, finishRound } = setUp("default", { feed: "topic:orders" });
-    send("Fetch");
-    rounds.keepOnlyLast();
-    expect([finishRound(), rounds.beginLast(), finishRound()]).toEqual([
-      [],
-      true,
-      ["invalid-input"],
-    ]);
-  });
-
   test("no longer plans a set's last scenarios when a block has ended the run", () => {
     const { append, send, next, rounds, finishRound } = setUp("all", { feed: "topic:orders" });
     send("Fetch");
