@@ -8,7 +8,6 @@ import type {
 } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
-import { isSerial } from "./evidence/id-matcher.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
 import { Probes } from "./probes.ts";
@@ -26,8 +25,7 @@ export type DeliveryDoubt = Coded<{
     hasEmptyTopic: boolean;
     /** Whether some of several expected sinks have output. */
     hasOtherOutput: boolean;
-    /** Whether the application assigns short numbers as ids, whose position in an output must be learned. */
-    hasSerialIds: boolean;
+    hasIdAt: boolean;
   };
   "ids-unreadable": { error: string };
   "sink-unreadable": { error: string };
@@ -196,7 +194,7 @@ export class Deliveries {
         sinks,
         hasEmptyTopic: empty.some((sink) => sink.topic !== null),
         hasOtherOutput: expected.length > 1 && empty.length < expected.length,
-        hasSerialIds: isFed && isSerial(this.ids[0]),
+        hasIdAt: expected.some(({ idAt }) => idAt !== undefined),
       },
     ];
   }

@@ -28,6 +28,7 @@ export class SinkOutputs implements SinkDescription {
   readonly name: string;
   readonly topic: string | null;
   readonly isAlternative: boolean;
+  readonly idAt: string | undefined;
   /** The number of different outputs that each input had in the baseline. Null if it varied, or is not known. */
   shape: number | null = null;
   /** The number of outputs, including duplicates. */
@@ -43,10 +44,11 @@ export class SinkOutputs implements SinkDescription {
   #firstSeenMs: Map<number, number> | null = new Map();
   #lastReadMs = -Infinity;
 
-  constructor({ name, topic, isAlternative }: SinkDescription) {
+  constructor({ name, topic, isAlternative, idAt }: SinkDescription) {
     this.name = name;
     this.topic = topic;
     this.isAlternative = isAlternative;
+    this.idAt = idAt;
   }
 
   /** The number of different outputs that each input must have here. */

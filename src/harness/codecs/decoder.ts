@@ -30,11 +30,16 @@ export class Decoder {
 
   /** Returns the strings, numbers and bytes in a key or value, or else the bytes themselves if they do not decode. */
   valuesOf(bytes: Buffer): (string | Buffer)[] {
+    return leavesOf(this.decode(bytes));
+  }
+
+  /** Returns the decoded form of a key or value, or else the bytes themselves. */
+  decode(bytes: Buffer): unknown {
     const schema = this.#schemas.get(schemaIdOf(bytes) ?? 0);
     try {
-      return schema === undefined ? [bytes] : leavesOf(schema.decode(bytes.subarray(HEADER_BYTES)));
+      return schema === undefined ? bytes : schema.decode(bytes.subarray(HEADER_BYTES));
     } catch {
-      return [bytes];
+      return bytes;
     }
   }
 }

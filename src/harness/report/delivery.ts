@@ -3,8 +3,6 @@ import type { Doubt } from "./types.ts";
 import type { SinkGap } from "../timeline/run-events.ts";
 import { list, records, type WordsByCode } from "./text.ts";
 
-const FOR_SERIAL_IDS =
-  "For short numbers, name a sink that prints only the id, or let the run choose the ids: put {id} in the input.";
 const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
 
 const GAPS: Readonly<Record<SinkGap["kind"], (sink: string) => Doubt>> = {
@@ -34,8 +32,9 @@ const GAPS: Readonly<Record<SinkGap["kind"], (sink: string) => Doubt>> = {
       "Check whether it lost accepted inputs in a restart. If its ids may repeat, put {id} in a request instead of saving id.",
   }),
   ambiguous: (sink) => ({
-    reason: `Some ids occur in ${sink} only within binary data that does not show where an id begins or ends, or among other numbers that may be the id.`,
-    remedy: `${FOR_SERIAL_IDS} Other ids need one length, as UUIDs have, or a key or header of their own.`,
+    reason: `Some ids occur in ${sink} only within binary data that does not show where an id begins or ends, or were reused and occur in a list of outputs.`,
+    remedy:
+      "Give the ids one length, as UUIDs have, or a key or header of their own. Or let the run choose them: put {id} in the input.",
   }),
 };
 
@@ -55,21 +54,14 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     reason: `Nothing checked what became of the inputs of ${source}.`,
     remedy: "Say with --expect where each id must arrive, or check an aggregate with --check.",
   }),
-  "nothing-arrived": ({
-    inputCount,
-    isFed,
-    sinks,
-    hasEmptyTopic,
-    hasOtherOutput,
-    hasSerialIds,
-  }) => ({
+  "nothing-arrived": ({ inputCount, isFed, sinks, hasEmptyTopic, hasOtherOutput, hasIdAt }) => ({
     reason: `Even without faults, none of ${inputCount} accepted inputs reached ${list(sinks)}.`,
     remedy: [
       "Check that --expect names the application's output, that the output contains the id, and that the application",
       `does not filter the input${isFed ? " (--value)" : ""}. If its first output takes longer, raise --start-timeout.`,
       // Some clients, such as @platformatic/kafka, do not ask the broker to create a missing topic.
       hasEmptyTopic && "If the application does not create its output topic, pass --topic NAME.",
-      hasSerialIds && FOR_SERIAL_IDS,
+      hasIdAt && "Check that --id-at says where the output has the id.",
       hasOtherOutput && "Each --expect is owed every id: name an alternative with --or-expect.",
     ]
       .filter(Boolean)

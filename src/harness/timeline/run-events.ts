@@ -427,6 +427,8 @@ export interface SinkDescription {
   readonly topic: string | null;
   /** Whether an input may arrive here instead of in the other sinks, as in a dead letter topic. */
   readonly isAlternative: boolean;
+  /** Its value of the option `idAt`. Without one, an id counts anywhere in an output. */
+  readonly idAt?: string | undefined;
 }
 
 /** The application has accepted an input. The inputs of a timeline are numbered from 0, in this order. */

@@ -2,24 +2,21 @@ import { join, resolve } from "node:path";
 import { expect } from "vitest";
 import { run, test } from "./support.ts";
 
-test.concurrent.for([
-  { dropped: 0, verdict: "passed", findings: [] },
-  // Each record has a quantity of 8, and that of order 7 has cart 8.
-  { dropped: 8, verdict: "failed", findings: [{ sampleIds: ["8"], lastSeen: "never-sent" }] },
-])("a feed of requests follows the serial ids of a shop: $verdict", async (each, { folder }) => {
+function runShop(folder: string, dropped: number, idAt?: string[]) {
   const carts = "http://127.0.0.1:{port}/carts";
-  const report = await run({
+  return run({
     command: [
       process.execPath,
       resolve("test/e2e/run/sample-checkout.mjs"),
       "{port}",
-      `${each.dropped}`,
+      `${dropped}`,
     ],
     feed: [
       { url: carts, body: "{}", save: { cart: "/id" } },
       { url: `${carts}/{cart}/checkout`, method: "POST", save: { id: "/orderId" } },
     ],
     expect: ["topic:orders"],
+    idAt,
     guarantee: ["exactly-once"],
     topics: { orders: { partitions: 1 } },
     nodes: 1,
@@ -27,6 +24,20 @@ test.concurrent.for([
     recoveryTimeoutMs: 3_000,
     report: join(folder, "report"),
   });
+}
+
+test.concurrent.for([
+  { dropped: 0, verdict: "passed", findings: [] },
+  // Each record has a quantity of 8, and that of order 7 has cart 8.
+  { dropped: 8, verdict: "failed", findings: [{ sampleIds: ["8"], lastSeen: "never-sent" }] },
+])("a feed of requests follows the serial ids of a shop: $verdict", async (each, { folder }) => {
+  const report = await runShop(folder, each.dropped, ["/order_id"]);
   expect(report.verdict).toBe(each.verdict);
   expect(report.findings).toMatchObject(each.findings);
+});
+
+test("serial ids without a location are a usage error", async ({ folder }) => {
+  const running = runShop(folder, 0);
+  await expect(running).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+  await expect(running).rejects.toThrow("id-at: /orderId");
 });

@@ -1,12 +1,6 @@
+import { parsePattern } from "../../checks/evidence/id-location.ts";
 import type { OutputLine } from "../../timeline/run-events.ts";
-import {
-  type Endpoint,
-  type EndpointKind,
-  FILE,
-  parseFile,
-  parsePattern,
-  STDOUT,
-} from "./common/endpoint.ts";
+import { type Endpoint, type EndpointKind, FILE, parseFile, STDOUT } from "./common/endpoint.ts";
 import { LineFile } from "./common/line-file.ts";
 import { OutputMatcher } from "./common/output-matcher.ts";
 

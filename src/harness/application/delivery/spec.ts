@@ -1,4 +1,6 @@
 import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { parseIdLocation } from "../../checks/evidence/id-location.ts";
+import { isSerial } from "../../checks/evidence/id-matcher.ts";
 import type { Guarantee } from "../../checks/types.ts";
 import { type DependencyOptions, withAddresses } from "../dependency-option.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
@@ -25,6 +27,8 @@ import { WEBHOOK_SINK } from "./sinks/webhook.ts";
 const FEEDS = [TOPIC_FEED, HTTP_FEED, FILE_FEED, STDIN_FEED, TCP_FEED];
 const ACCEPTED = [ACCEPTED_IN_STDOUT, ACCEPTED_IN_FILE];
 const SINKS = [TOPIC_SINK, FILE_SINK, STDOUT_SINK, EXEC_SINK, WEBHOOK_SINK, HTTP_SINK];
+/** The number of short numbers in a row that show serial ids. A random hexadecimal id may have only digits by chance. */
+const SERIAL_ID_COUNT = 3;
 
 /** The options that describe an application's input and output. */
 export interface DeliveryOptions {
@@ -57,6 +61,11 @@ export interface DeliveryOptions {
   /** The sinks in any of which an id may arrive instead, such as a dead letter topic. */
   readonly orExpect?: readonly string[] | undefined;
   /**
+   * Where an output has an id that the application chooses: a JSON Pointer, `column:NUMBER` or `pattern:REGEX`. Give one for all
+   * sinks, or one for each of `expect` and then `orExpect`. Required if `feed` saves short numbers as `id`. Default: anywhere.
+   */
+  readonly idAt?: readonly string[] | undefined;
+  /**
    * For an output without ids, such as a count: a shell command that exits 0 if the output is right. It reads the inputs
    * of `feed` on stdin, as JSON lines with `id`, `status` (`accepted`, `uncertain` or `aborted`), `key` and `value`.
    */
@@ -77,6 +86,7 @@ export interface DeliverySpec {
   readonly check: string | null;
   readonly sinks: readonly (SinkSpec & {
     readonly isAlternative: boolean;
+    readonly idAt: string | undefined;
     /** Whether it has a value that the option `setup` saves, and so cannot be read before that. */
     readonly needsSetup: boolean;
   })[];
@@ -109,11 +119,12 @@ export function deliverySpecOf(
     sinks: [
       ...sinksOf("--expect", options.expect),
       ...sinksOf("--or-expect", options.orExpect, true),
-    ],
+    ].map((sink, index) => ({ ...sink, idAt: options.idAt?.[index] ?? options.idAt?.[0] })),
   };
   checkCombination(spec);
   checkCommand(spec);
   checkDistinct(spec);
+  checkIdAt(spec, options);
   checkFeedOptions(spec.feed, options);
   checkRate(rate);
   if (feed !== null) {
@@ -144,6 +155,22 @@ export function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | 
 /** Whether the application chooses the ids. Unlike fed ones, they may have any form, and recur in another trial. */
 export function hasOwnIds({ feed }: DeliverySpec): boolean {
   return feed === null || feed.idPointer !== undefined;
+}
+
+/** Throws ClusterError INVALID_ARGUMENT if the application assigns serial ids, and the sinks have no location for them. */
+export function checkAssignedIds({ feed, sinks }: DeliverySpec, ids: readonly string[]): void {
+  if (feed?.idPointer === undefined || sinks.every(({ idAt }) => idAt !== undefined)) return;
+  if (ids.slice(0, SERIAL_ID_COUNT).filter(isSerial).length < SERIAL_ID_COUNT) return;
+  fail(
+    [
+      `The application assigns short ids such as ${String(ids[0])}, which any other number in an output could match. ` +
+        "Say where an output has its id, with a line like one of these in holdfast.yaml:",
+      `  id-at: ${feed.idPointer === "" ? "/id" : feed.idPointer}`,
+      "  id-at: column:1",
+      String.raw`  id-at: pattern:saved order (\d+)`,
+      ...(sinks.length > 1 ? ["If the sinks differ, give a list with one entry for each."] : []),
+    ].join("\n"),
+  );
 }
 
 /** `text` is the name without placeholders. It may have a password, so messages and events quote the name. */
@@ -243,6 +270,23 @@ function checkDistinct({ feed, accepted, sinks }: DeliverySpec): void {
     }
     if (seen.has(identity)) fail(`${option} "${sink.name}" is given twice. Remove one.`);
     seen.add(identity);
+  }
+}
+
+function checkIdAt(spec: DeliverySpec, { idAt = [] }: DeliveryOptions): void {
+  if (idAt.length === 0) return;
+  if (!hasOwnIds(spec) || spec.sinks.length === 0)
+    fail("--id-at needs --expect, and ids that the application chooses. Remove --id-at.");
+  if (idAt.length > 1 && idAt.length !== spec.sinks.length)
+    fail(
+      `--id-at has ${idAt.length} values. Give one for all sinks, or one for each --expect and then each --or-expect.`,
+    );
+  for (const text of idAt) {
+    try {
+      parseIdLocation(text);
+    } catch (error) {
+      fail(`Invalid --id-at "${text}". ${messageOf(error)}.`);
+    }
   }
 }
 

@@ -4,7 +4,6 @@ import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
 import { Deliveries } from "../../checks/deliveries.ts";
 import { type Content, IdMatcher, isSerial } from "../../checks/evidence/id-matcher.ts";
-import { SerialSearch } from "../../checks/evidence/serial-search.ts";
 import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
 import type { OutputLine } from "../../timeline/run-events.ts";
@@ -23,7 +22,7 @@ import { Inputs } from "./feeds/inputs.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
-import { type DeliverySpec, hasOwnIds } from "./spec.ts";
+import { checkAssignedIds, type DeliverySpec, hasOwnIds } from "./spec.ts";
 
 export interface DeliveryTrackerDependencies extends EndpointContext {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
@@ -115,12 +114,9 @@ export class DeliveryTracker {
         if (id !== "" && matcher.indexOf(id) === undefined) this.#accept(id, { partition });
       }) ?? null;
     this.#sinks = spec.sinks.map((each) => {
-      const [{ name, isAlternative }, sink] = [each, each.open(dependencies, this.#schemas)];
-      const pointer = spec.feed?.idPointer;
+      const [{ name, topic, idAt }, sink] = [each, each.open(dependencies, this.#schemas)];
       const search =
-        pointer === undefined
-          ? matcher
-          : new SerialSearch({ matcher, decoder, deliveries, pointer, isAlternative });
+        idAt === undefined ? matcher : matcher.at([idAt], { isTopic: topic !== undefined });
       const watcher = new SinkWatcher({ timeline, name, sink, matcher: search, deliveries, clock });
       return { name, sink, watcher };
     });
@@ -238,10 +234,14 @@ export class DeliveryTracker {
     await this.#feeder?.stop();
   }
 
-  /** Reads what is new in the accepted file and the sinks. The feed adapts to the result. Never rejects. */
+  /**
+   * Reads what is new in the accepted file and the sinks. The feed adapts to the result. Rejects only with ClusterError
+   * INVALID_ARGUMENT, if the ids turn out to need the option `idAt`.
+   */
   async poll(): Promise<void> {
     // Before `prepare`, the accepted file and the sinks may hold the ids of an earlier run.
     if (!this.#isPrepared) return;
+    checkAssignedIds(this.#spec, this.deliveries.ids);
     const reading = this.#readAccepted().then(() =>
       Promise.all(this.#readableSinks.map(({ watcher }) => watcher.poll())),
     );
@@ -251,7 +251,7 @@ export class DeliveryTracker {
 
   /**
    * Runs after the application has stopped, and closes the tracker. It reads each sink again from the beginning,
-   * because a record that a poll saw may have been truncated since.
+   * because a record that a poll saw may have been truncated since. Rejects as `poll` does.
    */
   finish(): Promise<void> {
     return (this.#finished ??= this.#finish());
@@ -269,6 +269,7 @@ export class DeliveryTracker {
     await this.#schemas?.fetchLatest(this.deliveries.fetchedTopics);
     const path = (this.#spec.feed ?? this.#spec.accepted)?.path;
     if (path !== undefined && this.#isPrepared) await releaseFile(path);
+    checkAssignedIds(this.#spec, this.deliveries.ids);
   }
 
   get #readableSinks() {
@@ -319,10 +320,11 @@ export class DeliveryTracker {
         ...(feed?.idPointer !== undefined && { idPointer: feed.idPointer }),
         hasDriver,
       },
-      sinks: sinks.map(({ name, topic = null, isAlternative }) => ({
+      sinks: sinks.map(({ name, topic = null, isAlternative, idAt }) => ({
         name,
         topic,
         isAlternative,
+        idAt,
       })),
       ...(this.check && { hasCheck: true }),
     });

@@ -6,19 +6,15 @@ import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
-import { IdMatcher, isSerial } from "./id-matcher.ts";
+import { type IdFinder, IdMatcher, isSerial } from "./id-matcher.ts";
 import { type IdSearch, type Journey, journeysOf } from "./journeys.ts";
 import type { LogIndexes } from "./log-index.ts";
 import { InputOrder, type OrderedOutputs } from "./order.ts";
-import { readSends } from "./sends.ts";
-import { SerialSearch } from "./serial-search.ts";
 
 const NO_ID = -1;
 const SEVERAL_IDS = -2;
 /** How long the response of a server must have stayed the same after the last input, to stand in for the final one. */
 const SETTLED_RESPONSE_MS = 5_000;
-/** The number of records of a topic that show where it has the ids that the application assigns. */
-const SAMPLED_RECORD_COUNT = 200;
 
 /** The final contents of a sink, as far as the application has written them. */
 export type SinkArrivals = OrderedOutputs &
@@ -51,7 +47,7 @@ export class Arrivals implements IdSearch {
   readonly #decoder: Decoder;
   #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
-  #topicSearches: Map<string, SerialSearch> | undefined;
+  readonly #finders = new Map<string, IdFinder>();
   /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
   readonly #ledgerIds: number[] = [];
 
@@ -107,8 +103,9 @@ export class Arrivals implements IdSearch {
 
   /** Returns the accepted ids in the key, value and headers of a record. */
   idsIn(topic: string, records: IdentifiedBatch, index: number): readonly number[] {
-    const search = (this.#topicSearches ??= this.#learnTopicSearches()).get(topic) ?? this.matcher;
-    return search.find(records.fieldsAt(index));
+    return getOrCreate(this.#finders, topic, () => this.#finderOf(topic)).find(
+      records.fieldsAt(index),
+    );
   }
 
   /** Returns the accepted ids in a line of the application's log. An assigned serial number may be any other there. */
@@ -135,23 +132,16 @@ export class Arrivals implements IdSearch {
     return this.deliveries.sinks.some((sink) => sink.topic === topic);
   }
 
-  /** Returns a search for each topic if the application assigns the ids, and otherwise none. */
-  #learnTopicSearches(): Map<string, SerialSearch> {
-    const searches = new Map<string, SerialSearch>();
-    const pointer = this.deliveries.source?.idPointer;
-    if (pointer === undefined) return searches;
-    const { matcher, deliveries } = this;
-    const options = { matcher, deliveries, decoder: this.#decoder, pointer };
-    const counts = new Map<string, number>();
-    readSends(this.#evidence.source, ({ topic }, records) => {
-      const search = getOrCreate(searches, topic, () => new SerialSearch(options));
-      const count = counts.get(topic) ?? 0;
-      const length = Math.min(records.identities.length, SAMPLED_RECORD_COUNT - count);
-      for (let index = 0; index < length; index += 1) search.find(records.fieldsAt(index));
-      counts.set(topic, count + length);
+  /** The description has no location for a topic on the way to the sinks. A trace tries those of the response and the sinks. */
+  #finderOf(topic: string): IdFinder {
+    const { sinks, source, ids } = this.deliveries;
+    const idAt = sinks.find((sink) => sink.topic === topic)?.idAt;
+    if (idAt !== undefined) return this.matcher.at([idAt], { isTopic: true });
+    if (source?.idPointer === undefined || !ids.every(isSerial)) return this.matcher;
+    const inResponse = source.idPointer === "" ? "column:1" : source.idPointer;
+    return this.matcher.at([inResponse, ...sinks.flatMap((sink) => sink.idAt ?? [])], {
+      isTopic: true,
     });
-    for (const search of searches.values()) search.learn({ isFinal: false });
-    return searches;
   }
 
   /** Rule `stored-is-not-missing`: returns the absent inputs whose outputs only compaction has removed. */

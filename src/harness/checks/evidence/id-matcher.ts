@@ -1,5 +1,6 @@
 import type { Decoder } from "../../codecs/decoder.ts";
 import { fedIdsIn } from "./fed-ids.ts";
+import { parseIdLocation } from "./id-location.ts";
 
 /** The control characters but white space, and the replacement for a byte that is not UTF-8. */
 const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
@@ -10,6 +11,8 @@ export type Content = string | readonly (string | Buffer | null)[];
 export function fieldsOf(content: Content): (string | Buffer)[] {
   return typeof content === "string" ? [content] : content.map((field) => field ?? "");
 }
+
+export type IdFinder = Pick<IdMatcher, "find">;
 
 /** Whether an id is a number that is short enough to occur by chance. */
 export function isSerial(id = ""): boolean {
@@ -67,6 +70,24 @@ export class IdMatcher {
         : this.#decode(field).flatMap((value) => this.#findReported(value.toString(), ambiguous)),
     );
     return found.length > 1 ? [...new Set(found)] : found;
+  }
+
+  /**
+   * Returns a search that looks only at these values of the option `idAt`. Of a record it reads only the value, because
+   * the key may be the number of a customer.
+   */
+  at(idAt: readonly string[], { isTopic }: { readonly isTopic: boolean }): IdFinder {
+    const locations = idAt.map(parseIdLocation);
+    const textsIn = (field: string | Buffer): string[] => {
+      const value = typeof field === "string" ? field : (this.#decoder?.decode(field) ?? field);
+      return locations.flatMap((read) => read(Buffer.isBuffer(value) ? value.toString() : value));
+    };
+    return {
+      find: (content) => {
+        const fields = isTopic ? fieldsOf(content).slice(1, 2) : fieldsOf(content);
+        return [...new Set(fields.flatMap(textsIn))].flatMap((id) => this.indexOf(id) ?? []);
+      },
+    };
   }
 
   #decode(field: string | Buffer): (string | Buffer)[] {

@@ -143,6 +143,12 @@ export const APPLICATION_OPTIONS = {
     help: "Where an id may arrive instead, such as a dead letter topic",
     save: save.asIs,
   },
+  idAt: {
+    type: values.texts,
+    flag: "--id-at <location>",
+    help: "Where an output has a serial id: a JSON Pointer, column:NUMBER or pattern:REGEX, for all sinks or for each",
+    save: save.asIs,
+  },
   check: {
     type: values.text,
     flag: "--check <command>",

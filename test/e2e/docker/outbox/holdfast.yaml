@@ -26,3 +26,4 @@ header: { Authorization: "Bearer {token}" }
 feed:
   - { url: "http://localhost:8080/orders", body: '{"item": "book"}', save: { id: /id } }
 expect: file:shipments.log
+id-at: pattern:Shipped order (\d+)

@@ -91,3 +91,9 @@ describe("stored-is-not-missing", () => {
     expect(search("reported", numbered("ord-"), text)).toEqual(["ord-36"]);
   });
 });
+
+test("a location is in the value of a record, and in any field of a request", () => {
+  const [matcher, fields] = [IdMatcher.of(["1", "2", "3"]), ["1", Buffer.from("2"), "3"]];
+  expect(matcher.at(["column:1"], { isTopic: true }).find(fields)).toEqual([1]);
+  expect(matcher.at(["column:1"], { isTopic: false }).find(fields)).toEqual([0, 1, 2]);
+});

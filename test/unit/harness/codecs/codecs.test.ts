@@ -57,6 +57,8 @@ describe.for(["python", "javascript"])("Confluent's serializer for %s", (languag
     const decoder = await decoderOf(readSchema(fileOf(name)), bytes.readInt32BE(1));
     expect(IdMatcher.of([String(ID)]).find([bytes])).toEqual([0]);
     expect(IdMatcher.of(["reported", String(ID)], decoder).find([bytes])).toEqual([1]);
+    const located = IdMatcher.of(["12", String(ID)], decoder).at(["/id"], { isTopic: true });
+    expect(located.find([null, bytes])).toEqual([1]);
   });
 });
 

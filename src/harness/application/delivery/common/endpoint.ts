@@ -69,14 +69,3 @@ export function parseUrl(url: string): { url: string } {
     throw new Error("Use a URL such as http://localhost:8080/orders");
   return { url };
 }
-
-export function parsePattern(source: string): RegExp {
-  const pattern = new RegExp(source, "g");
-  // With an empty alternative the pattern matches any text, and the match has an element per group.
-  if (new RegExp(`${source}|`).exec("")?.length === 1) {
-    throw new Error(
-      String.raw`The regular expression has no group. Put parentheses around the id, as in stdout:done (\S+)`,
-    );
-  }
-  return pattern;
-}

@@ -1,5 +1,6 @@
 // One HTTP request of `setup` or of `feed`, and the values that it saves for later templates.
 import { pointerSegments } from "@hyperjump/json-pointer";
+import { parseJson } from "../../../codecs/json.ts";
 import { httpRequest } from "./http-request.ts";
 import { PLACEHOLDER, SHELL_QUOTED } from "./templates.ts";
 
@@ -131,16 +132,4 @@ function valueAt(text: string, pointer: string, name: string): string {
     throw new Error(`cannot save {${name}}: the JSON has no value at ${pointer}${found}`);
   }
   return typeof value === "string" ? value : JSON.stringify(value);
-}
-
-/** Returns undefined for other text. Long integers become strings, because a double would round a 64-bit id. */
-function parseJson(text: string): unknown {
-  const exact = text.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
-    /^-?\d{16,}$/.test(token) ? `"${token}"` : token,
-  );
-  try {
-    return JSON.parse(exact);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,5 +1,6 @@
+import { parsePattern } from "../../../checks/evidence/id-location.ts";
 import type { OutputLine } from "../../../timeline/run-events.ts";
-import { type EndpointKind, parsePattern, STDOUT } from "../common/endpoint.ts";
+import { type EndpointKind, STDOUT } from "../common/endpoint.ts";
 import { OutputMatcher } from "../common/output-matcher.ts";
 import { MemorySink } from "./memory.ts";
 import type { Sink, SinkSpec } from "./sink.ts";

@@ -1,16 +1,12 @@
 import type { Clock } from "../../../../base/clock.ts";
 import type { Deliveries } from "../../../checks/deliveries.ts";
 import { getOrCreate } from "../../../checks/evidence/collections.ts";
-import type { Content, IdMatcher } from "../../../checks/evidence/id-matcher.ts";
-import type { SerialSearch } from "../../../checks/evidence/serial-search.ts";
+import type { Content, IdFinder } from "../../../checks/evidence/id-matcher.ts";
 import { OutputCounter } from "../../../checks/outputs.ts";
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
 import { digestOf, reasonOf } from "../common/text.ts";
 import type { Sink, Visit } from "./sink.ts";
-
-/** Finds the ids in a record or line. It may have to learn from one read how to search the next. */
-type Search = Pick<IdMatcher, "find"> & Partial<Pick<SerialSearch, "learn">>;
 
 /** The digests of the outputs that a read has given to each input with a reused id. */
 type Shares = Map<number, Set<number>>;
@@ -19,7 +15,7 @@ export interface WatcherOptions {
   readonly timeline: EventSink;
   readonly name: string;
   readonly sink: Sink;
-  readonly matcher: Search;
+  readonly matcher: IdFinder;
   readonly deliveries: Deliveries;
   readonly clock: Clock;
 }
@@ -58,7 +54,6 @@ export class SinkWatcher {
     const { timeline, name, sink, matcher } = this.#options;
     this.#stopped.abort();
     await this.#reading;
-    matcher.learn?.({ isFinal: true });
     const lists: Record<"inputs" | "partitions" | "offsets" | "digests", number[]> = {
       inputs: [],
       partitions: [],
@@ -144,14 +139,13 @@ export class SinkWatcher {
   }
 
   #maybeRestartScan(): boolean {
-    const { sink, clock, matcher } = this.#options;
+    const { sink, clock } = this.#options;
     const pauseMs = Math.min(
       MAX_RESCAN_MS,
       Math.max(this.#minRescanMs, this.#scan.textCount * RESCAN_MS_PER_TEXT),
     );
     if (clock.nowMs() - this.#scan.startMs < pauseMs) return false;
     sink.rewind?.();
-    matcher.learn?.({ isFinal: false });
     this.#scan = newScan(clock.nowMs());
     return true;
   }
@@ -205,7 +199,7 @@ function newScan(startMs: number) {
   return { startMs, textCount: 0, arrivalCount: 0, counter: new OutputCounter(), shares };
 }
 
-function countIds(matcher: Search, lines: readonly string[]): Map<number, number> {
+function countIds(matcher: IdFinder, lines: readonly string[]): Map<number, number> {
   const counts = new Map<number, number>();
   for (const line of lines) {
     for (const input of matcher.find(line)) counts.set(input, (counts.get(input) ?? 0) + 1);

@@ -16,11 +16,7 @@ import { ManualClock } from "../../../../support/manual-clock.ts";
 import { finish, trackerOf } from "./support.ts";
 
 /** Starts a feed that makes a cart and checks it out. `checkout` gives the response for a cart, or null for a 503. */
-async function shop(
-  checkout: (cart: number) => object | null,
-  options: DeliveryOptions = {},
-  pointer = "/orderId",
-) {
+async function shop(checkout: (cart: number) => object | null, options: DeliveryOptions = {}) {
   const requests: string[] = [];
   let cartCount = 0;
   const server = createServer((request, response) => {
@@ -36,7 +32,7 @@ async function shop(
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/carts`;
   const feed = [
     { url, body: "{}", save: { cart: "/id" } },
-    { url: `${url}/{cart}`, method: "PUT", body: "cart {cart}", save: { id: pointer } },
+    { url: `${url}/{cart}`, method: "PUT", body: "cart {cart}", save: { id: "/orderId" } },
   ];
   const [clock, secrets] = [new ManualClock(), new Saved()];
   const tracker = trackerOf({ feed, expect: ["stdout:(.+)"], ...options }, { clock, secrets });
@@ -172,94 +168,48 @@ test("the check gets the assigned ids, and null where no response has told one",
 });
 
 describe("a serial number as the id", () => {
-  const FIRST = [1, 2, 3, 4, 5, 6];
-
-  /** Orders 1 to 8 are accepted, and 7 is lost. `lineOf` gets an order, and the number of its output. */
-  async function loseSeventh(lineOf: (order: number, row: number) => string, name = "orderId") {
-    const { tracker, send, print } = await shop((cart) => ({ [name]: cart }), {}, `/${name}`);
-    await send(8);
-    await print(FIRST.map((order) => lineOf(order, order)));
-    await print([lineOf(8, 7)]);
-    const { ids, sinks } = await finish(tracker);
-    const { inputs, gaps } = sinks[0]!.contents!;
-    return { found: inputs.map((input) => Number(ids[input])), gaps };
-  }
-
-  test.for<[string, (order: number, row: number) => string]>([
-    ["a quantity", (order) => `{"quantity":7,"order":${order}}`],
-    ["a column", (order) => `7|${order % 2 === 0 ? "" : "note"}|${order}|1`],
-    ["a time", (order, row) => `2026-07-07T07:07:${row}.7 done ${order}`],
-    ["a UUID", (order) => `0000000a-000${"1a"[order % 2]}-b000-8000-c00000000000 saved ${order}`],
-    ["a path", (order) => `/shops/7/orders/${order}`],
-    ["JSON in a string", (order) => JSON.stringify({ payload: `{"n":7,"order":${order}}` })],
-    ["a serial number of another name", (order, row) => `{"id":${row},"order_id":${order}}`],
-  ])("is not confused with %s", async ([, lineOf]) => {
-    expect(await loseSeventh(lineOf)).toEqual({ found: [...FIRST, 8], gaps: [] });
-  });
-
-  test("is ambiguous where two numbers that both fit differ", async () => {
-    expect(await loseSeventh((order, row) => `${row}|${order}`)).toEqual({
-      found: FIRST,
-      gaps: [{ kind: "ambiguous", inputs: [6, 7] }],
-    });
-  });
-
-  test("is ambiguous where its word is repeated", async () => {
-    const lineOf = (order: number) =>
-      `${order === 8 ? "skipped order 7 " : ""}saved order ${order}`;
-    expect(await loseSeventh(lineOf)).toEqual({
-      found: FIRST,
-      gaps: [{ kind: "ambiguous", inputs: [6, 7] }],
-    });
-  });
-
-  test.for(["could not save order 7", "saved order 7, but rolled back"])(
-    "is ambiguous in another sentence: %s",
-    async (line) => {
-      const lineOf = (order: number) => (order === 8 ? line : `saved order ${order}`);
-      expect(await loseSeventh(lineOf)).toEqual({
-        found: FIRST,
-        gaps: [{ kind: "ambiguous", inputs: [6] }],
-      });
-    },
-  );
-
-  test("is not recognized by the name id, which may be the sink's own key", async () => {
-    expect(await loseSeventh((order, row) => `{"id":${row},"cart":${order}}`, "id")).toEqual({
-      found: FIRST,
-      gaps: [{ kind: "ambiguous", inputs: [6, 7] }],
-    });
-  });
-
-  test.for<[string, object]>([
-    ['{"order":99,"attempts":3}', { inputs: [], gaps: [{ kind: "ambiguous", inputs: [2] }] }],
-    ["retry in 3 seconds", { inputs: [], gaps: [{ kind: "ambiguous", inputs: [2] }] }],
-    ["2", { inputs: [1], gaps: [] }],
-    ['{"order_id":99,"attempts":3}', { inputs: [], gaps: [] }],
-    ['{"order_id":2,"attempts":3}', { inputs: [1], gaps: [] }],
-  ])("is not guessed from the single output %s", async ([line, contents]) => {
-    const { tracker, send, print } = await shop((cart) => ({ orderId: cart }));
+  test.for<[string, string, number[]]>([
+    ["/order", '{"id":1,"order":2,"quantity":3}', [2]],
+    ["/order", '{"order":"2"}', [2]],
+    ["/order", '{"order":2.3,"cart":{"order":1}}', []],
+    ["/order", "retry in 3 seconds", []],
+    ["/payload/order", JSON.stringify({ payload: '{"n":1,"order":2}' }), [2]],
+    ["/*/id", '[{"id":1,"n":2},{"id":3}]', [1, 3]],
+    ["column:1", "2", [2]],
+    ["column:3", "1|| 2 |3", [2]],
+    [String.raw`pattern:saved order (\d+)`, "skipped order 1, saved order 2", [2]],
+  ])("at %s of %s is %j", async ([idAt, line, found]) => {
+    const { tracker, send, print } = await shop((cart) => ({ orderId: cart }), { idAt: [idAt] });
     await send(3);
     await print([line]);
-    expect((await finish(tracker)).sinks[0]!.contents).toMatchObject(contents);
+    const { ids, sinks } = await finish(tracker);
+    expect(sinks[0]!.contents!.inputs.map((input) => Number(ids[input]))).toEqual(found);
   });
 
-  test("is not learned from an alternative sink, whose own numbers fit too", async () => {
-    const options = { expect: ["stdout:done (.+)"], orExpect: ["stdout:dead (.+)"] };
-    const { tracker, send, print } = await shop((cart) => ({ orderId: cart }), options);
-    await send(6);
-    await print(FIRST.map((offset) => `dead {"offset":${offset}}`));
-    expect((await finish(tracker)).sinks[1]!.contents).toMatchObject({
-      inputs: [],
-      gaps: [{ kind: "ambiguous" }],
+  test("may have another location in each sink", async () => {
+    const { tracker, send, print } = await shop((cart) => ({ orderId: cart }), {
+      expect: ["stdout:done (.+)"],
+      orExpect: ["stdout:dead (.+)"],
+      idAt: ["column:1", "column:2"],
     });
+    await send(3);
+    await print(["done 1,3", "dead 3,2"]);
+    const { sinks } = await finish(tracker);
+    expect(sinks.map(({ contents }) => contents!.inputs)).toEqual([[0], [1]]);
+  });
+
+  test("needs a location", async () => {
+    const { tracker, send } = await shop((cart) => ({ orderId: cart }));
+    await send(3);
+    await expect(tracker.poll()).rejects.toThrow("id-at: /orderId");
+    await expect(tracker.finish()).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
   });
 
   test("that is never found has a remedy", async () => {
-    const { tracker, send } = await shop((cart) => ({ orderId: cart }));
+    const { tracker, send } = await shop((cart) => ({ orderId: cart }), { idAt: ["/id"] });
     await send(1);
     const [doubt] = (await finish(tracker)).doubts();
-    expect(describeDoubt(doubt!).remedy).toContain("prints only the id");
+    expect(describeDoubt(doubt!).remedy).toContain("--id-at");
   });
 });
 
@@ -272,6 +222,10 @@ test.for<[DeliveryOptions, string]>([
   [{ feed: [ASSIGNING, ASSIGNING] }, "Several requests save id"],
   [{ feed: [ASSIGNING], value: "{id}" }, "Remove --value"],
   [{ feed: [ASSIGNING], guarantee: ["idempotent"] }, "the application assigns the ids"],
+  [{ feed: "stdin", expect: ["topic:a"], idAt: ["/id"] }, "Remove --id-at"],
+  [{ feed: [ASSIGNING], expect: ["topic:a"], idAt: ["/a", "/b"] }, "one for each --expect"],
+  [{ feed: [ASSIGNING], expect: ["topic:a"], idAt: ["column:0"] }, "Use a JSON Pointer"],
+  [{ feed: [ASSIGNING], expect: ["topic:a"], idAt: ["pattern:id"] }, "has no group"],
 ])("rejects %j", ([options, message]) => {
   expect(() => deliverySpecOf(options)).toThrow(message);
 });

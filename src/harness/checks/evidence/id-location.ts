@@ -1,0 +1,53 @@
+// The option `idAt`. An id such as 17 may also be a quantity or the key of another table, so it counts only where the user says.
+import { pointerSegments } from "@hyperjump/json-pointer";
+import { parseJson } from "../../codecs/json.ts";
+
+/** Returns the texts at one location of an output, which is a text or a decoded value. */
+export type IdLocation = (output: unknown) => string[];
+
+/** Parses a JSON Pointer, `column:NUMBER` or `pattern:REGEX`. Throws an Error that says what is wrong with the text. */
+export function parseIdLocation(text: string): IdLocation {
+  if (text.startsWith("/")) {
+    const segments = [...pointerSegments(text)];
+    return (output) => segments.reduce(membersOf, [output]).map(textOf);
+  }
+  if (/^column:[1-9]\d*$/.test(text)) {
+    const index = Number(text.slice("column:".length)) - 1;
+    return (output) =>
+      textOf(output)
+        .split("\n")
+        .flatMap((line) => line.split(/[|,;\t]/)[index]?.trim() ?? []);
+  }
+  if (text.startsWith("pattern:")) {
+    const pattern = parsePattern(text.slice("pattern:".length));
+    return (output) =>
+      [...textOf(output).matchAll(pattern)].flatMap((match) => match.slice(1).find(Boolean) ?? []);
+  }
+  throw new Error("Use a JSON Pointer such as /order_id, column:NUMBER (from 1) or pattern:REGEX");
+}
+
+/** Parses a regular expression whose group captures an id. */
+export function parsePattern(source: string): RegExp {
+  const pattern = new RegExp(source, "g");
+  // With an empty alternative the pattern matches any text, and the match has an element per group.
+  if (new RegExp(`${source}|`).exec("")?.length === 1) {
+    throw new Error(
+      String.raw`The regular expression has no group. Put parentheses around the id, as in done (\S+)`,
+    );
+  }
+  return pattern;
+}
+
+/** Takes one step of a pointer, also into JSON in a string, as an outbox has it. `*` stands for every member. */
+function membersOf(parents: unknown[], segment: string): unknown[] {
+  return parents.flatMap((parent) => {
+    const value = typeof parent === "string" ? parseJson(parent) : parent;
+    const members: [string, unknown][] =
+      typeof value === "object" ? Object.entries(value ?? {}) : [];
+    return members.filter(([name]) => segment === "*" || name === segment).map(([, each]) => each);
+  });
+}
+
+function textOf(value: unknown): string {
+  return ["string", "number", "bigint"].includes(typeof value) ? String(value) : "";
+}
