@@ -80,9 +80,7 @@ export interface RunConfig {
   /** The built-in scenarios and the user's. */
   readonly scenarios: Scenarios;
   readonly schedule: Schedule;
-  /** Whether the application runs until it is stopped, and may be restarted. */
-  readonly isService: boolean;
-  /** The value of `Plan.catchUp`: whether each pause lasts until all input has reached the sink. False without a plan. */
+  /** Whether each pause lasts until all input has reached the sink, as `Plan.catchUp` asks of a service. */
   readonly catchUp: boolean;
   readonly situation: Situation;
   readonly dependencies: readonly DependencySpec[];
@@ -182,8 +180,7 @@ export function configOf(given: RunOptions): RunConfig {
     unsupportedScenarios: unsupportedScenariosOf(target.kind, scenarios),
     scenarios,
     schedule,
-    catchUp: schedule.kind === "plan" && schedule.plan.catchUp === true,
-    isService: isService(options),
+    catchUp: catchesUp(schedule, situation),
     situation,
     dependencies,
     schemaRegistry: schemaRegistrySpecOf(options, traitsOf(target).isShared),
@@ -261,6 +258,11 @@ function specOf(options: RunOptions): ClusterSpec {
     // In a run, this is the port of the registry's relay.
     schemaRegistryPort: undefined,
   };
+}
+
+/** A command may keep its output until it ends. */
+function catchesUp(schedule: Schedule, { isService }: Situation): boolean {
+  return isService && schedule.kind === "plan" && schedule.plan.catchUp === true;
 }
 
 function situationOf(options: RunOptions): Situation {

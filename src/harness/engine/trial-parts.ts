@@ -334,13 +334,13 @@ function sharedClusterOf(
 }
 
 function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeginEvent {
-  const { options, isService, situation, startTimeoutMs, commandTimeoutMs } = config;
+  const { options, situation, startTimeoutMs, commandTimeoutMs } = config;
   // JSON has no Infinity.
   const finite = (timeoutMs: number): number => Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
   const { recoveryTimeoutMs } = options;
   return {
     kind: "run-begin",
-    isService,
+    isService: situation.isService,
     survivesKill: situation.survivesKill,
     isClusterShared: isShared,
     securityProtocol: owned.cluster.security.protocol,

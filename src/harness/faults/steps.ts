@@ -137,8 +137,8 @@ export function isKillable({ isService, survivesKill }: Situation): boolean {
 }
 
 /** Whether the run can compare the application's commits with its output. */
-export function isPipeline({ isService, hasTopicFeed, sink }: Situation): boolean {
-  return isService && hasTopicFeed && sink !== null;
+export function isPipeline({ hasTopicFeed, sink }: Situation): boolean {
+  return hasTopicFeed && sink !== null;
 }
 
 export function isKillablePipeline(situation: Situation): boolean {

@@ -92,7 +92,7 @@ test.for<[string, Partial<Observation>, string[]]>([
   );
   expect(options.command).toEqual(["./app", "{brokers}", "1"]);
   expect(options.reset).toBeUndefined();
-  expect(configOf(options).isService).toBe(true);
+  expect(configOf(options).situation.isService).toBe(true);
 });
 
 test.for(["ordersDLQ", "error_topic", "orders.invalid", "failed-orders", "rejected", "bad-rows"])(

@@ -77,7 +77,7 @@ describe("holdfast.yaml", () => {
   test("is valid in the examples of the guide", () => {
     const guide = readFileSync("docs/testing/run.md", "utf8");
     const examples = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text]) => read(text!));
-    const services = examples.map((flags) => configOf(optionsOf(flags)).isService);
+    const services = examples.map((flags) => configOf(optionsOf(flags)).situation.isService);
     expect(new Set(services)).toEqual(new Set([true]));
   });
 });

@@ -5,7 +5,7 @@ import type { Work } from "./work.ts";
 /** Checks that a run was carried out: that its application started and used Kafka, and that nothing ended it early. */
 export class Completion {
   /** Whether the application has ended before the run asked it to. */
-  hasEndedByItself = false;
+  #hasEndedByItself = false;
   readonly #work: Work;
   readonly #breakdowns: Breakdown[] = [];
   #notReady: string | null = null;
@@ -14,6 +14,11 @@ export class Completion {
 
   constructor(work: Work) {
     this.#work = work;
+  }
+
+  /** Whether a command has run to its own end, and so has had all the time that it wanted. */
+  get hasFinished(): boolean {
+    return this.#hasEndedByItself && !this.#work.run.isService;
   }
 
   read(event: RunEvent): void {
@@ -30,7 +35,7 @@ export class Completion {
         this.#breakdowns.push({ cause: "interrupted", signal: event.signal });
     } else if (event.kind === "application-exit") {
       this.#exit = event;
-      this.hasEndedByItself = !this.#isStopping;
+      this.#hasEndedByItself = !this.#isStopping;
     }
   }
 
@@ -64,7 +69,7 @@ export class Completion {
   #isExitExcused(): boolean {
     const { run, deliveries } = this.#work;
     if (deliveries.irregular.givenUpAt !== null) return true;
-    return run.isService && !this.hasEndedByItself && deliveries.sinks.length > 0;
+    return run.isService && !this.#hasEndedByItself && deliveries.sinks.length > 0;
   }
 
   #idleness(): Idleness {

@@ -64,15 +64,19 @@ export class FailoverWait {
     this.#findOldestWaiting();
   }
 
+  /** The time after which the request is late. */
+  get dueMs(): number {
+    return this.#beginMs + this.#timeoutMs;
+  }
+
   statusAt(nowMs: number): WaitStatus {
     if (this.#isServed) return { state: "recovered" };
     const [waitedMs, timeoutMs] = [nowMs - this.#beginMs, this.#timeoutMs];
-    if (waitedMs <= timeoutMs) return { state: "waiting" };
+    if (nowMs <= this.dueMs) return { state: "waiting" };
     const stalls = this.#stalls(this.#pauseUntil(nowMs), nowMs - timeoutMs / 2);
     const { topic, partition, isAcksAll, downNode } = this.#goal;
-    // A command, or a service whose work goes on, need not send such a request again.
-    const { run, hasSink } = this.#work;
-    if (!run.isService || (stalls.length === 0 && (hasSink || !isAcksAll)))
+    // An application whose work goes on need not send such a request again.
+    if (stalls.length === 0 && (this.#work.hasSink || !isAcksAll))
       return { state: "recovered", isIdle: true };
     // No broker sees a client's attempts to reach the dead node, so it counts as retrying (rule `slow-is-not-stalled`).
     if (waitedMs <= RETRY_TIMEOUT_FACTOR * timeoutMs) return { state: "waiting" };

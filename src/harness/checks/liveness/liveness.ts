@@ -8,8 +8,9 @@ import { Completion } from "./completion.ts";
 import { findLagStalls } from "./diagnosis.ts";
 import { FailoverWait } from "./failover-wait.ts";
 import type { LeftBehind } from "./left-behind.ts";
+import { obligationOf } from "./obligation.ts";
 import type { Block, LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
-import { type AfterFault, DrainWait, exitWait, LeftBehindWait, RecoveryWait } from "./waits.ts";
+import { type AfterFault, DrainWait, LeftBehindWait, RecoveryWait } from "./waits.ts";
 import { Work } from "./work.ts";
 
 /** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
@@ -59,8 +60,8 @@ export class Liveness {
   #afterFault: AfterFault | null = null;
   /** The statuses of the failovers that have run out. */
   readonly #failovers: WaitStatus[] = [];
-  /** The status of the wait after all faults. */
-  #atEnd: WaitStatus | null = null;
+  /** The wait after all faults, and the status with which it has ended. */
+  #atEnd: { readonly wait: Wait; readonly status: WaitStatus } | null = null;
   #lagStalls: readonly Stall[] = [];
   #clusterProblems: readonly string[] = [];
 
@@ -113,7 +114,7 @@ export class Liveness {
   /** Returns the state of the wait in progress. */
   statusAt(nowMs: number): WaitStatus {
     const wait = must(this.#current, "a wait has begun");
-    const status = wait.statusAt(nowMs);
+    const status = obligationOf(this.#work).statusOf(wait, nowMs);
     const isAboutInput = ![FailoverWait, CheckWait, LeftBehindWait].some(
       (type) => wait instanceof type,
     );
@@ -144,9 +145,7 @@ export class Liveness {
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
       hasRecoveryEnded: this.#hasHadTime && isObserved,
       hasCommandSucceeded:
-        !this.#work.run.isService &&
-        this.#hasHadTime &&
-        !general.some(({ code }) => code === "run-broke"),
+        this.#completion.hasFinished && !general.some(({ code }) => code === "run-broke"),
     };
   }
 
@@ -172,10 +171,11 @@ export class Liveness {
     );
   }
 
-  /** A command that has ended by itself has had all the time that it wanted. */
+  /** Whether the application has finished, or a drain has come to its end. */
   get #hasHadTime(): boolean {
-    if (!this.#work.run.isService) return this.#completion.hasEndedByItself;
-    return (this.#atEnd?.state ?? "waiting") !== "waiting";
+    const isDrained =
+      this.#atEnd?.wait instanceof DrainWait && this.#atEnd.status.state !== "waiting";
+    return isDrained || this.#completion.hasFinished;
   }
 
   #beginWait(event: WaitBeginEvent, beginMs: number): Wait {
@@ -183,10 +183,7 @@ export class Liveness {
     if (event.goal === "failover") return new FailoverWait(work, event, beginMs);
     if (event.goal === "check") return new CheckWait(work, beginMs);
     if (event.goal === "left-behind") return new LeftBehindWait(work, beginMs);
-    if (event.goal === "end")
-      return work.run.isService
-        ? new DrainWait(work, beginMs, this.#afterFault)
-        : exitWait(work, beginMs);
+    if (event.goal === "end") return obligationOf(work).lastWait(work, beginMs, this.#afterFault);
     const wait = new RecoveryWait(work, beginMs, { catchesUp: event.goal === "catch-up" });
     this.#afterFault = { wait, status: { state: "waiting" } };
     return wait;
@@ -205,23 +202,22 @@ export class Liveness {
     if (wait === this.#afterFault?.wait) this.#endRecovery(this.#afterFault, status, timeMs);
     else if (wait instanceof LeftBehindWait) {
       if (status.state === "overdue") this.leftBehind.onOverdue();
-    } else if (!(wait instanceof FailoverWait)) this.#endDrain(status, timeMs);
+    } else if (!(wait instanceof FailoverWait)) this.#endDrain(wait, status, timeMs);
     else if (status.state !== "recovered" && status.state !== "waiting")
       this.#failovers.push(status);
   }
 
-  /** A command, or a service without new input, has not shown that it has gone past the old. */
+  /** An idle application has not shown that it has gone past its old input. */
   #endRecovery(afterFault: AfterFault, status: WaitStatus, endMs: number): void {
     afterFault.status = status;
     if (status.state !== "recovered" || status.isIdle === true) return;
-    if (this.#work.run.isService && this.#work.hasSink)
-      this.leftBehind.onRecovery(afterFault.wait.firstNewInput, endMs);
+    if (this.#work.hasSink) this.leftBehind.onRecovery(afterFault.wait.firstNewInput, endMs);
   }
 
   /** A stall that has ended before the application is stopped was a pause (rule `slow-is-not-stalled`). */
-  #endDrain(status: WaitStatus, endMs: number): void {
+  #endDrain(wait: Wait, status: WaitStatus, endMs: number): void {
     const afterFault = this.#afterFault;
-    this.#atEnd = status;
+    this.#atEnd = { wait, status };
     if (afterFault?.status.state !== "stalled" || !afterFault.wait.isMet) return;
     const lastProgressMs = afterFault.status.stalls[0]?.lastProgressMs ?? endMs;
     const isSame = (pause: Pause): boolean => pause.lastProgressMs === lastProgressMs;
@@ -231,7 +227,7 @@ export class Liveness {
 
   /** The first wait that ran out tells what happened. The drain after it only lets the rest of the work end. */
   #finalStatuses(sinks: FinalSinks | null): WaitStatus[] {
-    const [afterFault, last] = [this.#afterFault?.status, this.#atEnd];
+    const [afterFault, last] = [this.#afterFault?.status, this.#atEnd?.status];
     const isRepetition = this.isStalled || afterFault?.state === last?.state;
     const statuses = [afterFault ?? [], isRepetition ? [] : (last ?? [])].flat();
     return [

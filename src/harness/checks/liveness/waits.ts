@@ -1,11 +1,9 @@
 // The waits for an application on a healthy cluster: when each is over, and with which status.
 import { findBlindSpot, findStall } from "./diagnosis.ts";
 import { Progress } from "./progress.ts";
-import type { LivenessDoubt, Wait, WaitStatus } from "./types.ts";
+import type { LivenessDoubt, WaitStatus } from "./types.ts";
 import type { Work } from "./work.ts";
 
-/** How long to wait for a command between faults. Unlike a service, it may have nothing more to send. */
-const COMMAND_TIMEOUT_MS = 15_000;
 /** How long a drain lets the newest inputs arrive, if the older ones have already had their time. */
 const QUIET_MS = 3_000;
 
@@ -49,12 +47,10 @@ export class RecoveryWait extends Progress {
   }
 
   statusAt(nowMs: number): WaitStatus {
-    const { work, deadline, isMet } = this;
-    const { isService } = work.run;
+    const { deadline, isMet } = this;
     if (isMet && !this.#isUntested) return RECOVERED;
-    const endMs = isService ? deadline.timeMs : deadline.lastProgressMs + COMMAND_TIMEOUT_MS;
-    if (nowMs <= endMs) return WAITING;
-    if ((isMet && !this.#lacksInput) || !isService) return { ...RECOVERED, isIdle: true };
+    if (nowMs <= deadline.timeMs) return WAITING;
+    if (isMet && !this.#lacksInput) return { ...RECOVERED, isIdle: true };
     return this.#diagnose(nowMs);
   }
 
@@ -135,12 +131,6 @@ export class DrainWait extends Progress {
     // Whether the groups commit the overdue inputs tells a loss from a stall.
     return pendingSinceMs < this.beginMs - timeoutMs && this.laggingGroups.length === 0;
   }
-}
-
-/** The last wait for a command, which is a service that ends. The run ends it at the exit, and nothing prolongs it. */
-export function exitWait({ run: { commandTimeoutMs: timeoutMs } }: Work, beginMs: number): Wait {
-  const cutOff = unknown({ code: "command-cut-off", timeoutMs });
-  return { pauses: [], statusAt: (nowMs) => (nowMs <= beginMs + timeoutMs ? WAITING : cutOff) };
 }
 
 /** Without a sink, only a commit shows that the application has got past an invalid or unusual input. */

@@ -29,14 +29,15 @@ export class Attribution {
   readonly #injected: readonly Attempt[];
   readonly #report: RunReport;
   readonly #errors: readonly Finding[];
-  readonly #isService: boolean;
+  /** Whether the trial has waited for all input after each point, and so has ended at the first that did harm. */
+  readonly #catchUp: boolean;
 
-  constructor(attempts: readonly Attempt[], report: RunReport, isService: boolean) {
+  constructor(attempts: readonly Attempt[], report: RunReport, catchUp: boolean) {
     this.#attempts = attempts;
     this.#injected = attempts.filter(hasPartlyHit);
     this.#report = report;
     this.#errors = errorsIn(report);
-    this.#isService = isService;
+    this.#catchUp = catchUp;
   }
 
   /** Decides in this order: whether it hit, whether it did harm, whether there is a doubt, and whether it hit in full. */
@@ -67,7 +68,7 @@ export class Attribution {
 
   #isUnknown(attempt: Attempt): boolean {
     const { run, scope } = this.#report;
-    const hasCaughtUp = attempt.recoveredMs !== null && this.#isService;
+    const hasCaughtUp = attempt.recoveredMs !== null && this.#catchUp;
     if (run.isInterrupted) return !hasCaughtUp || scope !== "end-to-end";
     if (this.#errors.length > 0 && attempt.recoveredMs === null) return true;
     // A finding has one suspect, but its records may have met the faults of later points too.
@@ -78,13 +79,13 @@ export class Attribution {
     );
   }
 
-  /** A doubt that has ended the faults of a service is about the last of them. Any other may be about each. */
+  /** A doubt that has ended the faults is about the last of them. Any other may be about each. */
   #doubtAbout(attempt: Attempt): Doubt | undefined {
     const { doubts, findings, run } = this.#report;
     if (run.isInterrupted || this.#errors.length > 0) return undefined;
     // Ids that are missing without an error tell why the sink has not caught up.
     const hasEndedFaults =
-      this.#isService &&
+      this.#catchUp &&
       this.#attempts.at(-1)?.recoveredMs === null &&
       !findings.some(({ kind }) => kind === "missing");
     const doubted = hasEndedFaults ? this.#injected.slice(-DOUBTED_COUNT) : this.#injected;
@@ -93,9 +94,9 @@ export class Attribution {
 
   /** Returns the point that has most likely caused a finding. Shrinking checks it. */
   #suspectOf({ kind, sameRecordsAs, fault, startMs }: Finding): Attempt | undefined {
-    // A service's run ends at the point after which the sink does not catch up.
+    // With `catchUp`, a run ends at the point after which the sink does not catch up.
     const isFoundAtOnce = kind === "stalled" || (kind === "missing" && sameRecordsAs === undefined);
-    if (isFoundAtOnce && this.#isService) return this.#injected.at(-1);
+    if (isFoundAtOnce && this.#catchUp) return this.#injected.at(-1);
     const timeMs = fault?.startMs ?? startMs;
     return (
       this.#injected.findLast((each) => (each.startMs ?? Infinity) <= timeMs) ?? this.#injected[0]

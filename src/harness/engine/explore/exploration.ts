@@ -248,7 +248,7 @@ export class Exploration {
   /** Gives the points of a trial their results. */
   async #record(job: number, { attempts, report }: PointsTrial): Promise<void> {
     const { results } = this.#state;
-    const attribution = new Attribution(attempts, report, this.#config.run.isService);
+    const attribution = new Attribution(attempts, report, this.#config.run.catchUp);
     this.#falseStartCount = 0;
     if (report.verdict === "failed" && playedOf(attempts).length === 0)
       await this.#addFailureWithoutFaults(job, report);

@@ -186,7 +186,7 @@ export class SurveyReader implements EventReader {
       capabilities,
       steady,
       atFirstStart: this.#running.occasional,
-      atShutdown: situation.isService ? this.#stopping.all : [],
+      atShutdown: this.#stopping.all,
       scenarios: [...scenarios]
         .filter(([, scenario]) => scenario.needs.every((each) => capabilities.includes(each)))
         .filter(

@@ -1,35 +1,22 @@
 // The second phase: the points of a strategy.
-import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { LikelyFindings } from "../../checks/likely-findings.ts";
 import type { RunProgress } from "../../report/reporter.ts";
-import { isFatalStep } from "../../faults/outcomes/catalogue.ts";
-import { isFaultStep, type PlanStep, withoutSteps } from "../../faults/plan.ts";
+import type { PlanStep } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
-import type { StepOutcome } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import type { RunConfig } from "../config.ts";
-import { withStartTimeout } from "../strategies/fixed-plan.ts";
-import { Rounds } from "../strategies/rounds.ts";
-import { identifiedStepsOf, type Point, type Strategy } from "../strategies/strategy.ts";
+import { expectsFirstCommit, type Point, type Strategy } from "../strategies/strategy.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
+import { StepLog } from "./step-log.ts";
 
-/** How long a group may take to commit for the first time. Kafka Streams commits every 30 seconds. */
-const FIRST_COMMIT_MS = 35_000;
 /** How long a plan with `catchUp` first lets the application work. Most clients commit every 5 seconds. */
 const WARM_UP_MS = 6_500;
-/** The max time for which a slow recovery extends the pause after it. */
-const MAX_EXTRA_PAUSE_MS = 10_000;
-/** How long a command must have fetched without writing to count as a consumer. */
-const CONSUMER_ONLY_MS = 1_500;
-const FIRST_WRITE_POLL_MS = 200;
-
-const clock = new SystemClock();
 
 export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenarios"> {
   readonly timeline: EventSink;
@@ -51,23 +38,17 @@ export class FaultPhase {
   readonly #config: RunConfig;
   readonly #player: PlanPlayer;
   readonly #stopped = new AbortController();
-  /** The strategy, if it is the one whose points depend on the traffic and the duration. */
-  readonly #rounds: Rounds | null;
+  readonly #log: StepLog;
   /** The points that `arm` has taken from the strategy, and that wait for the baseline. */
   #upcoming: readonly Point[] = [];
-  /** The session that holds a command's first write until its first scenario takes over. */
-  #firstWrite: TargetSession | null = null;
+  /** The session of `holdWrites`. */
+  #hold: TargetSession | null = null;
   /** The first point, if it begins before the application. */
   #armed: Promise<void> | null = null;
   #current: readonly string[] = [];
-  /** The names of the steps that the timeline has as planned, by id. */
-  #planned = new Map<string, string>();
-  /** The steps that have begun and not ended, oldest first. */
-  readonly #playing: ReturnType<typeof identifiedStepsOf> = [];
-  /** The steps that have ended, each with its id. A second try or a later round has the same id. */
-  readonly #ended = new Map<PlanStep, { readonly id: string; readonly outcome: StepOutcome }>();
   #endMs: number | undefined;
-  #hasBailed = false;
+  /** Whether `play` has ended for lack of points, and not because of harm. */
+  #hasRunOut = false;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
     const { scenarios, options } = config;
@@ -97,35 +78,29 @@ export class FaultPhase {
     });
     const [named, { fromSets }] = [strategy.named.map(stepNameOf), strategy];
     this.names = [...named, ...fromSets];
-    this.#rounds = strategy instanceof Rounds ? strategy : null;
+    this.#log = new StepLog(timeline);
     timeline.append({ kind: "faults-chosen", named, fromSets, skipped: options.skip ?? [] });
     this.recordPlan();
   }
 
   /** The steps that have begun. As a plan, they repeat this run. */
   get played(): readonly PlanStep[] {
-    const { isService, startTimeoutMs } = this.#config;
-    if (this.#rounds === null) return this.#player.played;
-    const played = withoutSteps(this.#player.played, (step) => this.#isExcused(step));
-    const [first, ...rest] = played;
-    // In a replay, the first scenario also waits for the command to start.
-    if (isService || first === undefined || !("scenario" in first)) return played;
-    return withStartTimeout([{ ...first, timeoutMs: undefined }, ...rest], startTimeoutMs);
+    const [{ played }, { strategy }] = [this.#player, this.#dependencies];
+    return strategy.replayOf?.(played, (step) => this.#log.isExcused(step)) ?? played;
   }
 
   get step(): RunProgress["step"] {
-    const [name] = this.#current;
-    const { begun, left } = this.#rounds?.progress ?? { begun: null, left: 0 };
-    const position =
-      begun === null
-        ? { index: this.#player.played.length, count: this.names.length }
-        : { index: begun - (this.#current.length - 1), count: begun + left };
-    return name === undefined ? null : { name, ...position };
+    const [name, ...queued] = this.#current;
+    if (name === undefined) return null;
+    const { progress } = this.#dependencies.strategy;
+    return progress === undefined
+      ? { name, index: this.#player.played.length, count: this.names.length }
+      : { name, index: progress.begun - queued.length, count: progress.begun + progress.left };
   }
 
-  /** Whether new traffic has made another scenario apply. */
+  /** Whether the strategy has found new points since `play` ran out of them. */
   get hasMore(): boolean {
-    return !this.#hasBailed && !this.#isOverdue() && (this.#rounds?.progress.left ?? 0) > 0;
+    return this.#hasRunOut && this.#dependencies.strategy.hasLatePoints === true;
   }
 
   /** Rejects with INVALID_ARGUMENT if the target cannot inject one of the faults. */
@@ -134,25 +109,14 @@ export class FaultPhase {
     return this.#player.check([...named, ...fromSets.map((scenario) => ({ scenario }))]);
   }
 
-  /**
-   * Call it before the application starts. A command may be short, so it gets no baseline: its first write
-   * meets a fault. For a service, only a step that aims at its first start begins now.
-   */
-  async arm(): Promise<void> {
-    const { isService } = this.#config;
-    const points = this.#nextPoints();
-    if (isService && !points.some(isAtStartup)) this.#upcoming = points;
-    else if (points.length > 0) {
-      await new Promise<void>((onArmed) => {
-        this.#armed = this.#begin(points, onArmed);
-        this.#armed.catch(ignore);
-      });
-    } else if (!isService && this.names.length > 0) {
-      this.#firstWrite = await this.#dependencies.target.open({
-        scenario: null,
-        apis: ["Produce"],
-      });
-    }
+  /** Call it before the application starts. Begins the first points now if one `isEarly`, and otherwise keeps them for `play`. */
+  async arm(isEarly: (point: Point) => boolean): Promise<void> {
+    this.#upcoming = this.#takePoints();
+    if (!this.#upcoming.some(isEarly)) return;
+    await new Promise<void>((onArmed) => {
+      this.#armed = this.#begin(this.#takePoints(), onArmed);
+      this.#armed.catch(ignore);
+    });
   }
 
   /** Whether `arm` has begun steps, which hit the application while it starts. */
@@ -160,103 +124,74 @@ export class FaultPhase {
     return this.#armed !== null;
   }
 
-  /** Waits until the steps that `arm` has begun have ended, and resolves with the time that this took in ms. */
-  async waitForArmedSteps(): Promise<number> {
-    const startMs = clock.nowMs();
+  /** Resolves when the steps that `arm` has begun have ended. */
+  async waitForArmedSteps(): Promise<void> {
     await this.#armed;
-    return clock.nowMs() - startMs;
   }
 
-  /** Resolves when a command has written, or has shown that it only consumes, or when the time is up. */
-  async waitForFirstRequest(deadlineMs: number, signal: AbortSignal): Promise<void> {
-    const { traffic } = this.#dependencies.state;
-    const isConsumer = (): boolean =>
-      clock.wallMs() > Math.min(...traffic.firstFetchesMs.values()) + CONSUMER_ONLY_MS;
-    while (
-      this.#firstWrite !== null &&
-      !signal.aborted &&
-      !isConsumer() &&
-      clock.wallMs() < deadlineMs
-    ) {
-      const write = await this.#firstWrite.next({
-        apis: ["Produce"],
-        timeoutMs: FIRST_WRITE_POLL_MS,
-      });
-      if (write === null) continue;
-      const { topic, isAcksAll } = write;
-      this.#dependencies.state.append({ kind: "write-held", topic, isAcksAll });
-      return;
-    }
+  /** Holds the application's writes until the first point of `play` takes them over. */
+  async holdWrites(): Promise<Pick<TargetSession, "next">> {
+    return (this.#hold = await this.#dependencies.target.open({
+      scenario: null,
+      apis: ["Produce"],
+    }));
   }
 
   /**
-   * Plays until the plan or the rounds are complete, or until `signal` aborts, or until the application
-   * does not recover from a fault. Rejects if a step fails. It may be called again if `hasMore`.
+   * Plays until the strategy has no more points and the duration is over, or until `signal` aborts, or until the application
+   * does not recover from a fault. Rejects if a step fails. A later call goes on with the next point.
    */
   async play(signal: AbortSignal): Promise<void> {
-    this.#endMs ??= clock.wallMs() + this.#config.durationMs;
-    if (this.#config.catchUp && this.#config.isService) await this.#warmUp(signal);
-    while (!signal.aborted) {
-      const playing = this.#armed ?? this.#playNext(signal);
-      this.#armed = null;
-      await this.#releaseFirstWrite();
-      if (playing === null) {
-        if (await this.#waitForMore(signal)) continue;
-        if (this.#rounds?.beginLast() === true) continue;
-        return;
-      }
-      await playing;
-      if (!(await this.#waitForRecovery(signal)) || (await this.#bails(signal))) return;
-    }
+    const { strategy, state } = this.#dependencies;
+    const until = (condition: (nowMs: number) => boolean) => state.until(condition, signal);
+    const endMs = (this.#endMs ??= state.nowMs + this.#config.durationMs);
+    this.#hasRunOut = false;
+    if (this.#config.catchUp) await this.#warmUp(signal);
+    do {
+      while (await this.#playNext(signal))
+        if (!(await this.#waitForRecovery(signal)) || (await this.#bails(signal))) return;
+    } while (!signal.aborted && (await strategy.waitForMore?.(until, endMs)) === true);
+    await until((nowMs) => nowMs >= endMs);
+    this.#hasRunOut = true;
   }
 
   /** Starts no further step, and resolves when the cluster has been restored. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    await Promise.all([this.#player.stop(), this.#releaseFirstWrite()]);
+    await Promise.all([this.#player.stop(), this.#releaseWrites()]);
     await this.#armed;
   }
 
   /** Records how the plan has changed since the last call. Call it after the application's last request too. */
   recordPlan(): void {
-    const { strategy, timeline } = this.#dependencies;
-    const steps = strategy.planned().flatMap(identifiedStepsOf);
-    const planned = new Map(steps.map(({ id, name }) => [id, name]));
-    for (const [id, name] of planned)
-      if (!this.#planned.has(id)) timeline.append({ kind: "step-planned", id, name });
-    for (const [id, name] of this.#planned)
-      if (!planned.has(id)) timeline.append({ kind: "step-withdrawn", id, name });
-    this.#planned = planned;
+    this.#log.plan(this.#dependencies.strategy.planned());
   }
 
-  /** Whether a step has not hit, and the run can pass even so. A plan that names such a step is inconclusive. */
-  #isExcused(step: PlanStep): boolean {
-    const end = this.#ended.get(step);
-    if (end?.outcome !== "missed") return end?.outcome === "nothing-to-test";
-    return (
-      !this.#planned.has(end.id) ||
-      [...this.#ended.values()].some(({ id, outcome }) => id === end.id && outcome !== "missed")
-    );
+  /** Plays the next points, and resolves with whether there were any. */
+  async #playNext(signal: AbortSignal): Promise<boolean> {
+    if (signal.aborted) return false;
+    const playing = this.#armed ?? this.#beginNext(signal);
+    this.#armed = null;
+    // The sessions of the points have queued up by now, so they take over the held writes.
+    await Promise.all([playing, this.#releaseWrites()]);
+    return playing !== null;
+  }
+
+  #beginNext(signal: AbortSignal): Promise<void> | null {
+    const points = this.#takePoints();
+    if (points.length === 0) return null;
+    return points.some(({ steps }) => steps.some((step) => this.#mayBlock(step)))
+      ? this.#beginIfRight(points, signal)
+      : this.#begin(points, ignore);
   }
 
   #begin(points: readonly Point[], onArmed: () => void): Promise<void> {
     this.recordPlan();
-    this.#playing.push(...points.flatMap(identifiedStepsOf));
+    this.#log.begin(points);
     return this.#player.play(
       points.flatMap(({ steps }) => steps),
       onArmed,
     );
-  }
-
-  /** Begins the next points. Returns null if there are none for now. */
-  #playNext(signal: AbortSignal): Promise<void> | null {
-    const points = this.#isOverdue() ? [] : this.#nextPoints();
-    if (points.length === 0) return null;
-    const playing = points.some(({ steps }) => steps.some((step) => this.#mayBlock(step)))
-      ? this.#beginIfRight(points, signal)
-      : this.#begin(points, ignore);
-    playing.catch(ignore);
-    return playing;
   }
 
   #mayBlock(step: PlanStep): boolean {
@@ -277,11 +212,10 @@ export class FaultPhase {
     await recovery.waitForLeftBehind(signal, ({ mayBeExcused }) => !mayBeExcused);
     if (likely.current === null) return false;
     timeline.append({ kind: "obstacle", code: "bailed" });
-    this.#hasBailed = true;
     return true;
   }
 
-  #nextPoints(): readonly Point[] {
+  #takePoints(): readonly Point[] {
     const { strategy, recovery } = this.#dependencies;
     const points = this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.timeoutMs);
     this.#upcoming = [];
@@ -299,90 +233,39 @@ export class FaultPhase {
     await state.until(
       (nowMs) =>
         isEmpty
-          ? nowMs > endMs && !this.#expectsCommit(nowMs)
-          : nowMs > endMs || !this.#expectsCommit(nowMs),
+          ? nowMs > endMs && !expectsFirstCommit(state.traffic, nowMs)
+          : nowMs > endMs || !expectsFirstCommit(state.traffic, nowMs),
       signal,
     );
   }
 
-  #expectsCommit(nowMs: number): boolean {
-    const { uncommittedGroups } = this.#dependencies.state.traffic;
-    return uncommittedGroups.some(({ firstMs }) => nowMs < firstMs + FIRST_COMMIT_MS);
-  }
-
-  /** The sessions of the first point have queued up by now, so they take over the write. */
-  async #releaseFirstWrite(): Promise<void> {
-    const session = this.#firstWrite;
-    this.#firstWrite = null;
+  async #releaseWrites(): Promise<void> {
+    const session = this.#hold;
+    this.#hold = null;
     await session?.close();
-  }
-
-  /** At the end of a round, waits for traffic that is still to be expected. Resolves with whether to go on. */
-  async #waitForMore(signal: AbortSignal): Promise<boolean> {
-    const { state } = this.#dependencies;
-    const rounds = this.#rounds;
-    if (rounds?.count === 0 && this.names.length > 0) {
-      await state.until((nowMs) => this.hasMore || !this.#expectsCommit(nowMs), signal);
-      if (this.hasMore) return true;
-    }
-    if (!this.#hasTimeLeft()) return false;
-    rounds?.beginRound();
-    await state.until(() => this.hasMore || !this.#hasTimeLeft(), signal);
-    return this.#hasTimeLeft();
   }
 
   /** Resolves with whether the next fault may follow. */
   async #waitForRecovery(signal: AbortSignal): Promise<boolean> {
-    const [{ catchUp, isService, situation }, startMs] = [this.#config, clock.nowMs()];
-    const { recovery, waitForCheck } = this.#dependencies;
-    if (!(await recovery.waitAfterFault(catchUp && isService, signal))) return false;
+    const { state, strategy, recovery, waitForCheck } = this.#dependencies;
+    const [{ catchUp, situation }, startMs] = [this.#config, state.nowMs];
+    if (!(await recovery.waitAfterFault(catchUp, signal))) return false;
     // A fatal exit excuses the piped input since the last pass, which must not hide the harm of earlier faults.
     const mustPass = catchUp || !situation.survivesKill;
     if (mustPass && (await waitForCheck?.(signal)) === false) return false;
-    // A client that backs off further after each fault would otherwise get ever less done.
-    if ((this.#rounds?.count ?? 0) > 0)
-      await sleep(Math.min(clock.nowMs() - startMs, MAX_EXTRA_PAUSE_MS), signal);
+    await sleep(strategy.pauseMsAfter?.(state.nowMs - startMs) ?? 0, signal);
     return true;
-  }
-
-  /** Only the first round, and the scenarios that follow the last, are played to their end after the duration. */
-  #isOverdue(): boolean {
-    return this.#rounds?.isOver === false && this.#rounds.count > 0 && !this.#hasTimeLeft();
-  }
-
-  #hasTimeLeft(): boolean {
-    return clock.wallMs() < (this.#endMs ?? 0);
   }
 
   #onResult(result: ScenarioResult): void {
     this.#current = this.#current.slice(1);
-    const keptCount = this.#playing.findIndex(
-      ({ step }) => !isFaultStep(step) || step.keep !== true,
-    );
-    const ended = this.#playing.splice(0, keptCount + 1);
     // A step that was cancelled while it waited says nothing about the application's requests.
-    if (this.#player.isStopped && !result.metTraffic && result.steps.length === 0) return;
+    const isCancelled = this.#player.isStopped && !result.metTraffic && result.steps.length === 0;
+    this.#log.end(isCancelled ? null : result);
+    if (isCancelled) return;
     // A scenario that has run out of time may go on logging.
     const copy = { ...result, steps: [...result.steps] };
     this.results.push(copy);
-    const outcome = outcomeOf(result);
-    for (const { id, step } of ended) this.#ended.set(step, { id, outcome });
-    this.#dependencies.timeline.append({
-      kind: "step-end",
-      name: result.name,
-      steps: ended.map(({ id, name }) => ({ id, name })),
-      outcome,
-      isFatal: ended.some(({ step }) => isFatalStep(step)),
-    });
     this.#dependencies.onResult(copy);
   }
-}
-
-function outcomeOf({ metTraffic, isSkipped }: ScenarioResult): StepOutcome {
-  if (isSkipped === true) return "nothing-to-test";
-  return metTraffic ? "hit" : "missed";
-}
-
-function isAtStartup({ steps: [first] }: Point): boolean {
-  return first !== undefined && isFaultStep(first) && first.trigger?.during === "startup";
 }

@@ -1,4 +1,4 @@
-import { SystemClock, type Timer } from "../../../base/clock.ts";
+import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { errorBodyOf } from "../../../client/errors.ts";
 import type { RunPhase } from "../../report/reporter.ts";
@@ -7,14 +7,11 @@ import type { RunConfig } from "../config.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { SetupRun } from "../../application/processes/setup.ts";
-import { waitForBaseline } from "./baseline.ts";
 import { waitForCheck } from "./check.ts";
 import type { FaultPhase } from "./faults.ts";
+import { type Lifetime, lifetimeOf } from "./lifetime.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
-
-/** How long a command may run on after the last fault before a warning says why the run is waiting. */
-const WARNING_DELAY_MS = 5_000;
 
 const clock = new SystemClock();
 
@@ -37,10 +34,12 @@ export class Phases {
   #subject = "the application to start";
   readonly #dependencies: PhaseDependencies;
   readonly #config: RunConfig;
+  readonly #lifetime: Lifetime;
 
   constructor(dependencies: PhaseDependencies, config: RunConfig) {
     this.#dependencies = dependencies;
     this.#config = config;
+    this.#lifetime = lifetimeOf(dependencies, config);
   }
 
   /** The event for which the baseline or the recovery is waiting, or last waited. */
@@ -78,9 +77,9 @@ export class Phases {
 
   /** Starts the application, and resolves with whether the faults can begin. */
   async #start(signal: AbortSignal): Promise<boolean> {
-    const { application, tracker, state, faults, setUp } = this.#dependencies;
+    const { application, state, faults, setUp } = this.#dependencies;
     const config = this.#config;
-    await faults.arm();
+    await this.#lifetime.prepare();
     const onWait = (subject: string): void => void (this.#subject = subject);
     let [deadlineMs, isSetUp] = [clock.wallMs() + config.startTimeoutMs, true];
     const problem = await application.start(config.startTimeoutMs, signal, async () => {
@@ -95,22 +94,7 @@ export class Phases {
       state.append({ kind: "not-ready", problem });
       return false;
     }
-    // A command may be short, so it gets no baseline.
-    if (!config.isService) {
-      this.#subject = "the command to produce or fetch";
-      await faults.waitForFirstRequest(deadlineMs, signal);
-      return true;
-    }
-    // The time that a fault at the first start takes is not the application's.
-    const faultMs = await faults.waitForArmedSteps();
-    const works = await waitForBaseline({
-      state,
-      tracker,
-      startTimeoutMs: config.startTimeoutMs,
-      deadlineMs: deadlineMs + faultMs,
-      signal,
-      onWait,
-    });
+    const works = await this.#lifetime.waitForWork({ deadlineMs, signal, onWait });
     return works && (await this.#waitForCheck(signal));
   }
 
@@ -134,20 +118,19 @@ export class Phases {
 
   /**
    * Stops the input, and lets the application finish. Resolves with whether the faults go on: after a stall that has
-   * ended meanwhile (rule `slow-is-not-stalled`), or if a command's new traffic calls for more.
+   * ended meanwhile (rule `slow-is-not-stalled`), or if new traffic calls for more.
    */
   async #waitForEnd(signal: AbortSignal): Promise<boolean> {
     const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
-    const [{ isService }, wasStalled] = [this.#config, recovery.isStalled];
-    const hasMore = (): boolean =>
-      wasStalled ? recovery.hasRecovered : !isService && faults.hasMore;
-    this.#subject = isService ? "the last records" : "the command to exit";
+    const wasStalled = recovery.isStalled;
+    const hasMore = (): boolean => (wasStalled ? recovery.hasRecovered : faults.hasMore);
+    this.#subject = this.#lifetime.end;
     enter("recovery");
     application.stopRepeating();
     // Further faults would need the input again, and neither a feed nor a driver can start twice.
     if (wasStalled) tracker.pauseFeed(true);
     else await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
-    const warning = this.#explainLongCommand();
+    const warning = this.#lifetime.warnOfLateEnd?.();
     const hasRunOut = await recovery.waitForEnd(hasMore, signal).finally(() => warning?.cancel());
     if (hasMore()) {
       tracker.pauseFeed(false);
@@ -160,15 +143,5 @@ export class Phases {
         problems: await this.#dependencies.clusterProblems(),
       });
     return false;
-  }
-
-  /** A service that is not described as one looks like a run that hangs. */
-  #explainLongCommand(): Timer | undefined {
-    const { isService, commandTimeoutMs, options } = this.#config;
-    if (isService || options.repeat === true) return undefined;
-    const sentence = `The faults are over, and the command may run on for ${formatSeconds(commandTimeoutMs)} (--timeout). If it never ends by itself, pass --service.`;
-    return clock.after(Math.min(WARNING_DELAY_MS, commandTimeoutMs), () =>
-      this.#dependencies.notify(sentence),
-    );
   }
 }

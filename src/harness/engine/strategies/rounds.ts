@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
 import { Traffic } from "../../checks/traffic.ts";
-import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
+import { type PlanStep, type ScenarioStep, withoutSteps } from "../../faults/plan.ts";
 import {
   type AnyScenario,
   callsFor,
@@ -17,12 +17,15 @@ import { WRITES } from "../../faults/steps.ts";
 import type { Interval } from "../../faults/traffic-summary.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";
-import type { Point, Strategy } from "./strategy.ts";
+import { withStartTimeout } from "./fixed-plan.ts";
+import { expectsFirstCommit, type Point, type Strategy, type Until } from "./strategy.ts";
 
 /** The pause after a scenario of the first round, if no sink shows that the application has caught up. */
 const UNOBSERVED_PAUSE_MS = 400;
 /** The range of the pauses in later rounds, which fill a duration and vary the moments of the faults. */
 const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
+/** The max time for which a slow recovery extends the pause after it. */
+const MAX_EXTRA_PAUSE_MS = 10_000;
 
 /** A point of a round, which is one scenario with its aim. */
 type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
@@ -32,9 +35,12 @@ export class Rounds implements Strategy {
   readonly named: readonly PlanStep[];
   readonly fromSets: readonly string[];
   /** The number of rounds before the current one. */
-  count = 0;
+  #count = 0;
   /** Whether only the scenarios after the last round are left. */
-  isOver = false;
+  #isOver = false;
+  /** The latest time that an event or a wait has shown, and the end of the duration. */
+  #nowMs = 0;
+  #endMs = 0;
   /** The ids of the points that this round has begun. */
   readonly #begun = new Set<string>();
   /** The ids of the planned points that have missed, and have got a second try. */
@@ -43,7 +49,7 @@ export class Rounds implements Strategy {
   #selected: Selected[];
   readonly #random: SeededRandom;
   readonly #traffic = new Traffic();
-  /** The scenarios of a set that change the cluster for good, until `beginLast`. */
+  /** The scenarios of a set that change the cluster for good, until the rounds end. */
   readonly #last: Selected[];
   #order: readonly Selected[];
   /** For the sources whose traffic has ceased, its last time. Waiting for them again is of no use. */
@@ -83,7 +89,12 @@ export class Rounds implements Strategy {
     return { begun: this.#begun.size, left: this.#open().length };
   }
 
+  get hasLatePoints(): boolean {
+    return this.#recurringAtEnd === null && this.#open().length > 0;
+  }
+
   read(event: RunEvent): void {
+    this.#nowMs = Math.max(this.#nowMs, event.timeMs);
     this.#traffic.read(event);
     if (event.kind === "input") this.#inputCount += 1;
     else if (event.kind === "step-begin")
@@ -102,8 +113,9 @@ export class Rounds implements Strategy {
    * The steps for the other writes to a dependency are tried but not planned, because any of those may cease.
    */
   planned(): readonly Point[] {
-    const { isService, options } = this.#config;
-    const hasSink = isService && ((options.expect ?? []).length > 0 || options.check !== undefined);
+    const { situation, options } = this.#config;
+    const hasSink =
+      situation.isService && ((options.expect ?? []).length > 0 || options.check !== undefined);
     const isOwed = (point: ScenarioPoint): boolean =>
       (!hasSink && point.steps[0].endpoint === undefined) || this.#recurs(point);
     return this.#selected.flatMap((selected) =>
@@ -115,9 +127,9 @@ export class Rounds implements Strategy {
 
   /** A command that runs once may be short, so brief scenarios follow each other without a pause. */
   next(recoveryTimeoutMs: number): readonly Point[] {
-    const { isService, options } = this.#config;
+    const { situation, options } = this.#config;
     const open = this.#open();
-    const isHurried = !isService && options.repeat !== true && this.count === 0;
+    const isHurried = !situation.isService && options.repeat !== true && this.#count === 0;
     const end = open.findIndex(
       ({ steps: [{ scenario }] }) => !isHurried || this.#scenarioOf(scenario).isBrief !== true,
     );
@@ -137,17 +149,51 @@ export class Rounds implements Strategy {
     });
   }
 
+  /** At the end of a round, waits for the first commits, then fills the duration with further rounds, and then begins the last scenarios. */
+  async waitForMore(until: Until, endMs: number): Promise<boolean> {
+    this.#endMs = endMs;
+    const waitForPoint = async (isExpected: (nowMs: number) => boolean): Promise<boolean> => {
+      await until((nowMs) => {
+        this.#nowMs = nowMs;
+        return this.#open().length > 0 || !isExpected(nowMs);
+      });
+      return this.#open().length > 0;
+    };
+    const mayGrow = this.#count === 0 && this.named.length + this.fromSets.length > 0;
+    if (await waitForPoint((nowMs) => mayGrow && expectsFirstCommit(this.#traffic, nowMs)))
+      return true;
+    if (this.#nowMs < endMs) {
+      this.#beginRound();
+      if (await waitForPoint((nowMs) => nowMs < endMs)) return true;
+    }
+    return this.#beginLast();
+  }
+
+  /** A client that backs off further after each fault would otherwise get ever less done. */
+  pauseMsAfter(recoveryMs: number): number {
+    return this.#count === 0 ? 0 : Math.min(recoveryMs, MAX_EXTRA_PAUSE_MS);
+  }
+
+  /** Every step of a plan must hit, and its first scenario may have to wait for the application to start. */
+  replayOf(played: readonly PlanStep[], isExcused: (step: PlanStep) => boolean): PlanStep[] {
+    const steps = withoutSteps(played, isExcused);
+    const [first, ...rest] = steps;
+    if (first === undefined || !("scenario" in first)) return steps;
+    const timeoutMs = Math.max(first.timeoutMs ?? 0, this.#config.startTimeoutMs);
+    return withStartTimeout([{ ...first, timeoutMs: undefined }, ...rest], timeoutMs);
+  }
+
   /** Begins another round, in a random order. */
-  beginRound(): void {
-    this.count += 1;
+  #beginRound(): void {
+    this.#count += 1;
     this.#begun.clear();
     this.#order = shuffled(this.#random, this.#selected);
   }
 
   /** Ends the rounds, and begins the scenarios that must come after them. Returns whether there are any. */
-  beginLast(): boolean {
+  #beginLast(): boolean {
     // A command that runs once gets further rounds if it has new traffic.
-    if (this.#config.isService && this.#recurringAtEnd === null) {
+    if (this.#config.situation.isService && this.#recurringAtEnd === null) {
       const points = [...this.#selected, ...this.#last].flatMap((each) => this.#pointsOf(each));
       this.#recurringAtEnd = new Set(
         points.filter((each) => this.#recurs(each)).map(({ id }) => id),
@@ -156,14 +202,14 @@ export class Rounds implements Strategy {
     if (this.#last.length === 0) return false;
     this.#order = this.#last.splice(0);
     this.#selected.push(...this.#order);
-    this.isOver = true;
+    this.#isOver = true;
     return true;
   }
 
   /** Even a pause of 0 ends a point, after which the run waits until new input has come through each partition. */
   #choosePauseMs(): number {
     const [{ minMs, maxMs }, { hasFeed, sink }] = [LATER_PAUSE, this.#config.situation];
-    if (this.count > 0) return minMs + randomBelow(this.#random, maxMs - minMs);
+    if (this.#count > 0) return minMs + randomBelow(this.#random, maxMs - minMs);
     return hasFeed && sink !== null ? 0 : UNOBSERVED_PAUSE_MS;
   }
 
@@ -202,7 +248,9 @@ export class Rounds implements Strategy {
     );
   }
 
+  /** Only the first round, and the scenarios that follow the last, are played to their end after the duration. */
   #open(): ScenarioPoint[] {
+    if (this.#count > 0 && !this.#isOver && this.#nowMs >= this.#endMs) return [];
     const isAlive = ({ steps: [step] }: ScenarioPoint): boolean =>
       this.#sourcesOf(step).some(([source, lastMs]) => lastMs > (this.#ceased.get(source) ?? 0));
     return this.#order

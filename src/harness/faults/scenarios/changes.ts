@@ -46,7 +46,7 @@ export const ADDED_INPUT_PARTITION: Scenario = {
   estimatedMs: 6_000,
   apis: FETCHES,
   needs: ["requests", "admin"],
-  isDefault: ({ isService, hasTopicFeed }) => isService && hasTopicFeed,
+  isDefault: ({ hasTopicFeed }) => hasTopicFeed,
   isLast: true,
   async play(run, first) {
     const { topic } = (await fetchOfInput(run, first)) ?? first;

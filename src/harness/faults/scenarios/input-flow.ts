@@ -111,12 +111,12 @@ export const REPEATED_INPUT_RESTART: Scenario = {
   }),
 };
 
-function isFed({ isService, hasFeed, sink }: Situation): boolean {
-  return isService && hasFeed && sink !== null;
+function isFed({ hasFeed, sink }: Situation): boolean {
+  return hasFeed && sink !== null;
 }
 
-function isFedByTopic({ isService, hasTopicFeed }: Situation): boolean {
-  return isService && hasTopicFeed;
+function isFedByTopic({ hasTopicFeed }: Situation): boolean {
+  return hasTopicFeed;
 }
 
 function isFedIdempotent(situation: Situation): boolean {

@@ -88,7 +88,7 @@ test.for<[RunOptions, isService: boolean, instanceCount: number, survivesKill: b
   [{ processes: { worker: { command, instances: 2 }, driver } }, true, 2, true],
 ])("derives the situation from %j", ([options, isService, instanceCount, survivesKill]) => {
   const situation = { profile: "durable", isService, instanceCount, survivesKill };
-  expect(configOf(options)).toMatchObject({ isService, situation });
+  expect(configOf(options)).toMatchObject({ situation });
 });
 
 test("the control API of a run has the given token, or else a random one", () => {
@@ -99,4 +99,9 @@ test("the control API of a run has the given token, or else a random one", () =>
   expect(tokenOf({})).not.toBe(tokenOf({}));
   vi.stubEnv("HOLDFAST_CONTROL_TOKEN", "inherited");
   expect([tokenOf({}), tokenOf({ control: { token: "given" } })]).toEqual(["inherited", "given"]);
+});
+
+test.for([true, false])("a plan catches up only with a service: %s", (service) => {
+  const plan = { version: 1, catchUp: true, steps: [] } as const;
+  expect(configOf({ command: ["app"], service, plan }).catchUp).toBe(service);
 });

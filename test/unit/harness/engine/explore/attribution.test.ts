@@ -16,7 +16,7 @@ interface Played {
 
 /** The points begin at the times 10, 20 and so on. */
 function statesOf(
-  isService: boolean,
+  catchUp: boolean,
   played: readonly Played[],
   run: { findings?: object[]; doubts?: object[]; exitCode?: number; isInterrupted?: boolean },
 ): string[] {
@@ -37,7 +37,7 @@ function statesOf(
     scope: "end-to-end",
     run: { exitCode, isInterrupted, scenarios: [] },
   } as unknown as RunReport;
-  const attribution = new Attribution(attempts, report, isService);
+  const attribution = new Attribution(attempts, report, catchUp);
   return attempts.map((attempt) => attribution.shareOf(attempt).state);
 }
 

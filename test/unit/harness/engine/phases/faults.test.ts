@@ -88,7 +88,7 @@ test.for([
     const dependencies = {
       strategy: Object.defineProperties(new Rounds([], 1, config), {
         next: { value: () => points.splice(0, 1) },
-        progress: { get: () => ({ begun: begun.length, left: points.length }) },
+        hasLatePoints: { get: () => points.length > 0 },
       }),
       target: new FakeTarget([]),
       application: null,

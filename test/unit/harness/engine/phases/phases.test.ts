@@ -34,7 +34,7 @@ async function play(pauseMs: number) {
   const recovery = new Recovery(state, { follow });
   const faults = {
     arm: ignore,
-    waitForArmedSteps: () => 0,
+    waitForArmedSteps: ignore,
     stop: () => Promise.resolve(),
     async play(signal: AbortSignal): Promise<void> {
       for (let name = left.shift(); name !== undefined; name = left.shift()) {
@@ -63,7 +63,7 @@ async function play(pauseMs: number) {
     clusterProblems: () => [],
     enter: (phase: "faults") => run.append({ kind: "phase", phase }),
   } as unknown as PhaseDependencies;
-  const config = { isService: true, startTimeoutMs: 60_000 } as RunConfig;
+  const config = { situation: { isService: true }, startTimeoutMs: 60_000 } as RunConfig;
   await new Phases(dependencies, config).run(new AbortController().signal);
   return { played, ...run.finish() };
 }
@@ -96,7 +96,9 @@ test("an interruption stops the feed, on which a scenario may be waiting", async
     faults: { arm: () => fedOut, stop: () => fedOut },
     enter: ignore,
   } as unknown as PhaseDependencies;
-  const running = new Phases(dependencies, {} as RunConfig).run(interrupted.signal);
+  const running = new Phases(dependencies, { situation: { isService: true } } as RunConfig).run(
+    interrupted.signal,
+  );
   interrupted.abort();
   await expect(running).resolves.toBeUndefined();
 });

@@ -34,7 +34,13 @@ function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1)
     }
     return played;
   };
-  return { rounds, append, send, next, finishRound };
+  /** Ends a round when the duration has `leftMs` left. */
+  const endRound = (leftMs = 0) =>
+    rounds.waitForMore((condition) => {
+      while (!condition(timeMs)) timeMs += 1_000;
+      return Promise.resolve();
+    }, timeMs + leftMs);
+  return { rounds, endRound, append, send, next, finishRound };
 }
 
 describe("a round", () => {
@@ -48,17 +54,17 @@ describe("a round", () => {
     expect(rounds.planned()).toHaveLength(3);
   });
 
-  test("leaves a set's scenario that changes the cluster for good until after the last round", () => {
-    const { send, rounds, finishRound } = setUp("default", { feed: "topic:orders" });
+  test("leaves a set's scenario that changes the cluster for good until after the last round", async () => {
+    const { send, rounds, finishRound, endRound } = setUp("default", { feed: "topic:orders" });
     send("Fetch");
     expect(finishRound()).not.toContain("added-input-partition");
-    rounds.beginRound();
+    await endRound(60_000);
     expect(finishRound()).not.toContain("added-input-partition");
     expect(rounds.planned().map(({ id }) => id)).not.toContain("added-input-partition");
-    expect(rounds.beginLast()).toBe(true);
+    expect(await endRound()).toBe(true);
     expect(finishRound()).toEqual(["added-input-partition", "invalid-input"]);
     expect(rounds.planned().map(({ id }) => id)).toContain("added-input-partition");
-    expect(rounds.beginLast()).toBe(false);
+    expect(await endRound()).toBe(false);
   });
 
   test.for([
@@ -84,11 +90,13 @@ describe("a round", () => {
     },
   );
 
-  test("no longer plans a set's last scenarios when a block has ended the run", () => {
-    const { append, send, next, rounds, finishRound } = setUp("all", { feed: "topic:orders" });
+  test("no longer plans a set's last scenarios when a block has ended the run", async () => {
+    const { append, send, next, rounds, finishRound, endRound } = setUp("all", {
+      feed: "topic:orders",
+    });
     send("Fetch");
     finishRound();
-    rounds.beginLast();
+    await endRound();
     next();
     append({ kind: "given-up", input: 0 });
     const ids = rounds.planned().map(({ id }) => id);
@@ -165,18 +173,18 @@ describe("a round", () => {
     expect(tries).toEqual([["lost-ack orders"], ["lost-ack orders"], []]);
   });
 
-  test("after the first has every scenario once, in an order that the seed determines", () => {
-    const secondRoundOf = (seed: number): string[] => {
-      const { send, rounds, finishRound } = setUp("all", {}, seed);
+  test("after the first has every scenario once, in an order that the seed determines", async () => {
+    const secondRoundOf = async (seed: number) => {
+      const { send, finishRound, endRound } = setUp("all", {}, seed);
       send("Produce");
       const first = finishRound();
-      rounds.beginRound();
+      await endRound(60_000);
       const second = finishRound();
       expect(second.toSorted()).toEqual(first.toSorted());
       return second;
     };
-    expect(secondRoundOf(7)).toEqual(secondRoundOf(7));
-    expect(secondRoundOf(7)).not.toEqual(secondRoundOf(8));
+    expect(await secondRoundOf(7)).toEqual(await secondRoundOf(7));
+    expect(await secondRoundOf(7)).not.toEqual(await secondRoundOf(8));
   });
 });
 
@@ -215,17 +223,17 @@ test.for<[string, { sinks: string[]; input: number; writes: number }, boolean]>(
   },
 );
 
-test("recorded-hit: writes that begin after the last round add nothing to the plan", () => {
-  const { rounds, send, finishRound } = setUp("default", {
+test("recorded-hit: writes that begin after the last round add nothing to the plan", async () => {
+  const { rounds, send, finishRound, endRound } = setUp("default", {
     feed: "topic:in",
     expect: ["file:out"],
   });
   send("Fetch", { count: 6 });
   finishRound();
-  rounds.beginLast();
+  await endRound();
   const planned = rounds.planned();
   send("Produce", { count: 6 });
-  rounds.beginLast();
+  await endRound();
   expect(rounds.planned()).toEqual(planned);
   expect(planned.map(({ id }) => id)).toContain("added-input-partition");
 });
@@ -349,3 +357,23 @@ describe("a dependency", () => {
     expect(setUp("all").rounds.fromSets).not.toContain("dependency-down");
   });
 });
+
+test("a later round ends with the duration", async () => {
+  const { send, next, finishRound, endRound } = setUp("lost-ack,leader-move");
+  send("Produce");
+  finishRound();
+  expect(await endRound(2_000)).toBe(true);
+  expect(next()).toHaveLength(1);
+  send("Produce", { count: 2 });
+  expect([next(), await endRound()]).toEqual([[], false]);
+});
+
+test.for([true, false])(
+  "new traffic resumes the faults, except for a service: %s",
+  async (service) => {
+    const { rounds, send, endRound } = setUp("lost-ack", { service });
+    expect([await endRound(), rounds.hasLatePoints]).toEqual([false, false]);
+    send("Produce");
+    expect(rounds.hasLatePoints).toBe(!service);
+  },
+);
